@@ -91,6 +91,25 @@ import Training
         }
     }
 
+    @Test func `the time to the target is the median of three seeds`() throws {
+        let problem = SampledQuadratic(elements: 8, sigma: 3, gap: 1, pairs: 16, rowCount: 256, seed: 4)
+        var clock = ClockOptions()
+        clock.kind = .virtual(try network())
+        clock.computeSeconds = 1
+        let found = try [1, 2].map { (seed: UInt64) in
+            let runs = try TargetRuns(
+                problem, team: WorkerTeam(placement: .unpinned(workers: 1)), workers: 2, batchSize: 1, epochs: 1,
+                seed: seed, targetLoss: 0.2)
+            let candidate = try Candidate.all(workers: 2)[0]
+            return try #require(
+                try runs.measure(candidate, workers: 2, stepSize: 0.03, clock: clock, evaluationsPerEpoch: 64))
+        }
+        let times = found[0].secondsBySeed
+        #expect(Set(times).count == 3 && found[0].seconds == times.sorted()[1], "\(times)")
+        #expect(times[Int(found[0].seed) - 1] == found[0].seconds)
+        #expect(times.suffix(2) == found[1].secondsBySeed.prefix(2))
+    }
+
     @Test func `the target is reached in the update that first meets it, also between evaluations`() throws {
         // norm(x)^2 / 2 without noise, so that every step multiplies x by 1 - gamma.
         let problem = SampledQuadratic(curvatures: [1, 1], centres: [[0, 0]], start: [2, 0], rowCount: 64)

@@ -12,6 +12,9 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     package private(set) var omitsZeros = false
     /// Whether its codecs know the shapes of a model's tensors.
     package internal(set) var isLayered = false
+    /// The seconds that the virtual clock charges for encoding or decoding a megabyte of floats; nil unless the codec is
+    /// built in.
+    package internal(set) var declaredSecondsPerMegabyte: Double?
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
 
@@ -28,6 +31,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         }
         self.tree = tree
         omitsZeros = try makeCodec(count: 1) is NonzerosCodec
+        declaredSecondsPerMegabyte = DeclaredTimes.secondsPerMegabyte(of: tree)
     }
 
     /// Describes a custom codec: `makeCodec` returns an instance for vectors of `count` floats.

@@ -23,6 +23,7 @@ extension CodecConfiguration {
             return try (codec as? any LayeredCodec)?.layered(shapes) ?? codec
         }
         layered.isLayered = true
+        layered.declaredSecondsPerMegabyte = declaredSecondsPerMegabyte
         return layered
     }
 }

@@ -8,6 +8,9 @@ internal import SwitchModel
 @_documentation(visibility: internal)
 public enum CodecTime: Sendable, Equatable {
     case none
+    /// The time that a built-in codec declares for a megabyte, in a training run on the virtual clock. Anywhere else,
+    /// coding takes no time.
+    case declared
     /// Each call is charged with its real duration on this machine. The modelled time therefore differs between runs.
     case measured
     /// This many seconds for each megabyte that is encoded, and the same for each that is decoded. A megabyte is 10^6
@@ -18,7 +21,7 @@ public enum CodecTime: Sendable, Equatable {
     /// advance.
     public func seconds(floats: Int) -> Double? {
         switch self {
-        case .none: 0
+        case .none, .declared: 0
         case .measured: nil
         case .perMegabyte(let seconds): seconds * Double(4 * floats) / 1e6
         }
@@ -29,6 +32,7 @@ extension CodecTime: CustomStringConvertible {
     public var description: String {
         switch self {
         case .none: "none"
+        case .declared: "declared"
         case .measured: "measured"
         case .perMegabyte(let seconds): "\(seconds)"
         }

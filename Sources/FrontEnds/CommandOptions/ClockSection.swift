@@ -71,7 +71,7 @@ public final class ClockSection: OptionSection {
         .codecTime, "time",
         """
         Time to encode or decode on a modelled clock: none, measured, or a time per megabyte of floats, such as 1ms. \
-        Default: none; for advise and bench: measured.
+        Default: the time that the codec declares, or none on the wall clock; for advise and bench: measured.
         """, [.train, .staleness, .advise, .benchCollectives], OptionTraits(rare: true), example: "1ms")
 
     public let asParameters = count(

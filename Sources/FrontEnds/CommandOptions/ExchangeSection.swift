@@ -21,8 +21,8 @@ public final class ExchangeSection: OptionSection {
         .collective, "name",
         """
         How workers exchange vectors, such as ring-allreduce, multi-server, parameter-server or all-gather. Default: \
-        direct, or ring-allreduce on a modelled clock; multi-server with a codec and for global-replica; natural with \
-        low-rank on layers. Some algorithms also take \
+        direct; the fastest on a modelled clock; ring-allreduce over MPI; multi-server with a codec and for \
+        global-replica; natural with low-rank on layers. Some algorithms also take \
         hierarchical, for the groups of --network, or hierarchical:groups=G.
         """, verbs, OptionTraits(rare: true, soughtAs: ["allreduce", "exchange"]), example: "multi-server")
 

@@ -23,7 +23,7 @@ public struct RunIdentity: Hashable, Codable, Sendable {
     /// The key of the revised methods that a run relies on, such as `codecs 2`.
     package static let methods: Setting = "methods"
     /// The settings whose defaults can depend on the number of workers.
-    package static let followingWorkers: [Setting] = [.batchSize, .stepSize, "rounds", shareOfUsualBatch]
+    package static let followingWorkers: [Setting] = [.batchSize, .stepSize, .collective, "rounds", shareOfUsualBatch]
     private static let version = (key: "version", value: "2")
 
     package init() { values = [Self.version.key: Self.version.value] }

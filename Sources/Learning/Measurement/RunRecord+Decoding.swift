@@ -1,6 +1,8 @@
 // Decodes the parts of a record to which algorithms can add their own keys. Synthesised decoders would drop these keys,
 // because they read only the keys of declared properties.
 
+internal import Platform
+
 extension RunRecord {
     public init(from decoder: any Decoder) throws {
         var object = try RecordReader(decoder)
@@ -41,6 +43,9 @@ extension RunRecord {
         varied = try object.optional("varied")
         identity = try object.optional("identity")
         figures = try object.remainingFigures()
+        // Before version 0.10, an identity left out the default AllReduce of a modelled network, which was the ring.
+        let isModelledRing = exchange?.latencySeconds != nil && exchange?.collective == "ring-allreduce"
+        if isModelledRing, identity?.isCanonical == true { identity?[.collective] = "ring-allreduce" }
     }
 }
 

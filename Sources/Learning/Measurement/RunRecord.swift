@@ -242,11 +242,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
             set { ownFigures = newValue.alsoFinding([:]) }
         }
 
-        /// The share of the run's samples that have reached the model; nil unless its steps leave some gradients out.
-        package var appliedShare: Double? {
-            get { figures["appliedShare"] }
-            set { figures["appliedShare"] = newValue }
-        }
+        /// The share of the run's samples that have reached the model. Only records before version 0.10 have it.
+        package var appliedShare: Double? { figures["appliedShare"] }
 
         public init(
             collective: String?, codec: String?, errorFeedback: Bool, momentum: Double, nesterov: Bool,

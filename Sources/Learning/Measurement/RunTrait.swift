@@ -8,10 +8,12 @@ package enum RunTrait: String, CaseIterable, Sendable {
     case boundsStaleness
     /// The workers exchange vectors with dedicated servers, and not with each other.
     case hasServer
-    /// A sum passes through all workers in turn, so its latency grows in proportion to N.
-    case sumsOnRing
-    /// The codec only leaves out the zeros.
+    /// The run has chosen its AllReduce for its modelled network, so other N and networks may get another one.
+    case choosesCollective
+    /// The messages leave out the zeros, and lose nothing.
     case omitsZeros
+    /// Coding takes no modelled time, because the codec declares none.
+    case lacksCodecTime
 }
 
 extension RunRecord {

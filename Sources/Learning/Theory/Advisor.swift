@@ -293,7 +293,7 @@ public struct Advisor {
         public let seconds: Double
         /// Like `seconds`, for the fastest synchronous candidate.
         public let exactSeconds: Double
-        /// The best candidate that keeps all coordinates; nil if the winner does.
+        /// The best candidate that suits Adam; nil if the winner does.
         package let forAdam: Candidate?
     }
 

@@ -100,13 +100,13 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return PlainExchange.indexOfFastest(zip(all, seconds).map { $0.relaxation == .none ? $1 : .infinity })
     }
 
-    /// The index of the best candidate for Adam, if the codec of the candidate `best` drops coordinates. `choose` picks
+    /// The index of the best candidate for Adam, if the codec of the candidate `best` hampers Adam. `choose` picks
     /// an index from times. Nil if Adam can take `best`, or if no other candidate has a finite time.
     package static func forAdam(
         insteadOf best: Int, among all: [Candidate], seconds: [Double], by choose: ([Double]) -> Int
     ) -> Int? {
-        guard all[best].codec?.dropsCoordinates == true, seconds[best].isFinite else { return nil }
-        let others = zip(all, seconds).map { $0.codec?.dropsCoordinates == true ? .infinity : $1 }
+        guard all[best].codec?.hampersAdam == true, seconds[best].isFinite else { return nil }
+        let others = zip(all, seconds).map { $0.codec?.hampersAdam == true ? .infinity : $1 }
         return others.contains(where: \.isFinite) ? choose(others) : nil
     }
 

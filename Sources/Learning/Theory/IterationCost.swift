@@ -86,10 +86,8 @@ public struct IterationCost: Sendable, Encodable, Equatable {
             throw InputError(at: .clock, found: "native", expected: "virtual or wall")
         }
         var slowed = clock
-        slowed.kind = .virtual(try cost.scalingTransfers(by: scale))
-        if case .perMegabyte(let seconds) = clock.codecTime {
-            slowed.codecTime = .perMegabyte(seconds: seconds * scale)
-        }
+        slowed.kind = .virtual(cost)
+        try slowed.scaleMessages(by: scale)
         return slowed
     }
 

@@ -1,3 +1,4 @@
+internal import Collectives
 internal import Compression
 internal import DataRows
 internal import Measurement
@@ -7,12 +8,14 @@ internal import SwitchModel
 public import Training
 
 /// Trains a problem to the same target loss with different candidates, each with its own best step size.
+///
+/// Each run is made with several seeds, and the median counts. So a lucky seed decides no step size and no winner.
 @_documentation(visibility: internal)
 public struct TargetRuns {
     private let problem: any MinibatchProblem
     private let team: WorkerTeam
     private let batchSize: Int
-    private let seed: UInt64
+    package let seeds: [UInt64]
     /// The number of epochs of the synchronous SGD runs that set the target loss. A candidate may use four times as
     /// many epochs to reach that loss.
     private let epochs: Int
@@ -33,6 +36,10 @@ public struct TargetRuns {
         public let stepSize: Double
         /// The number of evaluations per epoch that gives about 50 evaluations until the target loss.
         public let evaluationsPerEpoch: Int
+        /// The seed of this run, whose time is the median.
+        package let seed: UInt64
+        /// The time with each seed; infinite if that run missed the target.
+        package fileprivate(set) var secondsBySeed: [Double] = []
 
         /// The progress rounded up to a whole number of updates. The step size search uses the unrounded number, which
         /// breaks ties between step sizes.
@@ -41,7 +48,7 @@ public struct TargetRuns {
             let end = updates.rounded(.up)
             return Progress(
                 updates: end, seconds: seconds * end / updates, secondsPerIteration: secondsPerIteration,
-                stepSize: stepSize, evaluationsPerEpoch: evaluationsPerEpoch)
+                stepSize: stepSize, evaluationsPerEpoch: evaluationsPerEpoch, seed: seed, secondsBySeed: secondsBySeed)
         }
     }
 
@@ -61,7 +68,7 @@ public struct TargetRuns {
     /// `targetLoss`. `progress` is called repeatedly.
     ///
     /// By default, the target is the loss after 99% of the decrease that synchronous SGD achieves in `epochs`. The last
-    /// 1% would depend on rounding.
+    /// 1% would depend on rounding. The runs use `seed` and the next two seeds.
     public init(
         _ problem: any MinibatchProblem, team: WorkerTeam, workers: Int, batchSize: Int, epochs: Int, seed: UInt64,
         targetLoss: Double? = nil, progress: (TrainingProgress) -> Void = { _ in }
@@ -70,7 +77,7 @@ public struct TargetRuns {
         self.team = team
         self.batchSize = batchSize
         self.epochs = epochs
-        self.seed = seed
+        seeds = (0..<3).map { seed &+ $0 }
         let automatic = try StepSize(nil).resolved(
             automatic: problem.automaticStepSize, for: problem.summary.train.name)
         stepSize = automatic.start!
@@ -80,13 +87,17 @@ public struct TargetRuns {
         var start = Double.infinity
         var least = Double.infinity
         try Self.search(from: stepSize) { size in
-            let losses = try run(
-                candidate, workers: workers, size, clock: Self.free(), collective: "parameter-server", epochs: epochs,
-                progress
-            ).points.map(\.loss)
-            start = losses[0]
-            guard let found = losses.filter(\.isFinite).min(), found < least else { return .tooLarge }
-            least = found
+            let ends = try seeds.map { seed in
+                let losses = try run(
+                    candidate, workers: workers, size, seed: seed, clock: Self.free(), collective: "parameter-server",
+                    epochs: epochs, progress
+                ).points.map(\.loss)
+                return (start: losses[0], least: losses.filter(\.isFinite).min() ?? .infinity)
+            }
+            let median = ends.sorted { $0.least < $1.least }[ends.count / 2]
+            start = median.start
+            guard median.least < least else { return .tooLarge }
+            least = median.least
             stepSize = size
             return .usable
         }
@@ -111,6 +122,7 @@ public struct TargetRuns {
         var clock = ClockOptions()
         clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         clock.computeSeconds = 1
+        clock.codecTime = .none
         clock.straggler = straggler
         return clock
     }
@@ -189,17 +201,38 @@ public struct TargetRuns {
         return best?.whole
     }
 
-    /// Trains with one step size until the target loss is reached, or until `isOver` returns true for the run's updates
-    /// and seconds. If `isOver` ends the run, the result's `isSlow` tells whether the loss had decreased.
-    ///
-    /// With `evaluationsPerEpoch`, the time to the target is the one that `relaxed train` would report.
+    /// Like `progressOfSeed`, for the seed with the median time. Most seeds must reach the target.
     private func progress(
         _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions, collective: String?,
         evaluationsPerEpoch: Int? = nil, isOver: (Double, Double) -> Bool, _ show: (TrainingProgress) -> Void
     ) throws -> (progress: Progress?, isSlow: Bool) {
+        let middle = seeds.count / 2
+        var results: [(progress: Progress?, isSlow: Bool)] = []
+        for seed in seeds {
+            let result = try progressOfSeed(
+                seed, candidate, workers: workers, stepSize, clock: clock, collective: collective,
+                evaluationsPerEpoch: evaluationsPerEpoch, isOver: isOver, show)
+            results.append(result)
+            let missed = results.filter { $0.progress == nil }
+            if missed.count > middle { return (nil, missed.allSatisfy(\.isSlow)) }
+        }
+        var median = results.compactMap(\.progress).sorted { $0.seconds < $1.seconds }[middle]
+        median.secondsBySeed = results.map { $0.progress?.whole.seconds ?? .infinity }
+        return (median, false)
+    }
+
+    /// Trains with one step size until the target loss is reached, or until `isOver` returns true for the run's updates
+    /// and seconds. If `isOver` ends the run, the result's `isSlow` tells whether the loss had decreased.
+    ///
+    /// With `evaluationsPerEpoch`, the time to the target is the one that `relaxed train` would report.
+    private func progressOfSeed(
+        _ seed: UInt64, _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions,
+        collective: String?,
+        evaluationsPerEpoch: Int?, isOver: (Double, Double) -> Bool, _ show: (TrainingProgress) -> Void
+    ) throws -> (progress: Progress?, isSlow: Bool) {
         let stop = StopRequest()
         let record = try run(
-            candidate, workers: workers, stepSize, clock: clock, collective: collective, epochs: 4 * epochs,
+            candidate, workers: workers, stepSize, seed: seed, clock: clock, collective: collective, epochs: 4 * epochs,
             evaluationsPerEpoch: evaluationsPerEpoch, stop: stop
         ) { state in
             if isOver(Double(state.updates), state.seconds) { stop.request() }
@@ -220,21 +253,23 @@ public struct TargetRuns {
         let progress = Progress(
             updates: updates, seconds: between(before.seconds, last.seconds),
             secondsPerIteration: record.exchange?.secondsPerIteration ?? 0, stepSize: stepSize,
-            evaluationsPerEpoch: evaluationsPerEpoch ?? Int(max(1, min(50 / epochs, updates / epochs).rounded(.up))))
+            evaluationsPerEpoch: evaluationsPerEpoch ?? Int(max(1, min(50 / epochs, updates / epochs).rounded(.up))),
+            seed: seed)
         return isOver(progress.updates, progress.seconds) ? (nil, true) : (progress, false)
     }
 
     private func run(
-        _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions, collective: String?, epochs: Int,
+        _ candidate: Candidate, workers: Int, _ stepSize: Double, seed: UInt64, clock: ClockOptions,
+        collective: String?, epochs: Int,
         evaluationsPerEpoch: Int? = nil, stop: StopRequest = StopRequest(), _ progress: (TrainingProgress) -> Void
     ) throws -> RunRecord {
         var options = TrainingOptions(candidate.algorithm)
         options.batchSize = batchSize
         options.epochs = epochs
-        options.seed = seed
         options.order = .shuffled
         options.stepSize = StepSize(stepSize)
         options.clock = clock
+        options.reseed(seed)
         options.exchange = candidate.exchangeOptions
         options.exchange.collective = collective
         options.targetLoss = targetLoss.isFinite ? targetLoss : nil

@@ -27,6 +27,10 @@ public final class Experiment {
     public convenience init(_ requests: [RunRequest]) throws {
         guard !requests.isEmpty else { throw InputError(at: "the experiment", found: "no runs", expected: "a request") }
         let machine = try Topology.ofThisMachine()
+        var requests = requests
+        if requests.contains(where: \.options.lacksCodecTime) {
+            for index in requests.indices { requests[index].options.waiveDeclaredCodecTime() }
+        }
         try self.init(
             requests.map { try PreparedRun.all(of: $0, on: machine) }, on: machine,
             team: WorkerTeam(

@@ -151,6 +151,7 @@ public struct PreparedRun: Sendable {
         var identity = series
         identity[.seed] = "\(seed)"
         identity[RunIdentity.methods] = MethodRevision.entry(of: request, needs)
+        for (setting, value) in needs.resolved { identity[setting] = value }
         self.problem = problem
         self.options = options
         self.workers = workers

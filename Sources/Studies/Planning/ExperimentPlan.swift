@@ -32,6 +32,9 @@ package struct ExperimentPlan {
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.runs(in: $0) } ?? []
         var requests = requests
+        if requests.contains(where: \.hasUntimedCodec) {
+            for index in requests.indices { requests[index].comparesUntimedCodec = true }
+        }
         // All variants must train on the same features, and be judged by the same rows.
         if try requests.allSatisfy({ try $0.mayScaleFeatures() }) {
             for index in requests.indices { requests[index].data.scalesAsNeeded = true }

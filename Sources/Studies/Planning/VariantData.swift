@@ -197,6 +197,7 @@ package struct VariantData {
             }
             options.replay = replay
             try request.addClock(&options, workers, rows.problem.parameterCount)
+            if request.comparesUntimedCodec { options.waiveDeclaredCodecTime() }
             try options.check()
             return options
         }

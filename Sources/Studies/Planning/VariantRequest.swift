@@ -1,5 +1,6 @@
 // Defines the typed request that the command passes to the planning. The main thread uses this code.
 
+import Compression
 package import Datasets
 package import Experiments
 import Measurement
@@ -62,6 +63,8 @@ package struct VariantRequest {
     /// Whether some workers are slowed down. This only makes sense with several workers.
     package var hasStragglers = false
     package var clock = ClockKind.native
+    /// Whether the experiment has a codec that declares no time, so that all coding is free by default.
+    var comparesUntimedCodec = false
     /// The highest rank that the network file names, plus 1; 0 without such a file.
     package var ranksOfNetwork = 0
     /// Adds the clock and the faults to the options. Both refer to ranks, so they depend on the number of workers.
@@ -100,6 +103,8 @@ package struct VariantRequest {
         self.algorithms = algorithms
         self.seeds = seeds
     }
+
+    var hasUntimedCodec: Bool { commonOptions.exchange.codec.map { $0.declaredSecondsPerMegabyte == nil } ?? false }
 
     var usesTheoreticalStepSize: Bool { if case .theory = stepSizeChoice { true } else { false } }
 

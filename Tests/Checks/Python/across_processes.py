@@ -28,6 +28,8 @@ def assert_same_bits(algorithm, problem=PROBLEM, **options):
         problem,
         clock="virtual",
         compute="1ms",
+        # Without latency, the fastest AllReduce is the ring, as over MPI.
+        latency=0,
         workers=runs[0].record["settings"]["workers"],
         **options,
     )

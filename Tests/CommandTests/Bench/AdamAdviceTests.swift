@@ -6,7 +6,7 @@ import Testing
 /// What `bench` and `advise` add to a codec: an alternative for Adam, its time, and a note on lists of nonzeros.
 @Suite(FewFlights()) struct AdamAdviceTests {
     private static let dropping = [
-        "top-k:fraction=0.01", "random-k:fraction=0.01", "top-k:fraction=0.01+quantize:bits=8",
+        "top-k:fraction=0.01", "random-k:fraction=0.01", "top-k:fraction=0.01+quantize:bits=8", "sign",
     ]
     private static let network = "--workers 4 --bandwidth 1Mbps --latency 1us --compute 1us"
     private let workspace = try! Workspace()
@@ -19,14 +19,15 @@ import Testing
         return (text, try StoredRun.all(in: workspace.text("r"))[0])
     }
 
-    @Test func `sparsifiers drop coordinates, and no other codec does`() throws {
+    @Test func `sparsifiers and signs hamper Adam, and no other codec does`() throws {
         let lowRates = ["top-k", "random-k", "sparsify", "threshold:rms=2", "count-sketch:recover=top-k"]
         let all = CodecKind.builtIn.flatMap(\.facts.examples) + lowRates
         for name in all {
             let isListed =
                 lowRates.contains { name.contains($0.prefix { $0 != ":" }) } && !name.hasPrefix("count-sketch")
             #expect(
-                try CodecConfiguration(parsing: name).dropsCoordinates == (isListed || name.contains("=top-k")),
+                try CodecConfiguration(parsing: name).hampersAdam
+                    == (isListed || name.contains("=top-k") || name == "sign"),
                 "\(name)")
         }
     }

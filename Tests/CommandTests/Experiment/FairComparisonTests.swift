@@ -39,22 +39,6 @@ import Testing
     }
 
     @Test(arguments: [
-        ("--latency 1ms", true), ("--latency 0", false), ("--latency 1ms --bandwidth 0.001Mbps", false),
-        ("--latency 1ms --collective ring-allreduce", false),
-    ])
-    func `a default ring that latency slows down is named`(network: String, isNamed: Bool) throws {
-        try workspace.write("data", sampleRows(200))
-        let train =
-            "train data --workers 8 --epochs 1 --batch-size 5 \(Self.virtual) --algorithm gradient-aggregation,dsgd"
-        let outcome = try workspace.relaxed("\(train) \(network) --json runs.json")
-        for text in [outcome.output, try workspace.relaxed("report runs.json --out -").output] {
-            #expect(
-                outcome.code == 0 && text.contains("try --collective recursive-doubling") == isNamed,
-                "\(outcome.errors)")
-        }
-    }
-
-    @Test(arguments: [
         ("gradient-aggregation,asgd --bandwidth 1Mbps", "--dense-messages and asgd:servers=4"),
         ("gradient-aggregation,asgd --bandwidth 1Mbps --dense-messages", "asgd:servers=4"),
         ("dsgd,gradient-aggregation --bandwidth 1Mbps", "--dense-messages"),

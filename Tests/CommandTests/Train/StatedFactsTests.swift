@@ -16,7 +16,7 @@ struct StatedFactsTests {
             ("sgd", []), ("gd", [.usesAllRows]), ("coordinate-descent --workers 1", [.usesAllRows]),
             ("dsgd \(ranks)", []), ("asgd \(ranks)", [.hasServer]), ("ssp \(ranks)", [.boundsStaleness, .hasServer]),
             ("backup-workers \(ranks)", [.hasServer]), ("fedavg \(ranks)", [.hasServer, .omitsZeros]),
-            ("gradient-aggregation \(ranks)", [.sumsOnRing, .omitsZeros]),
+            ("gradient-aggregation --collective ring-allreduce \(ranks)", [.omitsZeros]),
             ("csgd --collective parameter-server \(ranks)", [.hasServer]),
         ] as [(String, [RunTrait])])
     func `a record has the traits of its parts, also if it is too old to state them`(

@@ -177,7 +177,7 @@ import Testing
         }
     }
 
-    @Test func `encoding takes no modelled time by default, and the given time on request`() throws {
+    @Test func `encoding takes the given time`() throws {
         let cost = try NetworkCost(latencySeconds: 1e-4, secondsPerMegabyte: 8)
         let exchange = Exchange(algorithm: .csgd, collective: .parameterServer, codec: "sign")
         let free = try figures(exchange, workers: 1, elements: 250, cost: cost, iterations: 4)

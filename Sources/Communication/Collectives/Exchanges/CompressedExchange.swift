@@ -58,12 +58,12 @@ extension CodecConfiguration {
 
     package var hasHalfFloats: Bool { specimen is HalfCodec }
 
-    /// Whether a message leaves out most coordinates. Adam and its relatives lose much of a step's gain with such a codec,
-    /// however small its error is.
-    package var dropsCoordinates: Bool {
+    /// Whether a message leaves out most coordinates, or gives them all the same magnitude. Adam and its relatives lose
+    /// much of a step's gain with such a codec, however small its error is.
+    package var hampersAdam: Bool {
         guard let tree else { return false }
         let dropping = [TopKCodec.facts, ThresholdCodec.facts, RandomKCodec.facts, SparsifyCodec.facts].map(\.name)
-        return ([tree] + tree.joined).contains { dropping.contains($0.name) }
+        return ([tree] + tree.joined).contains { dropping.contains($0.name) || $0.name == SignCodec.facts.name }
             || (specimen as? CountSketchCodec)?.recovery == .topK
     }
 

@@ -28,6 +28,8 @@ struct AdviceHeader: Encodable {
     let straggler: String?
     let latencySeconds: Double
     let targetLoss: Double?
+    /// The seeds of the runs on the data; nil without data.
+    var seeds: [UInt64]?
     /// A description of the network; nil if all its links are equal.
     var network: String?
     /// The lines of the network file.
@@ -43,7 +45,8 @@ struct AdviceHeader: Encodable {
         let links = network ?? "latency \(Quantity.seconds(latencySeconds))"
         return (data.map { "\(baseName($0)), " } ?? "") + "\(Quantity.grouped(parameters)) parameters, \(place)\(links)"
             + "; \(minibatch) takes \(Quantity.seconds(computeSeconds))"
-            + (computeWasMeasured ? ", as measured here" : "") + (straggler.map { ", straggler \($0)" } ?? "") + "\n"
+            + (computeWasMeasured ? ", as measured here" : "") + (straggler.map { ", straggler \($0)" } ?? "")
+            + (seeds.map { "; medians of \($0.count) seeds" } ?? "") + "\n"
     }
 }
 
@@ -59,9 +62,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private let tiers: [TierAdvice]
     /// The index of the recommended candidate.
     let advised: Int
-    /// The best candidate that keeps all coordinates; nil if the recommended one does.
+    /// The best candidate that suits Adam; nil if the recommended one does.
     private let forAdam: Line?
-    /// The indices of the candidates that are about as fast as the recommended one.
+    /// The indices of the candidates that are about as fast as the recommended one, or faster with some seed.
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
     var run: AdvisedRun?
@@ -165,13 +168,17 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
         let best = choose(seconds)
         advised = best
-        // Only the leaders have a measured time, and they may all drop coordinates.
+        // Only the leaders have a measured time, and they may all hamper Adam.
         let known = asked.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
         let other = Candidate.forAdam(insteadOf: best, among: candidates, seconds: known, by: choose)
         forAdam = other.map { Line(row: rows[$0], workers: workers) }
         let most = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
         let faster = asked.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
-        tooCloseToCall = Self.contenders(seconds, withFasterCoding: faster, atMost: most).filter { $0 != best }
+        let close = Self.contenders(seconds, withFasterCoding: faster, atMost: most)
+        func winsWithSomeSeed(_ row: Advisor.Row) -> Bool {
+            zip(row.measured?.secondsBySeed ?? [], rows[best].measured?.secondsBySeed ?? []).contains { $0 < $1 }
+        }
+        tooCloseToCall = rows.indices.filter { $0 != best && (close.contains($0) || winsWithSomeSeed(rows[$0])) }
     }
 
     /// The indices of the candidates that take at most `most` seconds.

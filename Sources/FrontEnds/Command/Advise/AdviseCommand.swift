@@ -58,7 +58,7 @@ struct AdviseCommand: VerbCommand {
         let coding: Double? =
             switch try given.codingTime() ?? CodecTime.measured {
             case .none: 0
-            case .measured: nil
+            case .measured, .declared: nil
             case .perMegabyte(let seconds): seconds
             }
         let computeSeconds: Double
@@ -89,7 +89,7 @@ struct AdviseCommand: VerbCommand {
         let header = AdviceHeader(
             data: rows?.rows.name, parameters: size, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
-            latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss,
+            latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss, seeds: runs?.seeds,
             network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary,
             links: sweep.networks[0].links?.lines)
         if sweep.isRange {

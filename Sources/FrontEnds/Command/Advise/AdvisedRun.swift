@@ -57,6 +57,7 @@ struct AdvisedRun {
             set(run.batchSize, "\(batchSize)")
             set(run.stepSize, Quantity.plain(free.stepSize, digits: 4))
             set(run.order, "shuffled")
+            set(run.seed, "\((row.measured ?? free).seed)")
             set(run.epochs, "\(4 * (given.epochs ?? 2))")
             set(run.targetLoss, Quantity.plain(target, digits: 6))
             set(run.evaluationsPerEpoch, "\(free.evaluationsPerEpoch)")

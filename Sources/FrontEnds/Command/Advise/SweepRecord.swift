@@ -63,7 +63,7 @@ struct SweepRecord: AdviceText {
         return head.wrapped() + "\n" + table.rendered(width: nil) + (foot + remarkOnAdam).wrapped() + "\n"
     }
 
-    /// Names what Adam should take where a codec that drops coordinates wins; empty if none does.
+    /// Names what Adam should take where a codec that hampers Adam wins; empty if none does.
     private var remarkOnAdam: String {
         let others = places.compactMap(\.place.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
         let dropping = places.filter { $0.place.forAdam != nil }.map(\.place.winner.exchange).distinct

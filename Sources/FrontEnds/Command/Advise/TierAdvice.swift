@@ -10,7 +10,7 @@ struct TierAdvice: JSONRecord {
     let lines: [AdviceRecord.Line]
     /// The index in `lines` of the recommended candidate; nil if none reaches the target loss.
     private let advised: Int?
-    /// The best candidate that keeps all coordinates; nil if the recommended one does.
+    /// The best candidate that suits Adam; nil if the recommended one does.
     let forAdam: AdviceRecord.Line?
 
     /// Chooses the recommended candidate of a tier. Returns nil if the tier has no candidate in `all`.

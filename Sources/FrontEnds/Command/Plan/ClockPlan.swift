@@ -135,7 +135,7 @@ extension GivenOptions {
                 "cannot be combined with \(Options.clock.straggler) \(options.straggler.text), "
                     + "which sets the time of each computation")
         }
-        options.codecTime = try codingTime() ?? CodecTime.none
+        options.codecTime = try codingTime() ?? .declared
         return options
     }
 

@@ -10,7 +10,7 @@ extension RunRecord {
         case .usesAllRows: ["gd", "coordinate-descent"].contains(algorithm)
         case .boundsStaleness: ["ssp", "ringmaster-asgd", "delayed-sgd"].contains(algorithm)
         case .hasServer: ["server", "parameter-server", "fastest-workers"].contains(exchange?.collective)
-        case .sumsOnRing: exchange?.collective == "ring-allreduce"
+        case .choosesCollective, .lacksCodecTime: false
         case .omitsZeros: exchange?.codec == "nonzeros"
         }
     }

@@ -154,7 +154,7 @@ extension RunRecord {
     }
 
     /// The speed in rows that have reached the model. `samples` also counts the gradients that a host program's loop
-    /// still had in flight at the end, and those that a step has not waited for.
+    /// still had in flight at the end.
     package var appliedRowsPerSecond: Double {
         guard identity?["code"] != nil, let last = points.last, last.epoch > 0, last.updates == updates else {
             return samplesPerSecond * (exchange?.appliedShare ?? 1)

@@ -102,12 +102,12 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         unreadOptions = UnreadOptions(options)
         consistencyCheck = location == .rankZero ? ModelConsistencyCheck(of: algorithm.name) : nil
         serverOptimizer = location.hasWindow ? try ServerOptimizer(for: run) : nil
-        // The default collective is the same on every clock, so that a run on real processes matches its simulation.
-        let isDefault = options.exchange.collective == nil
+        // On real clocks the default is the ring, so that threads and processes give the same bits.
+        let takesRing = options.exchange.collective == nil && !run.hasPorts
         collective =
             if location.hasServer {
                 nil
-            } else if isDefault {
+            } else if takesRing {
                 PlainSum(.flat(.ring), for: run)
             } else {
                 try run.plainSum()
@@ -140,10 +140,14 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         var shape = collective == nil ? .server(elements: elements) : ExchangeShape(name: "own", bytes: 4 * elements)
         shape.isAsynchronous = location.hasWindow
         if collective != nil { shape.period = period }
+        shape.chosenCollective = collective?.exchange.chosenCollective
         return shape
     }
 
-    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { unreadOptions.figures }
+    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+        guard let collective, unreadOptions.hasSummed else { return unreadOptions.figures }
+        return unreadOptions.figures + [AlgorithmFigure("collectiveOfSums", collective.name, in: .exchange)]
+    }
 
     func addFindings(to message: inout ControlMessage) {
         message.add(count.hasRaced)

@@ -58,6 +58,8 @@ final class UnreadOptions: Sendable {
         }
     }
 
+    var hasSummed: Bool { readers & Reader.collective.bit != 0 }
+
     func noteStepSize() { merge(Reader.stepSize.bit) }
 
     /// A note on the ignored options, for the record; empty if all options were read.

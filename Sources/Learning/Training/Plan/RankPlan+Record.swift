@@ -25,7 +25,7 @@ extension RankPlan {
             secondsPerMegabyte: cost.map { $0.secondsPerMegabyte / clock.messageScale }, ports: cost?.ports.rawValue,
             straggler: clock.straggler == .none ? nil : clock.straggler.text,
             computeSeconds: clock.straggler.isTrace ? nil : compute.seconds, computeWasMeasured: compute.wasMeasured)
-        if cost != nil && !coding.isEmpty { figures.codecTime = clock.codecTime.description }
+        if cost != nil && !coding.isEmpty { figures.codecTime = run.codecTime(of: exchange.coding?.codec).description }
         figures.network = cost?.links?.name
         figures.links = cost?.links?.lines
         if case .wall = clock.kind { figures.modelledSeconds = modelledSeconds }
@@ -69,8 +69,8 @@ extension RunPlan {
         guard let cost = options.clock.kind.cost else { return nil }
         let (seconds, floats) = coding.reduce((0.0, 0)) { ($0.0 + $1.codecSeconds, $0.1 + $1.codedFloats) }
         let perMegabyte: Double =
-            switch options.clock.codecTime {
-            case .none: 0
+            switch codecTime(of: shape.coding?.codec) {
+            case .none, .declared: 0
             case .perMegabyte(let seconds): seconds
             case .measured: floats > 0 ? seconds / (Double(floats) * 4 / 1e6) : 0
             }

@@ -10,8 +10,8 @@ extension RunPlan {
     /// The reducer that the options select. Options that the algorithm does not support are ignored.
     ///
     /// With `needsServers`, the collective is a single or sharded parameter server, so that `reduceToServers` can be
-    /// used.
-    func reducer(needsServers: Bool = false) throws(InputError) -> any Reducer {
+    /// used. The algorithm exchanges its vector in this many `parts`.
+    func reducer(needsServers: Bool = false, parts: Int = 1) throws(InputError) -> any Reducer {
         let exchange = options.exchange
         let asked = reducerSettings
         if asked.count > 1 { throw InputError(at: asked[0], "cannot be combined with \(asked[1])") }
@@ -25,7 +25,7 @@ extension RunPlan {
             }
             return try RobustMean(exchange.aggregate ?? .mean, against: exchange.attack, for: self)
         case .overlap?, .layerwise?:
-            let whole = try plainSum()
+            let whole = try plainSum(parts: max(1, capabilities.layers?.parameters.count ?? 1))
             guard let layers = capabilities.layers, layers.parameters.count > 1 else {
                 throw InputError(at: asked[0], "needs a model with several layers: \(Setting.hidden)")
             }
@@ -37,7 +37,7 @@ extension RunPlan {
                 needsServers
                 ? PlainSum(
                     .flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
-                : try plainSum()
+                : try plainSum(parts: parts)
             guard omitsZeros, let collective = CompressedCollective(rawValue: plain.name) else { return plain }
             // Between threads, encoding takes longer than sending the zeros. The ring gives the same bits either way.
             // Servers would round differently, so that the clock would change the model.
@@ -45,7 +45,7 @@ extension RunPlan {
             // This codec is lossless.
             return try CompressedMean(
                 CodecConfiguration(parsing: "nonzeros"), by: .coded(collective), hasFeedback: false,
-                for: self)
+                isChosen: plain.isChosen, for: self)
         }
     }
 
@@ -70,13 +70,16 @@ extension RunPlan {
 
     /// The reducer for averaging models after local steps. It ignores the codec unless the algorithm declares what it
     /// averages, because an algorithm from another package may apply the codec itself.
-    func reducerOfRounds() throws(InputError) -> any Reducer {
-        options.algorithm.facts.averaged == nil ? try plainSum() : try reducer()
+    func reducerOfRounds(parts: Int) throws(InputError) -> any Reducer {
+        options.algorithm.facts.averaged == nil ? try plainSum(parts: parts) : try reducer(parts: parts)
     }
 
     /// An uncompressed sum through the collective that the options name. See `allReduce` for the default and the
     /// errors.
-    func plainSum() throws(InputError) -> PlainSum {
+    func plainSum(parts: Int = 1) throws(InputError) -> PlainSum {
+        if let cost = networkOfChoice {
+            return PlainSum(fastestSum(over: cost, parts: parts), isChosen: true, for: self)
+        }
         if let hierarchy = try hierarchy() { return PlainSum(.hierarchical(hierarchy), for: self) }
         return PlainSum(.flat(try allReduce()), for: self)
     }
@@ -159,9 +162,10 @@ extension RunPlan {
 
     /// The AllReduce algorithm that `--collective` names.
     ///
-    /// Default: `direct` in shared memory, and the ring on a modelled clock or across processes. Throws if the name is
-    /// unknown, or if `direct` is requested on a modelled clock.
+    /// Default: `direct` in shared memory, the fastest one on a modelled clock, and the ring across processes. Throws if
+    /// the name is unknown, or if `direct` is requested on a modelled clock.
     public func allReduce() throws(InputError) -> AllReduceAlgorithm {
+        if let cost = networkOfChoice, case .flat(let fastest) = fastestSum(over: cost, isFlat: true) { return fastest }
         let isModel = options.clock.kind.isModel
         let sharesMemory = !isModel && options.clock.processes == nil
         let found = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
@@ -175,6 +179,8 @@ extension RunPlan {
 
     /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
     public func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
-        .plain(collective.rawValue, collective.pattern, elements: problem.parameterCount, workers: workers)
+        // A run never chooses a collective with a dedicated server.
+        let isChosen = networkOfChoice != nil && collective.ranks(workers: workers) == workers
+        return PlainSum(.flat(collective), isChosen: isChosen, for: self).exchange
     }
 }

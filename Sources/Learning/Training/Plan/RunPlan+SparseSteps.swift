@@ -79,8 +79,7 @@ extension RunPlan {
     func reducerOfSparseSteps(changesOf steps: Int? = nil) throws(InputError) -> any Reducer {
         let dense = try reducer()
         let isModel = options.clock.kind.isModel
-        // A modelled clock can only time a codec that runs.
-        let mayList = !options.exchange.sendsZeros && (!isModel || options.clock.codecTime == .none || dense.isExact)
+        let mayList = !options.exchange.sendsZeros && (!timesNonzeros || dense.isExact)
         guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
             return dense
         }

@@ -14,20 +14,26 @@ public struct RunPlan: Sendable {
         let workers: Int
         let options: TrainingOptions
         let order: RowOrder
-        /// The checksum of the rows before they were moved; nil if `problem` still has the original rows.
-        let originalChecksum: UInt64?
+        /// Nil if `problem` still has the original rows.
+        let original: OriginalRows?
 
         init(
             _ problem: any MinibatchProblem, _ workers: Int, _ options: TrainingOptions, _ order: RowOrder,
-            _ originalChecksum: UInt64?
+            _ original: OriginalRows?
         ) {
             self.problem = problem
             capabilities = problem.capabilities
             self.workers = workers
             self.options = options
             self.order = order
-            self.originalChecksum = originalChecksum
+            self.original = original
         }
+    }
+
+    /// What the run needs to know about its rows from before they were moved.
+    private struct OriginalRows: Sendable {
+        let checksum: UInt64?
+        let nonzeros: NonzeroSample?
     }
 
     private let contents: Contents
@@ -42,25 +48,28 @@ public struct RunPlan: Sendable {
     var order: RowOrder { contents.order }
 
     public init(problem: any MinibatchProblem, workers: Int, options: TrainingOptions) {
-        self.init(problem, workers, options, order: options.order, originalChecksum: nil)
+        self.init(problem, workers, options, order: options.order, original: nil)
     }
 
     private init(
         _ problem: any MinibatchProblem, _ workers: Int, _ options: TrainingOptions, order: RowOrder,
-        originalChecksum: UInt64?
+        original: OriginalRows?
     ) {
-        contents = Contents(problem, workers, options, order, originalChecksum)
+        contents = Contents(problem, workers, options, order, original)
     }
 
     /// The same run on the same rows, with other options.
     func with(_ options: TrainingOptions) -> RunPlan {
-        RunPlan(problem, workers, options, order: order, originalChecksum: contents.originalChecksum)
+        RunPlan(problem, workers, options, order: order, original: contents.original)
     }
 
     /// A checksum of the training rows, which a replay compares with the recorded one.
     var dataChecksum: UInt64 {
-        (contents.originalChecksum ?? problem.dataChecksum) &+ (options.attached.rowGroups?.checksum ?? 0)
+        (contents.original?.checksum ?? problem.dataChecksum) &+ (options.attached.rowGroups?.checksum ?? 0)
     }
+
+    /// See `makeNonzeroSample`. The sample is of the original rows, so that it is the same for all seeds.
+    var nonzeroSample: NonzeroSample? { contents.original?.nonzeros ?? makeNonzeroSample() }
 
     /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if the rows stay in place.
     ///
@@ -84,7 +93,7 @@ public struct RunPlan: Sendable {
         let needsChecksum = options.recordsOrder || options.replay != nil
         return RunPlan(
             try problem.shuffled(seed: options.seed, team: team), workers, options, order: order,
-            originalChecksum: needsChecksum ? problem.dataChecksum : nil)
+            original: OriginalRows(checksum: needsChecksum ? problem.dataChecksum : nil, nonzeros: nonzeroSample))
     }
 
     /// x_0: `startParameters` of the options if given, otherwise the problem's initial parameters.

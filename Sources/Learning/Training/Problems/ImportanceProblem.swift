@@ -11,7 +11,7 @@ internal import Platform
 ///
 /// The fast loops for `LinearProblem` do not support weights, so this problem uses the general ones.
 final class ImportanceProblem: InPlaceProblem {
-    private let problem: any InPlaceProblem
+    let problem: any InPlaceProblem
     private let rows: LinearRows
     let distribution: AliasTable
     /// 1 / (M p_i); 0 for a row of zeros, which is never drawn.

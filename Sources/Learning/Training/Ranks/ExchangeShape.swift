@@ -7,6 +7,8 @@ public import SwitchModel
 public struct ExchangeShape: Sendable {
     /// The name in records; nil if nothing is sent.
     public var name: String?
+    /// The AllReduce that the run has chosen for its modelled network; nil if it had no such choice.
+    var chosenCollective: String?
     /// A choice that the algorithm made by itself, and the reason for it. It is printed below tables.
     public var note: String?
     /// The codec that compresses the messages; nil for plain floats.

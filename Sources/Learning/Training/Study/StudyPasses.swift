@@ -69,8 +69,7 @@ struct StudyPasses {
         runner.keep()
         let result = try runner.finish(state, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
-        let visited = min(Double(result.samples), (state.epochs * Double(run.rowCount)).rounded())
-        let rows = visited * (result.exchange?.appliedShare ?? 1)
+        let rows = min(Double(result.samples), (state.epochs * Double(run.rowCount)).rounded())
         return Pass(
             totals: totals, epochs: state.epochs, rows: rows, setUpSeconds: state.orderSeconds, end: end,
             figures: figures, result: result)

@@ -4,6 +4,8 @@ package import Measurement
 internal import Platform
 
 /// The verdict of a comparison. A contestant wins if Welch's test at the 5% level separates it from every other one.
+///
+/// A network is a condition, so contestants compete only with those on the same network.
 package struct RunVerdict: Encodable, Sendable {
     typealias Contestant = (label: String, summary: RunSummary)
 
@@ -19,15 +21,46 @@ package struct RunVerdict: Encodable, Sendable {
         var mean: Double { Double.mean(of: values) }
     }
 
+    /// A line for each network.
     let text: String
-    /// The winner's name; nil unless one contestant leads by more than the noise.
+    /// The winner's name; nil unless there is one network, and one contestant leads by more than the noise.
     private(set) var winner: String?
+    /// The verdict on each network; nil if there is only one.
+    private var networks: [RunVerdict]?
+    /// In `networks`: what tells this network from the others.
+    private var network: String?
 
     /// Compares contestants. Each element of `series` has one contestant's runs, one per seed. Returns nil for fewer
-    /// than two contestants.
-    package init?(of series: [[RunRecord]]) { self.init(series.map { ($0[0].variantName, RunSummary(ofAll: $0)) }) }
+    /// than two contestants on every network.
+    package init?(of series: [[RunRecord]]) {
+        let omitted = RunNetwork.settings(differingAmong: series.map { $0[0] })
+        self.init(series.map { ($0[0].variantName(without: omitted), RunSummary(ofAll: $0)) })
+    }
 
     init?(_ all: [Contestant]) {
+        let heats = all.grouped { RunNetwork(of: $0.summary.runs[0]) }
+        let conditions = heats.compactMap { RunNetwork(of: $0[0].summary.runs[0]) }
+        guard conditions.count > 1 else {
+            self.init(onOneNetwork: all)
+            return
+        }
+        let verdicts = heats.compactMap { heat -> RunVerdict? in
+            var verdict = RunVerdict(onOneNetwork: heat)
+            verdict?.network = RunNetwork(of: heat[0].summary.runs[0])?.name(among: conditions) ?? "no modelled network"
+            return verdict
+        }
+        if verdicts.isEmpty { return nil }
+        self.init(joining: verdicts)
+    }
+
+    private init(joining verdicts: [RunVerdict]) {
+        text = verdicts.map { "with \($0.network ?? ""), \($0.text)" }.joined(separator: "\n")
+        networks = verdicts
+    }
+
+    var lines: [String] { text.split(separator: "\n").map(String.init) }
+
+    private init?(onOneNetwork all: [Contestant]) {
         guard all.count > 1, let first = all.first?.summary.runs[0], first.points[0].loss.isFinite else { return nil }
         let whole = all.filter { $0.summary.runs[0].status != .interrupted }
         let isCutShort = whole.count < all.count || first.unfinished != nil

@@ -15,7 +15,9 @@ struct UnlikeMessages {
 
     init(of runs: [RunRecord]) {
         self.runs = runs.filter { $0.settings.workers > 1 && $0.exchange?.secondsPerMegabyte != nil }
-        dense = self.runs.filter { $0.exchange?.codec == nil && Self.shareOfSending($0) >= Self.smallestShare }
+        dense = self.runs.filter {
+            $0.exchange?.codec == nil && !$0.has(.omitsZeros) && Self.shareOfSending($0) >= Self.smallestShare
+        }
     }
 
     /// A sentence on the differences, with the options that remove them; nil if there are none.

@@ -8,9 +8,12 @@ extension RunRecord {
     /// The algorithm, followed by the values in `varied` that are not among its settings: `asgd, batch-size 8`.
     package var variantName: String { variantName(of: settings.algorithm) }
 
+    /// The same name without the values of some options.
+    func variantName(without omitted: Set<String>) -> String { variantName(of: settings.algorithm, without: omitted) }
+
     /// The same name for another algorithm with these values.
-    func variantName(of algorithm: String) -> String {
-        let values = (varied ?? [:]).filter {
+    func variantName(of algorithm: String, without omitted: Set<String> = []) -> String {
+        let values = (varied ?? [:]).filter { !omitted.contains($0.key) }.filter {
             settings.options?[$0.key] != nil || settings.algorithmSettings?[$0.key] == nil
         }
         return (algorithm + values.sorted { $0.key < $1.key }.map { ", \($0) \($1)" }.joined()).printable

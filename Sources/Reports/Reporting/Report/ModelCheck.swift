@@ -31,8 +31,7 @@ struct ModelCheck {
                     Self.ofClocks + ["tune", "tune-by", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch]
                         + [RunIdentity.methods])
                 identity?[.stepSize] = run.settings.stepSize
-                identity?[.collective] =
-                    run.exchange?.collective.flatMap { $0 == "own" ? nil : $0 } ?? run.identity?[.collective]
+                identity?[.collective] = run.exchange?.figures["collectiveOfSums"] ?? run.exchange?.collective
                 identity?[.codec] = run.exchange?.codec ?? run.identity?[.codec]
                 identity?[.batchSize] = "\(run.settings.batchSize)"
                 return identity

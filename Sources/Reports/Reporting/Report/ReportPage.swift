@@ -71,7 +71,7 @@ extension ReportFigures {
         guard verb != "staleness",
             let verdict = RunVerdict(groups.filter { !simulated.contains($0.label) }.map { ($0.label, $0.summary) })
         else { return "" }
-        return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
+        return verdict.lines.map { "<p class=\"verdict\">\(HTML.escaped($0.asTitle)).</p>\n" }.joined()
     }
 
     /// The verb that wrote the first record with runs.

@@ -28,7 +28,7 @@ struct SeriesName {
 
     private init(_ run: RunRecord, network: String?, options: [RunSettings.Part]) {
         algorithm = run.settings.algorithm
-        codec = run.exchange?.codec
+        codec = run.codecInName
         self.network = network
         self.options = options
         // A setting's value can have nested settings, as in `codec=qsgd:levels=4,bucket=64`. The record also stores
@@ -155,7 +155,10 @@ struct Series: Hashable {
 
 extension RunRecord {
     /// The algorithm with its settings, and the codec.
-    var algorithmLabel: String { settings.algorithm + (exchange?.codec.map { " " + $0 } ?? "") }
+    var algorithmLabel: String { settings.algorithm + (codecInName.map { " " + $0 } ?? "") }
+
+    /// The codec, unless it only comes with the chosen collective, which can change along a curve.
+    fileprivate var codecInName: String? { has(.choosesCollective) && has(.omitsZeros) ? nil : exchange?.codec }
 
     fileprivate func network(_ seconds: (Double) -> String) -> String? {
         if let file = exchange?.network { return file }

@@ -35,7 +35,7 @@ package struct ExperimentTable {
     private let showsExchange: Bool
     private let shared: SharedSettings
     /// The maximum number of lines in the short table of a sweep. If there are more, the table shows the runs that
-    /// reached the target first, or else those with the lowest loss.
+    /// reached the target first on their network, or else those with the lowest loss.
     private static let mostRows = 22
 
     /// `swept` has the names of the swept settings. With `showsExchange`, the table shows the cost of an iteration
@@ -53,8 +53,9 @@ package struct ExperimentTable {
         var shown = rows
         if !isDetailed && !swept.isEmpty && rows.count > Self.mostRows {
             let ranks = rows.enumerated().map { ($1.summary[.secondsToTarget]?.mean ?? .infinity, $1.loss, $0) }
-            shown = rows.indices.sorted { ranks[$0] < ranks[$1] }.prefix(Self.mostRows).sorted()
-                .map { rows[$0] }
+            let heats = rows.indices.sorted { ranks[$0] < ranks[$1] }.grouped { RunNetwork(of: rows[$0].runs[0]) }
+            let places = heats.flatMap { $0.enumerated() }.sorted { $0.offset < $1.offset }
+            shown = places.prefix(Self.mostRows).map(\.element).sorted().map { rows[$0] }
         }
         let columns = columns(of: shown, isDetailed: isDetailed)
         let table = TextTable(shown, columns.map(\.field))
@@ -115,15 +116,22 @@ package struct ExperimentTable {
 
     /// The lines above the table: the verdict, and any warnings about it.
     package var head: String {
-        let named = rows.map { row in
-            let values = swept.compactMap { name in row.swept[name].map { ", \(name) \($0)" } }
-            return (label: shared.removed(from: row.label) + values.joined(), summary: row.summary)
-        }
-        let lines =
-            [RunVerdict(named)?.text, RunWarnings.poorEnd(rows.flatMap(\.runs))].compactMap(\.self)
-            + RunWarnings.lines(named.map { ($0.label, RunWarnings.doubts(on: $0.summary.runs)) })
-            + RunWarnings.unfairDefaults(of: rows.map { $0.runs[0] })
+        let firsts = rows.map { $0.runs[0] }
+        let ofNetwork = RunNetwork.settings(differingAmong: firsts)
+        let verdict = RunVerdict(rows.map { (name(of: $0, without: ofNetwork), $0.summary) })
+        var lines = verdict?.lines ?? []
+        lines += [RunWarnings.poorEnd(rows.flatMap(\.runs))].compactMap(\.self)
+        lines += RunWarnings.lines(rows.map { (name(of: $0), RunWarnings.doubts(on: $0.runs)) })
+        lines += RunWarnings.unfairDefaults(of: firsts)
         return lines.map { $0.printable.wrapped() + "\n" }.joined()
+    }
+
+    /// The algorithm of a row, with its swept values.
+    private func name(of row: Row, without omitted: Set<String> = []) -> String {
+        let values = swept.filter { !omitted.contains($0) }.compactMap { name in
+            row.swept[name].map { ", \(name) \($0)" }
+        }
+        return shared.removed(from: row.label) + values.joined()
     }
 
     /// The columns that say what was run.

@@ -137,25 +137,14 @@ enum RunWarnings {
 
     /// The warnings about defaults that could decide a comparison of algorithms.
     static func unfairDefaults(of runs: [RunRecord]) -> [String] {
-        [untunedSteps(of: runs), slowRing(in: runs), UnlikeMessages(of: runs).text].compactMap(\.self)
+        [untunedSteps(of: runs), freeCoding(in: runs), UnlikeMessages(of: runs).text].compactMap(\.self)
     }
 
-    /// Warns if the ring AllReduce handicaps some algorithms. A ring takes 2 (N - 1) latencies, which is needlessly
-    /// slow for a small model.
-    private static func slowRing(in runs: [RunRecord]) -> String? {
-        let rings = runs.filter { $0.has(.sumsOnRing) }
-        let isHandicap = rings.contains { run in
-            guard run.settings.workers > 3, run.settings.options?[Setting.collective.name] == nil,
-                run.varied?[Setting.collective.name] == nil, let exchange = run.exchange,
-                exchange.codec == nil || run.has(.omitsZeros),
-                let latency = exchange.latencySeconds, let perMegabyte = exchange.secondsPerMegabyte
-            else { return false }
-            let waiting = latency * exchange.messagesPerIteration / Double(run.settings.workers)
-            let sending = perMegabyte * exchange.bytesPerIteration / 1e6 / Double(run.settings.workers)
-            return waiting > max(2 * sending, exchange.secondsPerIteration / 3)
-        }
-        guard isHandicap, rings.count < runs.count else { return nil }
-        return "latency slows ring-allreduce down; try \(Setting.collective) recursive-doubling"
+    /// Says that coding takes no time in all runs, because one codec declares none.
+    private static func freeCoding(in runs: [RunRecord]) -> String? {
+        guard let codec = runs.first(where: { $0.has(.lacksCodecTime) })?.exchange?.codec else { return nil }
+        return
+            "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) measured times all codecs"
     }
 
     /// The warning that a comparison of algorithms has default step sizes that no search has found, as those of own

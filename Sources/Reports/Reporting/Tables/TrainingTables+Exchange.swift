@@ -58,9 +58,7 @@ extension TrainingTables {
             line += ", codecs of one worker took \(Quantity.seconds(seconds))"
         }
         if let ratio = figures.compressionRatio { line += "; compression ratio \(Quantity.number(ratio, digits: 3))" }
-        if let dropped = figures.droppedGradients, let share = figures.droppedShare {
-            line += "; \(Quantity.grouped(dropped)) gradients dropped (\(Quantity.percent(share)))"
-        }
+        if let drops = drops(figures) { line += "; " + drops }
         return line
     }
 
@@ -72,8 +70,14 @@ extension TrainingTables {
 
     /// The lines below a table of runs: notes on each algorithm, and what seconds mean.
     public static func notes(below records: [RunRecord]) -> String {
-        SeedNotes.lines(on: records) { [$0.exchange?.note, lag(of: $0)] } + rounds(among: records)
-            + (records.first?.exchange.map { clock($0) + "\n" } ?? "")
+        SeedNotes.lines(on: records) { [$0.exchange?.note, $0.exchange.flatMap(drops), lag(of: $0)] }
+            + rounds(among: records) + (records.first?.exchange.map { clock($0, among: records) + "\n" } ?? "")
+    }
+
+    /// The gradients that went into no update; nil if there were none.
+    private static func drops(_ figures: RunRecord.Exchange) -> String? {
+        guard let dropped = figures.droppedGradients, dropped > 0, let share = figures.droppedShare else { return nil }
+        return "\(Quantity.grouped(dropped)) gradients dropped (\(Quantity.percent(share)))"
     }
 
     /// A line for tables in which some algorithms count rounds of a server, and others count steps.
@@ -130,8 +134,9 @@ extension TrainingTables {
         return "\n" + table.rendered() + rest
     }
 
-    /// Whether seconds are real or simulated, and the times that the modelled clock charges.
-    static func clock(_ figures: RunRecord.Exchange) -> String {
+    /// Whether seconds are real or simulated, and the times that the modelled clock charges. The time of coding is that
+    /// of all codecs among the `compared` runs.
+    static func clock(_ figures: RunRecord.Exchange, among compared: [RunRecord] = []) -> String {
         let stragglers = figures.straggler.map { "; stragglers \($0.printable)" } ?? ""
         guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {
             if figures.clock == "mpi" { return "seconds are real time, over MPI" }
@@ -146,15 +151,20 @@ extension TrainingTables {
             line += "; a minibatch takes \(Quantity.seconds(compute))"
             line += figures.computeWasMeasured ? ", measured on this machine" : ""
         }
-        switch figures.codecTime {
-        case "none": line += "; coding takes no time"
-        case "measured": line += "; coding takes the time measured on this machine"
-        case let seconds? where figures.pricedParameters == nil:
-            line += "; coding takes \(Double(seconds).map { Quantity.seconds($0) } ?? seconds) per megabyte of floats"
-        case _: break
+        let ofCodecs = compared.filter { !$0.has(.omitsZeros) }.compactMap(\.exchange?.codecTime)
+        let times = ofCodecs.isEmpty ? [figures.codecTime].compactMap(\.self) : ofCodecs
+        let seconds = times.compactMap { Double($0) }.sorted()
+        let isFree = !times.isEmpty && times.allSatisfy { $0 == "none" }
+        if isFree {
+            line += "; coding takes no time"
+        } else if times.contains("measured") {
+            line += "; coding takes the time measured on this machine"
+        } else if !seconds.isEmpty && figures.pricedParameters == nil {
+            let ends = [seconds[0], seconds[seconds.count - 1]].map { Quantity.seconds($0) }.distinct
+            line += "; coding takes \(ends.joined(separator: " to ")) per megabyte of floats"
         }
         if let priced = figures.pricedParameters {
-            line += "; " + (figures.codecTime == "none" ? "messages" : "messages and coding")
+            line += "; " + (isFree ? "messages" : "messages and coding")
             line += " take as long as for a model of "
             line += "\(Quantity.grouped(priced)) parameters"
         }

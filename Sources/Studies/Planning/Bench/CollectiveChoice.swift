@@ -17,11 +17,12 @@ extension BenchmarkRequest {
 
     var hasInput: Bool { input != nil || !inputNames.isEmpty }
     /// Whether the user asks which exchange suits a gradient, an error or some bandwidths.
-    var asksForChoice: Bool { hasInput || maxError != nil || networks.count > 1 }
+    var asksForChoice: Bool { asksAboutGradient || networks.count > 1 }
+    var asksAboutGradient: Bool { hasInput || maxError != nil }
 
     /// The collectives with their codecs.
     func sweptCollectives(for gradient: ExchangedGradient) throws(InputError) -> [SweptCollective] {
-        let wantsCodecs = codecs.isEmpty && collectives.isEmpty && (hasInput || maxError != nil)
+        let wantsCodecs = codecs.isEmpty && collectives.isEmpty && asksAboutGradient
         let defaults = Self.usualCodecs + (maxError == 0 ? [NonzerosCodec.facts.name] : [])
         let named =
             wantsCodecs

@@ -7,7 +7,7 @@ import Messaging
 import Platform
 import Reporting
 package import SwitchModel
-import Theory
+import Training
 
 /// What a benchmark of collectives measures.
 struct CollectivePlan {
@@ -34,10 +34,9 @@ struct CollectivePlan {
     let timesCodecs: Bool
     /// Whether the switch model prices the exchanges that it can, so that they need not run.
     private let isPriced: Bool
-    /// Whether AllReduces are priced as steps of training, because the answer recommends one for it.
-    private var isBackToBack: Bool {
-        isPriced && !hasRandomDelays && collectives.contains(where: \.isCompressedAllReduce)
-    }
+    /// Whether AllReduces are priced as steps of training, because the question is about a gradient. The lists of
+    /// contestants and of bandwidths play no part, so that a row has the same time next to any other.
+    private var isBackToBack: Bool { isPriced && !hasRandomDelays && request.asksAboutGradient }
     private var rounds: Int { request.rounds(usual: usualRounds) }
     /// The number of messages that one round of the benchmark sends on a modelled clock. `modelledSeconds` is the
     /// duration of that round.

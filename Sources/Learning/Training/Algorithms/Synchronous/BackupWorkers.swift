@@ -34,7 +34,7 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
     public var serverEnds: Bool { true }
     public var gradientsTaken: Int? { take }
-    public var exchange: ExchangeShape { fastest.exchange(sendsLists: listedRows != nil) }
+    public var exchange: ExchangeShape { fastest.exchange(sendsLists: listedRows != nil, mayDrop: true) }
 
     public struct State {
         let traffic: any RoundTraffic
@@ -52,6 +52,7 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
             return count == take
         } step: { step in
             worker.descend(step.size, share: 1 / Float(take))
+            for _ in take..<worker.workers { worker.recordDropped() }
             count = 0
         }
     }

@@ -32,9 +32,7 @@ final class ListRounds: @unchecked Sendable {
     init?(_ rounds: Rounds, for run: RunPlan) throws(InputError) {
         let federation = rounds.federation
         let options = run.options
-        // A modelled clock can only time a codec that runs.
-        let timesCodec = run.hasPorts && options.clock.codecTime != .none
-        guard run.hasLargeModel, run.omitsZeros, run.reducerSettings.isEmpty, !timesCodec,
+        guard run.hasLargeModel, run.omitsZeros, run.reducerSettings.isEmpty, !run.timesNonzeros,
             options.clock.processes == nil, options.stepRule.weightDecay == 0, federation.hasPlainSteps,
             let rows = run.listedRows(listing: Int(federation.minibatchesPerRound))
         else { return nil }

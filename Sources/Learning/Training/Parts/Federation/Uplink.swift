@@ -45,7 +45,7 @@ final class Uplink: @unchecked Sendable {
             guard let codec else { return nil }
             return try CompressedUpload(
                 codec: codec, hasFeedback: hasFeedback, elements: d, slots: slots, number: number, seed: options.seed,
-                codecTime: options.clock.codecTime)
+                codecTime: run.codecTime(of: codec))
         }
         seatEnds = try (0..<seats).map { seat throws(InputError) in try end(seat, slots: parts) }.compactMap(\.self)
         serverEnd = try end(seats, slots: 0)

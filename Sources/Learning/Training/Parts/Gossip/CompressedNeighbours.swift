@@ -48,7 +48,7 @@ public struct CompressedNeighbours: Sendable {
     private func messages(rank: Int) throws(InputError) -> CompressedGossip {
         try CompressedGossip(
             codec: codec, hasFeedback: hasFeedback, elements: plan.problem.parameterCount, rank: rank,
-            workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
+            workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
     }
 
     public func prepare(_ worker: RankWorker) throws(InputError) { worker.coded = try messages(rank: worker.rank) }

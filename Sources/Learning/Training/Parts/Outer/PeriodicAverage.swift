@@ -20,8 +20,13 @@ public struct PeriodicAverage: Sendable {
     let reducer: any Reducer
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        try self.init(&settings, parts: 1, for: run)
+    }
+
+    /// The same for a model that is averaged in this many `parts`.
+    init(_ settings: inout NamedSettings, parts: Int, for run: RunPlan) throws(InputError) {
         let period = try settings.integer("period", default: 8, in: 1...1_000_000)
-        self.init(period: period, reducer: try run.reducerOfRounds())
+        self.init(period: period, reducer: try run.reducerOfRounds(parts: parts))
     }
 
     init(period: Int, reducer: any Reducer) {

@@ -16,18 +16,21 @@ struct CompressedMean: Reducer {
     private var hasFeedback: Bool { way.hasFeedback }
     /// Whether the codec compresses a whole model layer by layer, using the shapes of its tensors.
     private let usesLayers: Bool
+    /// See `PlainSum.isChosen`.
+    private let isChosen: Bool
     private let plan: RunPlan
     private var elements: Int
 
     /// Throws if the codec does not suit the collective.
     init(
         _ codec: CodecConfiguration, by route: ExchangeRoute, in hierarchy: Hierarchy? = nil, hasFeedback: Bool,
-        for plan: RunPlan
+        isChosen: Bool = false, for plan: RunPlan
     ) throws(InputError) {
         let layered = try plan.layered(codec)
         way = CompressedExchange(layered ?? codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
         usesLayers = layered != nil
         elements = plan.problem.parameterCount
+        self.isChosen = isChosen
         self.plan = plan
         if collective == .natural { _ = try average(rank: 0) }
     }
@@ -45,7 +48,7 @@ struct CompressedMean: Reducer {
     private func average(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
             way, elements: elements, rank: rank,
-            workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
+            workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
     }
 
     var compressed: CompressedMean? { self }
@@ -104,6 +107,7 @@ struct CompressedMean: Reducer {
 
     private func shape(isPush: Bool, then rest: [any RankPrograms]) -> ExchangeShape {
         var shape = ExchangeShape(name: way.route.name, pattern: way.route.pattern)
+        shape.chosenCollective = isChosen ? way.route.name : nil
         if case .hierarchical = way.route { shape.pairs = 2 * plan.workers }
         shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true

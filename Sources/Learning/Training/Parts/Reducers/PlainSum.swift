@@ -8,13 +8,16 @@ internal import SwitchModel
 /// The sum of whole vectors, by one of the AllReduce algorithms or by the hierarchical exchange.
 struct PlainSum: Reducer, Reduction {
     let collective: SumCollective
+    /// Whether the run has chosen `collective` for its modelled network.
+    let isChosen: Bool
     private let elements: Int
     /// The number of workers, N.
     let terms: Int
     var isExact: Bool { true }
 
-    init(_ collective: SumCollective, for plan: RunPlan) {
+    init(_ collective: SumCollective, isChosen: Bool = false, for plan: RunPlan) {
         self.collective = collective
+        self.isChosen = isChosen
         elements = plan.problem.parameterCount
         terms = plan.workers
     }
@@ -23,7 +26,11 @@ struct PlainSum: Reducer, Reduction {
 
     func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
 
-    var exchange: ExchangeShape { shape(elements: elements) }
+    var exchange: ExchangeShape {
+        var shape = shape(elements: elements)
+        shape.chosenCollective = isChosen ? name : nil
+        return shape
+    }
 
     func shape(elements: Int) -> ExchangeShape {
         let workers = terms

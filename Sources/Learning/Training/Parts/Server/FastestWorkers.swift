@@ -19,11 +19,12 @@ struct FastestWorkers {
 
     func ranks(workers: Int) -> Int { workers + 1 }
 
-    func exchange(sendsLists: Bool) -> ExchangeShape {
+    func exchange(sendsLists: Bool, mayDrop: Bool) -> ExchangeShape {
         var shape = ExchangeShape(
             name: "fastest-workers", pattern: .parameterServer,
             bytes: Communicator.numberedBytes(of: plan.problem.parameterCount))
         shape.sendsLists = sendsLists && !plan.hasPorts
+        shape.mayDrop = mayDrop
         return shape
     }
 

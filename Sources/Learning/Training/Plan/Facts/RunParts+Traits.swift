@@ -1,7 +1,6 @@
 // Collects the facts that a run's parts state for its record. The coordinator's thread uses this code.
 
 internal import Measurement
-internal import SwitchModel
 
 extension RunParts {
     var traits: Set<RunTrait> {
@@ -12,8 +11,9 @@ extension RunParts {
             let exchange = plan.exchange
             if plan.algorithm.largestStaleness != nil { traits.insert(.boundsStaleness) }
             if exchange.hasServer { traits.insert(.hasServer) }
-            if exchange.pattern == .ringAllReduce { traits.insert(.sumsOnRing) }
-            if exchange.coding?.omitsZeros == true { traits.insert(.omitsZeros) }
+            if exchange.chosenCollective != nil { traits.insert(.choosesCollective) }
+            if exchange.coding?.omitsZeros ?? (exchange.sendsLists && run.hasPorts) { traits.insert(.omitsZeros) }
+            if exchange.coding != nil && run.options.lacksCodecTime { traits.insert(.lacksCodecTime) }
         }
         return traits
     }

@@ -19,7 +19,7 @@ public struct ClockOptions: Sendable {
     /// Whether unsupported padding, stragglers or timelines cause an error. Otherwise they are ignored.
     package var isStrict = false
     /// The time that a modelled clock charges for encoding and decoding.
-    public var codecTime: CodecTime = .none
+    public var codecTime: CodecTime = .declared
     /// The seconds that a modelled clock charges for fetching the model and a minibatch (Figures 2.1 to 2.3 of the
     /// book).
     public var fetchSeconds = 0.0
@@ -27,7 +27,7 @@ public struct ClockOptions: Sendable {
     public var updateSeconds = 0.0
     /// The clock charges messages and their coding as if the model had this many parameters; nil for the actual number.
     public private(set) var pricedParameters: Int?
-    /// The factor on the time that a byte takes on the network; `price` changes it.
+    /// The factor on the time that a byte takes on the network and in a codec; `scaleMessages` changes it.
     private(set) var messageScale = 1.0
     /// The processes among which the ranks are divided; nil if all ranks run in this process. With several processes,
     /// `kind` must be native.
@@ -43,6 +43,9 @@ public struct ClockOptions: Sendable {
     /// The value of `--clock`.
     var name: String { processes == nil ? kind.name : "mpi" }
 
+    /// `computeSeconds`, unless it depends on the machine.
+    var givenComputeSeconds: Double? { computeWasMeasured ? nil : computeSeconds }
+
     /// The time to which real threads pad each gradient; nil if they do not.
     var paddedSeconds: Double? { sendsMessages || computeSeconds == 0 ? nil : computeSeconds }
 
@@ -56,16 +59,21 @@ public struct ClockOptions: Sendable {
     ///
     /// Can be called once, and only with a modelled clock.
     public mutating func price(_ parameters: Int, as priced: Int) throws(InputError) {
-        guard let cost = kind.cost, pricedParameters == nil, (1...1_000_000_000_000).contains(priced) else {
+        guard kind.isModel, pricedParameters == nil, (1...1_000_000_000_000).contains(priced) else {
             throw InputError(
                 at: .asParameters, found: "\(priced) with \(Setting.clock) \(kind.name)",
                 expected: "1 to 1e12, with \(Setting.clock) virtual or wall")
         }
-        messageScale = Double(priced) / Double(parameters)
         pricedParameters = priced
-        let scaled = try cost.scalingTransfers(by: messageScale)
+        try scaleMessages(by: Double(priced) / Double(parameters))
+    }
+
+    /// Makes a byte take `factor` times as long to send, to encode and to decode on a modelled clock.
+    package mutating func scaleMessages(by factor: Double) throws(InputError) {
+        guard let scaled = try kind.cost?.scalingTransfers(by: factor) else { return }
+        messageScale *= factor
         kind = kind.isVirtual ? .virtual(scaled) : .wall(scaled)
-        if case .perMegabyte(let seconds) = codecTime { codecTime = .perMegabyte(seconds: seconds * messageScale) }
+        if case .perMegabyte(let seconds) = codecTime { codecTime = .perMegabyte(seconds: seconds * factor) }
     }
 
     /// The upper limit, in seconds, for a computation, a latency, and the time to transfer or encode a megabyte. With
@@ -163,9 +171,12 @@ extension ClockOptions {
         return DeclaredSetting.Value(text: "trace:" + RunIdentity.file, checksums: [checksum])
     }
 
-    private var canonicalCodecTime: String? {
-        switch codecTime {
-        case .none: nil
+    private var canonicalCodecTime: String? { canonical(codecTime) }
+
+    /// The value of a time in an identity; nil if coding is free, or if its time depends on the codec.
+    func canonical(_ time: CodecTime) -> String? {
+        switch time {
+        case .none, .declared: nil
         case .measured: "measured"
         case .perMegabyte(let seconds): RunIdentity.number(seconds / messageScale)
         }

@@ -1,5 +1,6 @@
 // Checks a run, and finds what it needs before it starts. The coordinator's thread uses this code.
 
+internal import Collectives
 internal import Messaging
 package import Platform
 
@@ -15,6 +16,8 @@ package struct RunNeeds: Sendable {
     package let collective: String?
     /// How messages are compressed; nil if they are not.
     package private(set) var coding: MessageCoding?
+    /// The defaults that follow from the modelled network or from the codec, as an identity spells them.
+    package private(set) var resolved: [Setting: String] = [:]
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
     /// The bytes that the extra runs of a study take in addition to `bytes`.
@@ -70,6 +73,8 @@ package struct RunNeeds: Sendable {
             if case .vectors = own.store ?? .vectors {
                 hasDenseSteps = problem.hasSparseGradients && own.listedRows == nil
             }
+            resolved[.collective] = own.exchange.chosenCollective
+            resolved[.codecTime] = options.clock.canonical(plan.run.codecTime(of: own.exchange.coding?.codec))
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
             updates = own.counting == nil ? own.steps.total : nil
         }

@@ -23,16 +23,14 @@ struct ExchangeTally {
         guard state.updates > 0 else { return figures }
         let iterations = Double(state.updates)
         figures.secondsPerIteration = state.seconds / iterations
-        let dropped = workers.reduce(0) { $0 + $1.recorder.dropped + $1.recorder.collected(at: state.updates) }
+        let dropped = dropped(in: state.updates)
         if plan.exchange.mayDrop || plan.counting != nil && dropped > 0 {
             let used =
                 plan.counting == nil
-                ? iterations * Double(plan.algorithm.gradientsPerUpdate)
-                : Double(plan.work.visited / plan.run.options.batchSize)
+                ? usedGradients(in: state.updates) : Double(plan.work.visited / plan.run.options.batchSize)
             figures.droppedGradients = dropped
             figures.droppedShare = Double(dropped) / (Double(dropped) + used)
         }
-        figures.appliedShare = appliedShare(iterations: iterations)
         figures.faults = faultFigures
         let traffic = traffic
         figures.bytesPerIteration = Double(traffic.bytes) / iterations
@@ -47,15 +45,24 @@ struct ExchangeTally {
         return figures
     }
 
-    private func appliedShare(iterations: Double) -> Double? {
-        guard plan.counting == nil, plan.federation == nil, let taken = plan.algorithm.gradientsTaken else {
-            return nil
-        }
-        // The steps that a worker sits out are not among the samples.
-        let skipped = workers.reduce(0) { $0 + $1.stoppedSteps }
-        let begun = iterations * Double(plan.steps.gradients) - Double(skipped)
-        let applied = iterations * Double(taken)
-        return applied < begun ? applied / begun : nil
+    /// The rows whose gradients have gone into the first `updates` updates. For an own loop, it is the rows of all
+    /// gradients that it began and did not drop.
+    func samples(in updates: UInt64) -> UInt64 {
+        if plan.counting != nil { return UInt64(plan.work.begun) }
+        if plan.federation != nil { return UInt64(plan.work.visited) }
+        return UInt64(usedGradients(in: updates) * Double(plan.run.options.batchSize))
+    }
+
+    private func dropped(in updates: UInt64) -> UInt64 {
+        workers.reduce(0) { $0 + $1.recorder.dropped + $1.recorder.collected(at: updates) }
+    }
+
+    private func usedGradients(in updates: UInt64) -> Double {
+        // A step of all workers lacks the gradients that it drops. An update of a window waits for others instead.
+        let missing = workers.reduce(0) { $0 + $1.stoppedSteps } + (plan.steps.areUpdates ? 0 : dropped(in: updates))
+        let taken = plan.algorithm.gradientsTaken ?? plan.steps.gradients
+        let arrived = Double(updates) * Double(plan.steps.gradients) - Double(missing)
+        return max(0, min(arrived, Double(updates) * Double(taken)))
     }
 
     /// The effects of the injected faults; nil if the run injects none.

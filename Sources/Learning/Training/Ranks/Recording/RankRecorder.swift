@@ -36,12 +36,10 @@ final class RankRecorder {
         let batchSize = plan.run.options.batchSize
         let (variesBy, hasExactTime) = plan.variation(figures)
         let policy = (ranks.threads ?? ranks.evaluators).placement.rule
-        let skipped = ranks.workers.reduce(0) { $0 + $1.stoppedSteps } * UInt64(batchSize)
         return RunnerResult(
             parameters: kept, placement: (policy.description, Array(repeating: nil, count: plan.rankCount)),
             workers: plan.run.workers, batchSize: batchSize,
-            samples: plan.counting.map { _ in UInt64(plan.work.begun) } ?? UInt64(
-                plan.visitedRows(after: state.updates)) - skipped, variesBy: variesBy,
+            samples: exchange.samples(in: state.updates), variesBy: variesBy,
             hasExactTime: hasExactTime, staleness: staleness.summary(updates: state.updates, isMean: own != nil),
             exchange: figures, updateLog: [])
     }

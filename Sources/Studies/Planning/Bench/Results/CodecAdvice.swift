@@ -4,11 +4,12 @@ package import Collectives
 import Platform
 import Reporting
 
-/// The words for the alternative to a codec that drops coordinates.
+/// The words for the alternative to a codec that hampers Adam.
 package enum AdamAdvice {
-    /// Introduces the best contestant that keeps all coordinates.
+    /// Introduces the best contestant that suits Adam.
     package static let lead = "for Adam and its relatives"
-    package static let reason = "Adam gains less per step if a codec drops coordinates, as top-k does."
+    package static let reason =
+        "Adam gains less per step if a codec drops coordinates, as top-k does, or their sizes, as sign does."
 }
 
 extension CodecTime {

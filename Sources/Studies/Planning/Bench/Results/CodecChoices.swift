@@ -72,7 +72,7 @@ struct CodecChoices {
         }
         self.totals = totals
         all = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worst.error)
-        let keeping = right.filter { !$0.configuration.dropsCoordinates }
+        let keeping = right.filter { !$0.configuration.hampersAdam }
         forAdam = Self.choices(among: keeping, for: totals[0], largestError: largestError, by: \.worst.error)
         withoutTiny = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worstOfLarge)
     }
@@ -180,9 +180,9 @@ struct CodecChoices {
     /// For each bandwidth, the choice of the better algorithm. Of equal ones, it is the first.
     private var recommended: [Choice] { Self.recommended(among: all) }
 
-    /// The recommendation for Adam, if the codec of `choice` drops coordinates; otherwise nil.
+    /// The recommendation for Adam, if the codec of `choice` hampers Adam; otherwise nil.
     private func alternative(to choice: Choice) -> Choice? {
-        guard total(of: choice)?.configuration.dropsCoordinates == true else { return nil }
+        guard total(of: choice)?.configuration.hampersAdam == true else { return nil }
         return Self.recommended(among: forAdam).first { $0.bitsPerSecond == choice.bitsPerSecond }
     }
 

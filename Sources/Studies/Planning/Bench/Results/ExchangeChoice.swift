@@ -5,7 +5,7 @@ import Collectives
 import Compression
 import Measurement
 import Reporting
-import Theory
+import Training
 
 /// The recommended AllReduce, and those that it is compared with.
 struct ExchangeChoice: JSONRecord {
@@ -14,7 +14,7 @@ struct ExchangeChoice: JSONRecord {
     let plain, half: CollectiveRow?
     /// The best that the user can do without converting the gradient.
     let baseline: CollectiveRow?
-    /// The best exchange that keeps all coordinates; nil if `best` does.
+    /// The best exchange that suits Adam; nil if `best` does.
     let forAdam: CollectiveRow?
     /// See `Recommendation.fasterExcluded`.
     let fasterExcluded: CollectiveRow?
@@ -36,9 +36,9 @@ struct ExchangeChoice: JSONRecord {
         else { return nil }
         best = found.best
         fasterExcluded = found.fasterExcluded
-        let keeping = allowed.filter { $0.algorithm.codec?.dropsCoordinates != true }
+        let keeping = allowed.filter { $0.algorithm.codec?.hampersAdam != true }
         let other = Recommendation(among: keeping, excluded: [], seconds: \.done.p50Seconds, error: \.rankedError)
-        forAdam = found.best.algorithm.codec?.dropsCoordinates == true ? other?.best : nil
+        forAdam = found.best.algorithm.codec?.hampersAdam == true ? other?.best : nil
         self.plain = plain
         half = ranked.first { $0.algorithm.codec?.hasHalfFloats == true }
         baseline = allowed.first { $0.algorithm.codec == nil || $0.sendsInputAsStored }

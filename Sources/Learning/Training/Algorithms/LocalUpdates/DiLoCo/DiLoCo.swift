@@ -28,11 +28,12 @@ public struct DiLoCo: StatefulAlgorithm {
     private let fragments: Fragments?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        average = try PeriodicAverage(&settings, for: run)
+        let d = run.problem.parameterCount
+        average = try PeriodicAverage(&settings, parts: Fragments.count(in: settings, parameters: d), for: run)
         let defaults = OuterStep.Defaults(optimizer: "nesterov", size: 0.7, names: (nil, "step", "momentum"))
         outer = try OuterStep(&settings, defaults, for: run)
         whole = SharedOuterAverage.Maker(outer, dividesByStepSize: false, for: run)
-        fragments = try Fragments(&settings, average, parameters: run.problem.parameterCount)
+        fragments = try Fragments(&settings, average, parameters: d)
     }
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }

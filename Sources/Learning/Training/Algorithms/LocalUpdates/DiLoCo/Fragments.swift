@@ -29,6 +29,12 @@ struct Fragments: Sendable {
     /// Whether this differs from plain diloco.
     let isStreaming: Bool
 
+    /// F, the number of ranges that the settings ask for.
+    static func count(in settings: NamedSettings, parameters d: Int) throws(InputError) -> Int {
+        var settings = settings
+        return try settings.integer("fragments", default: 1, in: 1...d)
+    }
+
     /// Reads the settings of streaming DiLoCo. Returns nil if none of them is given.
     init?(_ settings: inout NamedSettings, _ average: PeriodicAverage, parameters d: Int) throws(InputError) {
         let count = try settings.integer("fragments", default: 0, in: 1...d)

@@ -51,7 +51,7 @@ public struct GradientCoding: StatefulAlgorithm {
 
     public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
     public var serverEnds: Bool { true }
-    public var exchange: ExchangeShape { fastest.exchange(sendsLists: false) }
+    public var exchange: ExchangeShape { fastest.exchange(sendsLists: false, mayDrop: take != nil) }
 
     public func partitions(rank: Int, of ranks: Int, workers: Int) -> [Int] {
         rank < workers ? code.partitions(of: rank) : []
@@ -135,6 +135,7 @@ public struct GradientCoding: StatefulAlgorithm {
                 for (i, number) in zip(places, numbers) { sum.add(Float(number), times: sums[i]) }
             }
             worker.descend(step.size, share: 1 / Float(covered))
+            for _ in covered..<plan.workers { worker.recordDropped() }
             total += covered
             if take != nil { state.coveredShare = Double(total) / (Double(step.t + 1) * Double(plan.workers)) }
             groups.removeAll(keepingCapacity: true)

@@ -1,17 +1,16 @@
-// Finds the fastest AllReduce without a codec. The advice and the benchmarks compare codecs with it.
+// Finds the fastest AllReduce without a codec. Training uses it, and advice and benchmarks compare codecs with it.
 
 package import Collectives
 package import Compression
 package import Platform
 package import SwitchModel
-internal import Training
 
 /// An AllReduce of floats that training can use on a modelled network.
 package struct PlainExchange {
     /// The name for `--collective`.
     package let name: String
     private let workers: Int
-    private let sum: SumCollective
+    let sum: SumCollective
 
     /// Times within this factor differ only by rounding.
     private static let rounding = 1 + 1e-6
@@ -39,12 +38,20 @@ package struct PlainExchange {
         -> PlainExchange
     {
         let cost = cost.placingServers(after: workers)
-        let all = all(workers: workers, over: cost)
-        let alone = all.map { $0.seconds(floats: floats, over: cost, computing: nil) }
+        return fastest(among: all(workers: workers, over: cost), computing: computing) {
+            $0.seconds(floats: floats, over: cost, computing: $1)
+        }
+    }
+
+    /// The same among `all`, whose times `seconds` returns.
+    static func fastest(
+        among all: [PlainExchange], computing: Double?, seconds: (PlainExchange, _ computing: Double?) -> Double
+    ) -> PlainExchange {
+        let alone = all.map { seconds($0, nil) }
         guard let computing, let least = alone.min() else { return all[indexOfFastest(alone)] }
         // No exchange ends before all workers have begun it, so overlap saves at most half of the time.
         let close = zip(all, alone).filter { $1 <= 2 * least }.map(\.0)
-        return close[indexOfFastest(close.map { $0.seconds(floats: floats, over: cost, computing: computing) })]
+        return close[indexOfFastest(close.map { seconds($0, computing) })]
     }
 
     /// The fastest plain AllReduce for what a codec makes of `floats` elements. The codec must be summable.
@@ -65,7 +72,7 @@ package struct PlainExchange {
         return seconds.firstIndex { $0 <= rounding * least } ?? 0
     }
 
-    private func seconds(floats: Int, over cost: NetworkCost, computing: Double?) -> Double {
+    func seconds(floats: Int, over cost: NetworkCost, computing: Double?) -> Double {
         let megabytes = Double(floats) * 4e-6
         if let pattern = sum.pattern, cost.links == nil, computing == nil || pattern.isEven(workers: workers) {
             return pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds
