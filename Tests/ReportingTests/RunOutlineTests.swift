@@ -29,7 +29,6 @@ import Testing
                 + "warm-up 0.75 epochs, seed 77; started from the model first.model",
             "step size|0.125; from theorem 4.2.2",
             "workers|2",
-            "note|threads raced, so the same seed gives slightly different results",
             "exchange|server, codec sign with error feedback",
             "iteration|3.30 ms (predicted 2.90 ms), 2.00 KiB in 6.5 messages; compression ratio 28.4; "
                 + "250 gradients dropped (10.0%)",
@@ -82,7 +81,6 @@ import Testing
                 "algorithm|sgd, batch size 1, optimizer adam, warm-up 3 steps, seed 1",
                 "step size|0.5; a line search can halve it",
                 "workers|1",
-                "note|one thread replayed a recorded order of updates",
             ])
     }
 

@@ -20,13 +20,9 @@ extension VariantData {
         }
         notes +=
             partitionNotes(on: runs) + runs.compactMap(feedbackNote)
-            + [batchSizeNote(runs), fewRowsNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(
+            + [fewRowsNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(
                 \.self)
         notes += runs.compactMap { start?.note(onContinuingWith: chosenOptimizer(of: $0)) }.distinct
-        if request.hasWeightDecayAsPenalty {
-            notes.append(
-                "on sparse rows, \(Setting.weightDecay) is applied as \(Setting.l2), which spares the intercept")
-        }
         if runs.contains(where: { $0.options.order == .blocks }), rows.problem.isSortedByLabel {
             notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better"
@@ -40,13 +36,6 @@ extension VariantData {
         guard let coding = run.needs.coding, coding.overwhelmsFeedback else { return nil }
         return "\(run.options.algorithm.name) can diverge with \(coding.name), whose error is about as large as the "
             + "vector or larger; error feedback needs a codec with a smaller error, such as top-k"
-    }
-
-    /// A note if the default batch size had to be reduced for small data; nil otherwise.
-    private func batchSizeNote(_ runs: [PreparedRun]) -> String? {
-        guard let options = runs.first(where: { $0.options.derived.shareOfUsualBatch < 1 })?.options else { return nil }
-        let usual = request.defaults(on: kind).batchSize(of: options.algorithm)
-        return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
     }
 
     /// A note if some workers cannot have a row of their own; nil otherwise.

@@ -94,9 +94,6 @@ package struct VariantRequest {
     /// For tables: the name of the series, its swept values, and the settings given to this series alone.
     package var names: (label: String?, swept: [String: String], own: [String: String]) = (nil, [:], [:])
 
-    /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
-    private(set) var hasWeightDecayAsPenalty = false
-
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64], purpose: RunPurpose) {
         self.purpose = purpose
         self.data = data
@@ -136,7 +133,6 @@ package struct VariantRequest {
         request.algorithms.restoreHogwild()
         request.data.l2 = (data.l2 ?? 0) + commonOptions.stepRule.weightDecay
         request.commonOptions.stepRule.weightDecay = 0
-        request.hasWeightDecayAsPenalty = commonOptions.stepRule.weightDecay > 0
         return request
     }
 

@@ -15,10 +15,11 @@ import Training
     @Test(arguments: ["gradient-aggregation", "local-sgd", "ad-psgd", "dsgd"])
     func `with 64 workers, 5 epochs are about 5 passes over 150 rows`(algorithm: String) throws {
         let outcome = try workspace.relaxed(
-            "train rows --algorithm \(algorithm) --workers 64 --order shuffled --clock virtual --compute 1ms --json -")
+            "train rows --algorithm \(algorithm) --workers 64 --epochs 5 --order shuffled --clock virtual --compute 1ms --json -"
+        )
         let passes = try #require(try decode(Record.self, outcome.output).points.last).epoch
         #expect((4...5.5).contains(passes))
-        #expect(outcome.errors.contains("the batch size is 2 instead of 64"))
+        #expect(try StoredRun.all(in: outcome.output)[0]["settings.batchSize"] == 2)
     }
 
     @Test func `ad-psgd on a network shortens its default step with its default batch`() throws {
@@ -28,16 +29,16 @@ import Training
         }
         try workspace.write(
             "table.csv", "a,b,y\n" + (0..<64).map { "\($0 % 7),\($0 % 5),\(Double($0) / 9)\n" }.joined())
-        let command = "train table.csv --label y --hidden 2 --algorithm ad-psgd --workers 4 --epochs 1 --json -"
+        let command =
+            "train table.csv --label y --hidden 2 --algorithm ad-psgd --workers 4 --epochs 1 --step-size auto --json -"
         #expect(try decode(Run.self, workspace.relaxed(command).output).settings.stepSize == "0.025")
         #expect(try decode(Run.self, workspace.relaxed(command + " --batch-size 16").output).settings.stepSize == "0.1")
     }
 
-    @Test func `a sweep says once that its batch size fits the largest number of workers`() throws {
+    @Test func `a sweep says that its batch size fits the largest number of workers`() throws {
         let outcome = try workspace.relaxed(
             "staleness rows --algorithm ad-psgd --workers 4,15 --order shuffled --clock virtual --compute 1ms "
                 + "--epochs 1 --seeds 2")
-        #expect(outcome.errors.ranges(of: "the batch size is 10 instead of 64").count == 1, "\(outcome.errors)")
         #expect(outcome.output.contains("; batch size 10;") && outcome.output.contains("For ad-psgd, tau counts"))
     }
 

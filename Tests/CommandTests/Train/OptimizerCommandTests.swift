@@ -52,8 +52,6 @@ import Testing
             #expect(run.text("settings.algorithm") == "hogwild" && run["settings.l2"] == 0.5)
             #expect(run.lastPoint["loss"] as? Double == penalised.lastPoint["loss"] as? Double)
         }
-        let printed = try workspace.relaxed("\(plain) --weight-decay 0.5")
-        #expect((printed.output + printed.errorLines.joined()).contains("is applied as --l2"))
     }
 
     @Test(arguments: ["--momentum 0.5", "--algorithm gradient-aggregation"])

@@ -79,7 +79,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
             if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
             if !options.isEmpty { text += "; to repeat: \(options)" }
         }
-        return AlgorithmFigure(Self.key, self, text: text, isRemark: true)
+        return AlgorithmFigure(Self.key, self, text: text, isRemark: trials.isEmpty)
             .summarised(under: .stepSize, as: trials.isEmpty ? nil : summary)
     }
 }

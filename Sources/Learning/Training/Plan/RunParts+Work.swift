@@ -23,13 +23,13 @@ extension RunParts {
     }
 
     /// The passes over all parameters for each minibatch.
-    private var passesPerStep: Double {
+    var passesPerStep: Double {
         guard case .ranks(let plan) = workers else {
             let rule = run.options.stepRule
             return rule.needsOptimizer && !rule.hasSparseOptimizer ? 1 : 0
         }
-        if (plan.algorithm as? any StepsSparsely)?.listedRows != nil { return 0 }
-        switch (plan.algorithm as? any StoresGradients)?.store {
+        if plan.listedRows != nil { return 0 }
+        switch plan.store {
         case .derivatives, .coordinates: return 0
         case .vectors, nil: return plan.exchange.coding == nil ? 1 : 3
         }

@@ -140,11 +140,8 @@ struct RunOutline {
                 ? "\(QualityFields.sampleMark) marks an estimate from \(Quantity.grouped(rows)) of "
                     + "\(Quantity.grouped(record.train.rows)) rows" : nil
         }
-        let racing =
-            record.variesBy == .threads ? "threads raced, so the same seed gives slightly different results" : nil
-        let replay = isGiven(.replay) ? "one thread replayed a recorded order of updates" : nil
         let cost = record.staleness.measurementCost.map(TrainingTables.text)
-        return figures + TrainingTables.notesOnExchange(of: record) + [cost, replay, racing, sample].compactMap(\.self)
+        return figures + TrainingTables.notesOnExchange(of: record) + [cost, sample].compactMap(\.self)
     }
 
     private func summaries(of choice: AlgorithmFigure.Summary.Choice) -> [String] {

@@ -183,9 +183,9 @@ public enum TrainingTables {
         }.joined()
     }
 
-    private static func repeatability(of record: RunRecord) -> String {
+    private static func repeatability(of record: RunRecord) -> String? {
         switch record.variesBy {
-        case .threads: "threads raced, so the same seed gives slightly different results each time"
+        case .threads: nil
         case .measuredTime:
             "computing times were measured on this machine, so the same seed may give other results; "
                 + "with \(Setting.compute), results are repeatable"

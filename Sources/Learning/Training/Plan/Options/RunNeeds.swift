@@ -70,9 +70,7 @@ package struct RunNeeds: Sendable {
             ranks = own.algorithm.ranks(workers: plan.run.workers)
             collective = own.exchange.name
             coding = own.exchange.coding
-            if case .vectors = own.store ?? .vectors {
-                hasDenseSteps = problem.hasSparseGradients && own.listedRows == nil
-            }
+            hasDenseSteps = problem.hasSparseGradients && plan.passesPerStep > 0
             resolved[.collective] = own.exchange.chosenCollective
             resolved[.codecTime] = options.clock.canonical(plan.run.codecTime(of: own.exchange.coding?.codec))
             rankThreads = options.clock.kind.isVirtual ? nil : ranks

@@ -110,10 +110,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         workers.complete(&result)
         guard refreshes > 0 else { return }
         result.samples += UInt64(refreshes * rows.count)
-        result.figures.append(
-            AlgorithmFigure(
-                "extraPasses", refreshes, text: "each epoch makes a second pass over the rows, for the full gradient",
-                isRemark: true))
+        result.figures.append(AlgorithmFigure("extraPasses", refreshes))
     }
 
     // MARK: Stretches
