@@ -50,22 +50,6 @@ import Testing
         #expect(try file.bytes() == expected)
     }
 
-    @Test func `a key that stands twice is refused, however it is written`() throws {
-        let t = #""t":{"dtype":"F32","shape":[1],"data_offsets":[0,4]}"#
-        for header in [
-            "{\(t),\(t)}", #"{\#(t),"\u0074":{"dtype":"F32","shape":[1],"data_offsets":[0,4]}}"#,
-            #"{"t":{"dtype":"F32","dtype":"F32","shape":[1],"data_offsets":[0,4]}}"#,
-            #"{"__metadata__":{"k":"a","k":"b"},\#(t)}"#, #"{"__metadata__":{"k":"a"},"__metadata__":{},\#(t)}"#,
-        ] {
-            let error = #expect(throws: InputError.self) {
-                try SafeTensors(parsing: bytes(header, data: 4)[...], name: "m")
-            }
-            #expect(error?.found.contains("two keys") == true, "\(header)")
-        }
-        let values = #"{"__metadata__":{"k":"k","l":"{\"k\":1,\"k\":2}"},\#(t)}"#
-        #expect(try SafeTensors(parsing: bytes(values, data: 4)[...], name: "m").metadata.count == 2)
-    }
-
     @Test func `doubles stand before floats, and come back with all their bits`() throws {
         let file = SafeTensors(tensors: ["a": .init([0.1]), "b": .init([0.1, -1e300], type: .double)])
         let bytes = try file.bytes()

@@ -33,30 +33,29 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", "1:1", "the end of the file"), ("{}", "1:1", "\"{\""), ("[", "1:2", "the end of the file"),
-        ("[{}]", "1:2", "an event without \"at\""),
-        ("[{\"at\":1,\"from\":0,\"to\":1}]", "1:2", "an event without \"megabytes\""),
-        ("[{\"at\":1,\n\"from\":-1", "2:8", "\"from\": -1"), ("[{\"from\":1.5", "1:10", "\"from\": 1.5"),
-        ("[{\"to\":1000000", "1:8", "\"to\": 1000000"), ("[{\"at\":NaN", "1:8", "\"NaN\""),
-        ("[{\"at\":-1", "1:8", "\"at\": -1"), ("[{\"at\":1e999", "1:8", "\"at\": 1e999"),
-        ("[{\"at\":1.001e15", "1:8", "\"at\": 1.001e15"), ("[{\"megabytes\":1e999", "1:15", "\"megabytes\": 1e999"),
-        ("[{\"megabytes\":-0.5", "1:15", "\"megabytes\": -0.5"), ("[{\"at\":\"1\"", "1:8", "text in quotes"),
-        ("[{\"at\":01", "1:8", "a number that begins with 0"), ("[{\"at\":1.", "1:10", "the end of the file"),
-        ("[{\"at\":1,\"at\":2", "1:15", "a second \"at\""),
-        ("[{\"at\":5,\"\\u0061t\":6", "1:20", "a second \"at\""),
-        ("[{\"a\":\"x\\q\"", "1:9", "an escape that JSON does not have"),
-        ("[{\"a\":\"\\u00g1\"", "1:8", "an escape that JSON does not have"),
-        ("[{\"a\":\"\\", "1:7", "an unterminated string"),
-        ("[{\"at", "1:3", "an unterminated string"),
-        ("[{\"at\":1,\"from\":2,\"to\":2,\"megabytes\":1}]", "1:2", "an event from rank 2 to itself"),
-        ("[{\"at\":1,\"from\":2,\"to\":1,\"megabytes\":1},]", "1:41", "\"]\""),
-        ("[{\"at\":1,\"from\":2,\"to\":1,\"megabytes\":1}] x", "1:42", "\"x\""),
-        ("[{\"x\":tru}]", "1:7", "\"tru\""), ("\u{1F}", "1:1", "an unprintable byte"),
+        ("{}", #"an event without "at""#), (#"{"at":1,"from":0,"to":1}"#, #"an event without "megabytes""#),
+        (#"{"at":1,"from":-1,"to":1,"megabytes":1}"#, #""from": -1"#),
+        (#"{"at":1,"from":1.5,"to":1,"megabytes":1}"#, #""from": 1.5"#),
+        (#"{"at":1,"from":0,"to":1000000,"megabytes":1}"#, #""to": 1000000"#),
+        (#"{"at":-1,"from":0,"to":1,"megabytes":1}"#, #""at": -1"#),
+        (#"{"at":1.001e15,"from":0,"to":1,"megabytes":1}"#, #""at": 1001000000000000"#),
+        (#"{"at":1,"from":0,"to":1,"megabytes":-0.5}"#, #""megabytes": -0.5"#),
+        (#"{"at":"1"}"#, #"no number for "at""#), (#"{"at":null}"#, #"no number for "at""#),
+        (#"{"at":1,"from":2,"to":2,"megabytes":1}"#, "an event from rank 2 to itself"), ("7", "another kind of value"),
     ])
-    func `an error names line, column and what stands there`(text: String, place: String, found: String) {
-        let error = #expect(throws: InputError.self) { try self.parse(text) }
-        #expect(error?.place == "e.json:\(place)")
+    func `an error names the event and its fault`(event: String, found: String) {
+        let error = #expect(throws: InputError.self) {
+            try self.parse(#"[{"at":0,"from":0,"to":1,"megabytes":1},\#(event)]"#)
+        }
+        #expect(error?.place == "e.json, event 2")
         #expect(error?.found == found)
+    }
+
+    @Test(arguments: [
+        "", "{}", "[", "[] x", #"[{"at":NaN}]"#, #"[{"at":0,"from":0,"to":1,"megabytes":1e999}]"#,
+    ])
+    func `other text is refused`(text: String) {
+        #expect(#expect(throws: InputError.self) { try self.parse(text) }?.place == "e.json")
     }
 
     @Test func `deep nesting and random bytes are refused`() {

@@ -60,7 +60,7 @@ import Testing
     @Test func `lists of codes are written as Foundation writes them, and read back`() throws {
         let odd = ["say \"codes\":[\"x\"]", "ends in \\", "a,b", "é/\u{7F}", "\u{1}\u{8}\t\n\u{C}\r\u{1F}"]
         let lists: [[String]] = [odd + (0..<4_200).map { String($0) }, [], ["last"]]
-        let columns: [[String: Any]] = lists.enumerated().map { ["name": "\"codes\":[\($0)]", "codes": $1] }
+        let columns: [[String: Any]] = lists.enumerated().map { ["name": "{\"codes\":[\($0)]", "codes": $1] }
         let fields: [String: Any] = ["columns": columns, "fileColumns": ["codes", "y"], "label": "y"]
         let encoding = try JSONDecoder().decode(
             TableEncoding.self, from: JSONSerialization.data(withJSONObject: fields))
@@ -68,7 +68,6 @@ import Testing
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let json = try encoding.json()
         #expect(try json == Array(encoder.encode(encoding)))
-        #expect(CodeLists(in: json).count == 3 && CodeLists(in: json).codes(0) == NameTable(lists[0]).list)
         #expect(try TableEncoding(json: json[...], at: "model") == encoding)
 
         encoder.outputFormatting = .prettyPrinted

@@ -57,11 +57,11 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
     init() {}
 
     init(from decoder: any Decoder) throws {
-        let container = try decoder.container(keyedBy: OptionKey.self)
+        let container = try decoder.container(keyedBy: StringKey.self)
         /// The text of each given option by its name; empty for flags.
         var texts: [String: String] = [:]
         for (name, facts) in Self.names {
-            let key = OptionKey(name)
+            let key = StringKey(stringValue: name)
             if facts.isFlag {
                 if try container.decode(Flag<Bool>.self, forKey: key).wrappedValue { texts[name] = "" }
             } else {
@@ -148,16 +148,6 @@ private var writesCompletions: Bool {
 
 /// The values of `VerbArguments.allNames`, stored because ArgumentParser asks for them dozens of times.
 private let acceptedNames = Locked<[Verb: [(name: String, facts: OptionFacts)]]>([:])
-
-/// The name of an option, as the key under which ArgumentParser stores its value.
-private struct OptionKey: CodingKey {
-    let stringValue: String
-    var intValue: Int? { nil }
-
-    init(_ name: String) { stringValue = name }
-    init?(stringValue: String) { self.init(stringValue) }
-    init?(intValue: Int) { nil }
-}
 
 extension OptionFacts {
     /// The completions for the option: the accepted values, file names, or names such as those of algorithms.

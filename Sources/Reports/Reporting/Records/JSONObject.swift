@@ -1,5 +1,7 @@
 // Makes JSON objects from keys and values.
 
+import Platform
+
 /// A JSON object, for records that exist only as JSON. A key whose value is nil is left out.
 @_documentation(visibility: internal)
 public struct JSONObject: Encodable, ExpressibleByDictionaryLiteral {
@@ -15,15 +17,8 @@ public struct JSONObject: Encodable, ExpressibleByDictionaryLiteral {
     public func merging(_ other: JSONObject) -> JSONObject { JSONObject(values + other.values) }
 
     public func encode(to encoder: any Encoder) throws {
-        var container = encoder.container(keyedBy: Name.self)
-        for (key, value) in values { try container.encode(value, forKey: Name(stringValue: key)) }
-    }
-
-    private struct Name: CodingKey {
-        let stringValue: String
-        var intValue: Int? { nil }
-        init(stringValue: String) { self.stringValue = stringValue }
-        init?(intValue: Int) { nil }
+        var container = encoder.container(keyedBy: StringKey.self)
+        for (key, value) in values { try container.encode(value, forKey: StringKey(stringValue: key)) }
     }
 }
 

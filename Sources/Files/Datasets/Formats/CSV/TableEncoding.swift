@@ -28,7 +28,11 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let table: NameTable
 
         init(_ table: NameTable) { self.table = table }
-        init(from decoder: any Swift.Decoder) throws { table = NameTable(try [String](from: decoder)) }
+        init(from decoder: any Swift.Decoder) throws {
+            let names = try decoder.singleValueContainer().decode([String].self)
+            let list = NameList(count: names.count) { $1 += names[$0].utf8 }
+            table = NameTable(unlessRepeated: list) ?? MergedNames([list]).table
+        }
         func encode(to encoder: any Encoder) throws { try (0..<table.count).map { table[$0] }.encode(to: encoder) }
         static func == (a: Codes, b: Codes) -> Bool { a.table.list == b.table.list }
     }
@@ -102,39 +106,53 @@ package struct TableEncoding: Codable, Sendable, Equatable {
 
 extension TableEncoding {
     /// One line of JSON. The same encoding gives the same bytes.
+    ///
+    /// Foundation writes all but the lists of codes. It would take 0.4 s for a million codes, on one thread.
     package func json() throws -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         var outline = self
         for k in columns.indices where columns[k].codes != nil { outline.columns[k].codes = Codes(NameTable()) }
-        let lists = CodeLists(in: Array(try encoder.encode(outline)))
-        return lists.replaced(by: columns.compactMap { $0.codes?.table.list })
+        // No string can contain this text, because its quotes would be escaped.
+        let opening = Array(#"{"codes":["#.utf8)
+        let between = Array(try encoder.encode(outline)).split(separator: opening, omittingEmptySubsequences: false)
+        var pieces = [Array(between[0])]
+        for (codes, rest) in zip(columns.compactMap(\.codes), between.dropFirst()) {
+            pieces += [opening] + Self.elements(codes.table.list, encoder) + [Array(rest)]
+        }
+        return Blocks.concatenated(pieces)
+    }
+
+    /// The names as the elements of a JSON array, in pieces. Only those that need escapes go through the encoder.
+    private static func elements(_ names: NameList, _ encoder: JSONEncoder) -> [[UInt8]] {
+        let quote = UInt8(ascii: "\"")
+        return unsafe names.withTexts { texts in
+            Blocks.map(of: names.count, length: Blocks.shortLength) { block in
+                var bytes: [UInt8] = []
+                for k in block {
+                    if k > 0 { bytes.append(UInt8(ascii: ",")) }
+                    if unsafe texts[k].contains(where: { $0 < 0x20 || $0 == quote || $0 == UInt8(ascii: "\\") }) {
+                        // Only numbers can fail to be encoded.
+                        bytes += try! encoder.encode(unsafe String(decoding: texts[k], as: UTF8.self))
+                    } else {
+                        bytes.append(quote)
+                        unsafe bytes.append(contentsOf: texts[k])
+                        bytes.append(quote)
+                    }
+                }
+                return bytes
+            }
+        }
     }
 
     package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
         try MemoryEstimate(ofNamesIn: json).requireFit(at: place, "a list of categories")
-        let bytes = unsafe json.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) }
-        guard let found = Self.decoding(CodeLists(in: bytes)) ?? Self.decoding(bytes), found.isValid else {
+        guard String(validating: json, as: UTF8.self) != nil,
+            let found = try? JSONDecoder().decode(Self.self, from: Data(json)), found.isValid
+        else {
             throw InputError(at: place, found: "a damaged list of columns", expected: "the line that train wrote")
         }
         self = found
-    }
-
-    private static func decoding(_ json: [UInt8]) -> Self? {
-        String(validating: json, as: UTF8.self) == nil ? nil : try? JSONDecoder().decode(Self.self, from: Data(json))
-    }
-
-    /// Decodes the codes on all cores. Nil unless the text has the compact form that `json()` writes.
-    private static func decoding(_ lists: CodeLists) -> Self? {
-        let outline = lists.replaced(by: Array(repeating: NameList(), count: lists.count))
-        guard var found = decoding(outline) else { return nil }
-        let coded = found.columns.indices.filter { found.columns[$0].codes != nil }
-        guard coded.count == lists.count else { return nil }
-        for (k, column) in coded.enumerated() {
-            guard let codes = lists.codes(k) else { return nil }
-            found.columns[column].codes = Codes(NameTable(unlessRepeated: codes) ?? MergedNames([codes]).table)
-        }
-        return found
     }
 
     private var isValid: Bool {
