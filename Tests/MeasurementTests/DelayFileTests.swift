@@ -10,7 +10,8 @@ import Testing
     private func summary(_ text: String) throws -> (taus: [[UInt64]], notes: [String]) {
         var notes: [String] = []
         let staleness = try StalenessSummary(delays: Array(text.utf8), name: scratch.file("f", text), notes: &notes)
-        return (staleness.perWorker.map { $0.histogram.flatMap { repeatElement($0[0], count: Int($0[1])) } }, notes)
+        let workers = staleness.perWorker.isEmpty ? [staleness.all] : staleness.perWorker
+        return (workers.map { $0.histogram.flatMap { repeatElement($0[0], count: Int($0[1])) } }, notes)
     }
 
     private func trace(_ text: String, run: Int? = nil) throws -> DelayTrace {
@@ -19,7 +20,9 @@ import Testing
     }
 
     @Test(arguments: ["4\n0\n7", "tau\r\n4.0\r\n\r\n0.0\r\n7.0\r\n", "# delays\n4e0\n0\n7", ",0\n0,4\n1,0\n2,7"])
-    func `one column is one worker`(text: String) throws {
+    func `one column has delays, but names no worker`(text: String) throws {
+        var notes: [String] = []
+        #expect(try StalenessSummary(delays: Array(text.utf8), name: "f", notes: &notes).perWorker.isEmpty)
         let found = try summary(text)
         #expect(found.taus == [[0, 4, 7]] && found.notes.isEmpty)
     }
@@ -130,14 +133,25 @@ import Testing
         #expect(try trace((0..<20).map { "\($0)\n" }.joined()) == .sequence(Array(0..<20)))
     }
 
-    @Test func `both read UTF-16`() throws {
-        let bytes = "\u{FEFF}w0\tw1\r\n1\t5\r\n".utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] }
-        var notes: [String] = []
-        #expect(try DelayTrace(reading: scratch.file("f", bytes), notes: &notes) == .sequence([1, 5]))
-        #expect(
-            try StalenessSummary(delays: bytes, name: "f", notes: &notes).perWorker.map(\.histogram) == [
-                [[1, 1]], [[5, 1]],
-            ])
+    @Test(arguments: [
+        ("worker,host,tau\n0,\"rack 1, slot 4\",2\n1,\"rack; #2\",4\n", 0),
+        ("worker host tau\n0 \"rack 1\" 2\n1 3.5\" 4\n", 0), ("# worker,tau\n0,2\n1,4\n", 0),
+        ("host,worker,readVersion,writeVersion\n\"a, b\",0,0,2\n\"c\",1,0,4\n", 0),
+        ("op,worker,tau\nsum,0,2\nsum,1,4\n", 0), ("0,0,2,\n1,0,4,\n", 0),
+        ("Staleness report\nworker,tau\n0,2\n1,4\n", 1), ("Run 3,,\n,,\nworker,host,tau\n0,a,2\n1,b,4\n", 1),
+        ("sep=;\nWorkers;2\nworker;tau\n0;2\n1;4\n", 2), ("Log of run 3\n0,0,2\n1,0,4\n", 1),
+        ("step,worker,tau\n1,0,2\n2,1,4\nTotal,1,6\n", 1), ("t,w0,w1\n1,2,4\n\"Sum\",2,4\nMean,2,4\n", 1),
+        ("host,worker,readVersion,writeVersion\na,0,0,2\nb,1,0,4\nTOTAL,1,0,6\n", 1),
+        ("Log\nt,worker,tau\n1,0,2\nTotal,0,2\nLog\nt,worker,tau\n1,1,4\nTotal,1,4\n", 2),
+    ]) func `a log is read as people save it`(text: String, notes: Int) throws {
+        let found = try summary(text)
+        #expect(found.taus == [[2], [4]])
+        #expect(found.notes.count { $0.contains("is left out") } == notes)
+    }
+
+    @Test(arguments: ["Delay\n1,5\n2,5\n", "worker,tau\n,-\n0,2\n", "worker,tau\n0,1,2\n", "Ages\nof 3\n31\n"])
+    func `a header that does not fit its rows is no title`(text: String) {
+        #expect(throws: InputError.self) { try summary(text) }
     }
 
     private static let runs = [

@@ -20,8 +20,8 @@ import Testing
     }
 
     @Test func `quotes are doubled even if an accent follows them, and spreadsheets calculate no text`() {
-        #expect("a\"\u{301}b".quotedField == "\"a\"\"\u{301}b\"")
-        #expect(["a\r\nb", "a;b", "a b"].map(\.quotedField) == ["\"a\r\nb\"", "\"a;b\"", "a b"])
+        #expect("a\"\u{301}b".csvField == "\"a\"\"\u{301}b\"")
+        #expect(["a\r\nb", "a;b", "a b"].map(\.csvField) == ["\"a\r\nb\"", "\"a;b\"", "a b"])
         #expect("it'\u{301}s".replacing(scalar: "'", with: "''") == "it''\u{301}s")
         #expect(["=1+1", "@a", "1=1", ""].map(\.withoutFormula) == ["'=1+1", "'@a", "1=1", ""])
     }

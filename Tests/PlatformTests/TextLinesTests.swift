@@ -1,4 +1,3 @@
-import Foundation
 import Platform
 import TestSupport
 import Testing
@@ -15,21 +14,29 @@ import Testing
             let lines = try reading(Array(text.utf8)) { try TextLines(reading: $0, expected: "lines").lines }
             #expect(lines == ["a", "b"])
         }
-        for (mark, order) in [
-            ([0xFF, 0xFE] as [UInt8], String.Encoding.utf16LittleEndian), ([0xFE, 0xFF], .utf16BigEndian),
-        ] {
-            let lines = try reading(mark + "ä\r🙂".data(using: order)!) {
-                try TextLines(reading: $0, expected: "lines").lines
-            }
-            #expect(lines == ["ä", "🙂"])
+    }
+
+    @Test(arguments: [[0x31, 0, 0x32], [0xFF, 0xFE, 0x31], [0xE9], [0xC3, 0x28]] as [[UInt8]])
+    func `bytes that are not UTF-8 are refused with their line`(bytes: [UInt8]) throws {
+        try reading("ä\r\n\r\n".utf8 + bytes) { path in
+            let error = #expect(throws: InputError.self) { try TextLines(reading: path, expected: "lines") }
+            #expect(error?.place == path + ":3")
         }
     }
 
-    @Test(arguments: [[0x31, 0, 0x32], [0xFF, 0xFE, 0x31], [0xFF, 0xFE, 0, 0xD8], [0xC3, 0x28]] as [[UInt8]])
-    func `bytes that no text has are refused`(bytes: [UInt8]) throws {
-        try reading(bytes) { path in
-            _ = #expect(throws: InputError.self) { try TextLines(reading: path, expected: "lines") }
-        }
+    @Test(arguments: [
+        (#"0,"a, b; c",2"#, ["0", "a, b; c", "2"]), (#"0  "a ""b"""  2 "#, ["0", #"a "b""#, "2"]),
+        (#"0;3.5" disk;"#, ["0", #"3.5" disk"#, ""]), ("\t\" 1\u{A0}\"\t\"open", ["", "1", "\"open"]),
+    ]) func `a line is split as a table's row is`(text: String, fields: [String]) {
+        let line = TableLine(bytes: ArraySlice(text.utf8))
+        #expect(line.fields(separator: line.separator) == fields)
+    }
+
+    @Test func `a written row is read back`() {
+        let row = CSVRow.text(["a, \"b\"", "=1+1", -2, Int?.none, true, CSVCell(name: "-1")])
+        #expect(row == #""a, ""b""",'=1+1,-2,,true,-1"# + "\n")
+        let fields = TableLine(bytes: ArraySlice(row.utf8.dropLast())).fields(separator: TableLine.comma)
+        #expect(fields == ["a, \"b\"", "=1+1", "-2", "", "true", "-1"])
     }
 
     @Test func `a device without an end is refused at the limit, and at its first bytes where it is of another kind`() {

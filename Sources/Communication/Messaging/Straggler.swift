@@ -239,7 +239,7 @@ public struct ComputeTrace: Sendable, Equatable {
     public static func text(of seconds: [[Double]]) -> String {
         var text = head + "\n"
         for (rank, times) in seconds.enumerated() {
-            for time in times { text += "\(rank),\(time)\n" }
+            for time in times { text += CSVRow.text([rank, CSVCell(number: "\(time)")]) }
         }
         return text
     }

@@ -7,7 +7,7 @@ import Platform
 package struct ConvertedRows {
     package let hasLabels: Bool
     private let count: Int
-    /// Returns the names of the columns, quoted as CSV fields where necessary.
+    /// Returns the names of the columns.
     private let columns: () -> [String]
     private let label: (_ row: Int) -> (text: String, exact: Label)
     private let nonzeros: (_ row: Int) -> [(index: Int, value: Double)]
@@ -24,12 +24,10 @@ package struct ConvertedRows {
     package init(_ rows: DenseDataset) {
         hasLabels = rows.labelName != nil
         count = rows.rowCount
-        columns = { rows.columns.map(\.name.asCellText.quotedField) }
+        columns = { rows.columns.map(\.name) }
         label = { row in
             let label = rows.exactLabel(ofRow: row)
-            return (
-                (rows.classNames.map { $0[Int(rows.label(ofRow: row))] } ?? label.text).asCellText.quotedField, label
-            )
+            return (rows.classNames.map { $0[Int(rows.label(ofRow: row))] } ?? label.text, label)
         }
         nonzeros = { row in
             rows.values(ofRow: row).enumerated().filter { $0.element != 0 }.map { ($0.offset, $0.element) }
@@ -42,11 +40,12 @@ package struct ConvertedRows {
 
     package func writeCSV(to file: inout RowWriter) throws {
         let names = columns()
-        try file.add((["label"] + names).joined(separator: ",") + "\n")
+        try file.add(CSVRow.text((["label"] + names).map { CSVCell(name: $0) }))
         for row in 0..<count {
-            var fields = [String](repeating: ",0", count: names.count)
-            for (index, value) in nonzeros(row) { fields[index] = "," + value.shortest }
-            try file.add(label(row).text + fields.joined() + "\n")
+            var cells = [any CSVValue](repeating: CSVCell(number: "0"), count: 1 + names.count)
+            cells[0] = CSVCell(name: label(row).text)
+            for (index, value) in nonzeros(row) { cells[1 + index] = CSVCell(number: value.shortest) }
+            try file.add(CSVRow.text(cells))
         }
     }
 }

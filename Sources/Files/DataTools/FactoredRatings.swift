@@ -3,6 +3,7 @@
 package import Datasets
 import Glibc
 import Kernels
+import Platform
 
 /// Ratings from a random matrix factorisation: 3.5 + b_u + c_i + <p_u, q_i> + noise.
 package struct FactoredRatings {
@@ -29,13 +30,13 @@ package struct FactoredRatings {
         let q = normals(items * factors, spread)
         let b = normals(users, 0.3)
         let c = normals(items, 0.3)
-        try file.add("user,item,rating\n")
+        try file.add(CSVRow.text(["user", "item", "rating"]))
         for row in 0..<ratings {
             let user = row * users / ratings
             let item = Int(stream.next(upperBound: UInt64(items)))
             var value = 3.5 + b[user] + c[item] + noise * stream.nextNormal()
             for k in 0..<factors { value += p[user * factors + k] * q[item * factors + k] }
-            try file.add("\(user + 1),\(item + 1),\(Float(value))\n")
+            try file.add(CSVRow.text([user + 1, item + 1, CSVCell(number: "\(Float(value))")]))
         }
     }
 }

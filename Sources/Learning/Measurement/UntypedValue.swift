@@ -5,6 +5,8 @@ package enum UntypedValue: Codable, Sendable, Equatable {
     case null
     case flag(Bool)
     case integer(Int)
+    /// An integer above `Int.max`, such as a seed.
+    case unsigned(UInt64)
     case number(Double)
     case text(String)
     case list([UntypedValue])
@@ -14,7 +16,8 @@ package enum UntypedValue: Codable, Sendable, Equatable {
         let value = try decoder.singleValueContainer()
         let readers: [() throws -> Self] = [
             { .flag(try value.decode(Bool.self)) }, { .integer(try value.decode(Int.self)) },
-            { .number(try value.decode(Double.self)) }, { .text(try value.decode(String.self)) },
+            { .unsigned(try value.decode(UInt64.self)) }, { .number(try value.decode(Double.self)) },
+            { .text(try value.decode(String.self)) },
         ]
         if value.decodeNil() {
             self = .null
@@ -33,6 +36,7 @@ package enum UntypedValue: Codable, Sendable, Equatable {
         case .null: try container.encodeNil()
         case .flag(let value): try container.encode(value)
         case .integer(let value): try container.encode(value)
+        case .unsigned(let value): try container.encode(value)
         case .number(let value): try container.encode(value)
         case .text(let value): try container.encode(value)
         case .list(let value): try container.encode(value)

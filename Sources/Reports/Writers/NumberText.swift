@@ -1,6 +1,7 @@
 // Turns numbers into digits.
 
 import Glibc
+package import Platform
 
 /// Implements the number formats of `Quantity`. They are documented there.
 package enum NumberText {
@@ -50,4 +51,9 @@ package enum NumberText {
         let count = unsafe withVaList([Int32(digits), value]) { unsafe vsnprintf(&buffer, buffer.count, pattern, $0) }
         return String(decoding: buffer.prefix(Int(count)).map { UInt8(bitPattern: $0) }, as: UTF8.self)
     }
+}
+
+extension Double: CSVValue {
+    /// The exact text of the number. NaN and infinity are empty fields.
+    package var csvField: String { isFinite ? NumberText.exact(self) : "" }
 }

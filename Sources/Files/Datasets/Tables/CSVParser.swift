@@ -2,6 +2,7 @@
 // its own chunks.
 
 internal import Glibc
+internal import Platform
 
 /// The arrays that receive the fields of a row, and the position of each field in them.
 @unsafe struct CSVTarget {

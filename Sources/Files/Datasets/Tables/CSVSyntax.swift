@@ -1,6 +1,5 @@
-// Implements the syntax of CSV files: separator, decimal mark, missing values and quotes (RFC 4180).
+// Implements the syntax of CSV files: separator, decimal mark, missing values and empty rows.
 
-internal import Glibc
 internal import Platform
 
 /// The separator, the decimal mark and the missing values of a CSV file.
@@ -65,30 +64,9 @@ struct CSVSyntax {
     }
 }
 
-/// An error at a position of the text.
-struct CSVFault: Error {
-    /// Bytes from the start of the text.
-    let position: Int
-    let found: String
-    let expected: String
-}
-
-/// A field without its quotes and the blanks around it.
-@unsafe struct CSVField {
-    let text: UnsafeBufferPointer<UInt8>
-    var isQuoted = false
-    /// Whether it contains doubled quotes.
-    var hasQuotes = false
-
-    /// The field as a string. A leading apostrophe that protects a formula from spreadsheets is removed.
-    var string: String {
-        let string = unsafe String(decoding: text, as: UTF8.self).restoringFormula
-        if unsafe !hasQuotes { return string }
-        return string.split(separator: "\"\"", omittingEmptySubsequences: false).joined(separator: "\"")
-    }
-
+extension CSVField {
     /// `InputError.expected` in errors about bytes that are not text.
-    static let encoding = "text in UTF-8"
+    static let encoding = "text in UTF-8; \(TextLines.remedyForEncoding)"
 
     /// A description of why the bytes are not valid text; nil if they are valid. Invalid bytes are refused, because
     /// decoding would map different invalid fields to the same string.
@@ -114,32 +92,7 @@ struct CSVFault: Error {
     }
 }
 
-/// A position in the text, from which fields are read one by one.
-@unsafe struct CSVCursor {
-    /// The start of the whole text, from which the positions of faults count.
-    let base: UnsafePointer<UInt8>
-    /// The end of a record or of the text. 32 bytes from here must be readable, and no digit may follow the end of the
-    /// text.
-    let end: UnsafePointer<UInt8>
-    let separator: UInt8
-    var p: UnsafePointer<UInt8>
-    /// The number of bytes in the record at `p` if it is an empty row; otherwise 0.
-    var emptyRowBytes = 0
-
-    /// Whether a field ends at `q`. Moves `q` past a carriage return before a newline.
-    @inline(__always) static func endsField(
-        _ q: inout UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>, _ separator: UInt8
-    ) -> Bool {
-        let byte = unsafe q[0]
-        if byte == separator || byte == UInt8(ascii: "\n") { return true }
-        if unsafe q >= end { return true }
-        if unsafe byte == UInt8(ascii: "\r") && (q[1] == UInt8(ascii: "\n") || q + 1 >= end) {
-            unsafe q += 1
-            return true
-        }
-        return false
-    }
-
+extension CSVCursor {
     /// Moves to the start of the next record. Returns false at the end of the text.
     ///
     /// Lines with only blanks and separators are skipped, unless `emptyRows` counts them as rows. If the cursor stops
@@ -177,76 +130,5 @@ struct CSVFault: Error {
             unsafe q += 1
         }
         return unsafe UnsafeBufferPointer(start: p, count: q - p + (q < end ? 1 : 0))
-    }
-
-    /// Moves past the separator or newline that ends a field. Returns true if that field was the last of its record.
-    mutating func endRecord() -> Bool {
-        if unsafe p >= end { return true }
-        let isLast = unsafe p[0] == UInt8(ascii: "\n")
-        unsafe p += 1
-        return isLast
-    }
-
-    /// Reads the next field, quoted or not. Afterwards the cursor is at the separator, newline or end that follows the
-    /// field.
-    mutating func field() throws(CSVFault) -> CSVField {
-        let start = unsafe p
-        unsafe skipBlanks()
-        if unsafe p < end && p[0] == UInt8(ascii: "\"") { return unsafe try quotedField(start) }
-        let first = unsafe p
-        var q = unsafe p
-        var bareReturn = unsafe p
-        while unsafe !Self.endsField(&q, end, separator) {
-            if unsafe q[0] == UInt8(ascii: "\"") {
-                throw unsafe fault(start, "a quote inside a field without quotes")
-            }
-            if unsafe q[0] == UInt8(ascii: "\r") { unsafe bareReturn = unsafe q }
-            unsafe q += 1
-        }
-        unsafe p = unsafe q
-        // Leave out blanks and a carriage return at the end.
-        while unsafe q > first && (isSpace(q[-1])) { unsafe q -= 1 }
-        if unsafe bareReturn < q && bareReturn[0] == UInt8(ascii: "\r") {
-            throw unsafe CSVFault(
-                position: start - base, found: "a carriage return without a newline",
-                expected: "lines that end with a newline, or with a carriage return and a newline")
-        }
-        return unsafe CSVField(text: UnsafeBufferPointer(start: first, count: q - first))
-    }
-
-    private mutating func quotedField(_ start: UnsafePointer<UInt8>) throws(CSVFault) -> CSVField {
-        let first = unsafe p + 1
-        var q = unsafe first
-        var hasQuotes = false
-        while true {
-            guard let quote = unsafe memchr(q, 0x22, end - q) else {
-                throw unsafe fault(start, "a quoted field without a closing quote")
-            }
-            let last = unsafe UnsafePointer(quote.assumingMemoryBound(to: UInt8.self))
-            if unsafe last + 1 < end && last[1] == UInt8(ascii: "\"") {
-                hasQuotes = true
-                unsafe q = unsafe last + 2
-                continue
-            }
-            unsafe p = unsafe last + 1
-            unsafe skipBlanks()
-            if unsafe !Self.endsField(&p, end, separator) {
-                throw unsafe fault(start, "text after the closing quote of a field")
-            }
-            return unsafe CSVField(
-                text: UnsafeBufferPointer(start: first, count: last - first), isQuoted: true, hasQuotes: hasQuotes)
-        }
-    }
-
-    private mutating func skipBlanks() {
-        while unsafe p < end && p[0] != separator && (p[0] == UInt8(ascii: " ") || p[0] == UInt8(ascii: "\t")) {
-            unsafe p += 1
-        }
-    }
-
-    private func fault(_ p: UnsafePointer<UInt8>, _ found: String) -> CSVFault {
-        unsafe CSVFault(
-            position: p - base, found: found,
-            expected: "a quoted field, with quotes inside it doubled, up to a separator or the end of the line")
     }
 }

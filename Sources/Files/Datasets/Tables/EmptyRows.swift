@@ -1,5 +1,7 @@
 // Decides which lines without any value are rows of a table.
 
+internal import Platform
+
 /// Which lines without any value count as rows. All values of such a row are missing.
 enum EmptyRows {
     /// None of them count. This is used for training.

@@ -72,21 +72,6 @@ internal import Platform
             hasDecimalComma: decimal == .comma)
     }
 
-    /// Calls `read` on a file's text and returns its result. If the text is not UTF-8, it converts the text from
-    /// Windows-1252, which older Windows programs use, and tries again. It then also returns a note for the user.
-    static func decoding<Result>(
-        _ file: UnsafeBufferPointer<UInt8>, _ read: (UnsafeBufferPointer<UInt8>) throws(InputError) -> Result
-    ) throws(InputError) -> (result: Result, notes: [String]) {
-        do throws(InputError) {
-            return (unsafe try read(file), [])
-        } catch {
-            guard unsafe error.expected == CSVField.encoding, let converted = unsafe try WesternText(file) else {
-                throw error
-            }
-            return (unsafe try read(converted.text), [WesternText.note])
-        }
-    }
-
     /// Cuts the rows into chunks of about `bytes` bytes. Each chunk reserves one row per line, and `room` is the total.
     func chunks(ofBytes bytes: Int, team: WorkerTeam) throws(InputError) -> (chunks: [CSVChunk], room: Int) {
         var chunks = unsafe CSVChunk.cut(text, from: min(head.dataStart, text.count), chunkBytes: bytes, team: team)

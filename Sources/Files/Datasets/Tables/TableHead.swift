@@ -374,7 +374,7 @@ extension TableHead {
                 continue
             }
             let name = first.lowercased().trimmed
-            if unsafe fields.count > 1 && ["total", "totals", "grand total", "sum"].contains(name)
+            if unsafe fields.count > 1 && TextLines.wordsForTotals.contains(name)
                 && !beginsRow(first, before: start)
             {
                 return (start, "the last line is left out: \"\(name)\" means that it sums up the rows above it")

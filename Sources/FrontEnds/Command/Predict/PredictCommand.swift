@@ -67,7 +67,7 @@ struct PredictCommand: VerbCommand {
     /// Formats a name for `--out`. In a CSV file it is escaped, so that it stays one field and no spreadsheet reads it
     /// as a formula.
     func field(_ name: String) -> String {
-        writesCSV ? name.asCellText.quotedField : name
+        writesCSV ? CSVCell(name: name).csvField : name
     }
 
     func run() throws {
@@ -119,7 +119,7 @@ struct PredictCommand: VerbCommand {
         guard writesCSV, form != .labels, let names = found.classes ?? found.positiveClass.map({ [$0] }) else {
             return ""
         }
-        return names.map { field($0.printable) }.joined(separator: ",") + "\n"
+        return CSVRow.text(names.map { CSVCell(name: $0.printable) })
     }
 
     private func table(_ found: Prediction) -> TextTable {

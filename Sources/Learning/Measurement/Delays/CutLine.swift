@@ -12,7 +12,7 @@ enum CutLine {
             end + 1 < kept.endIndex
         else { return withoutLast(kept, name: name, notes: &notes) }
         // The other workers were killed, so the last one probably was, too.
-        notes.append("\(name.printable): left out the last line, \(LogLine.shown(kept[(end + 1)...])), too")
+        notes.append("\(name.printable): left out the last line, \(TableLine(bytes: kept[(end + 1)...]).shown), too")
         return kept[...end]
     }
 
@@ -20,21 +20,21 @@ enum CutLine {
     private static func withoutThoseBeforeHeaders(_ text: ArraySlice<UInt8>, name: String, notes: inout [String])
         -> ArraySlice<UInt8>
     {
-        guard let first = LogLine.all(in: text).first(where: { !$0.bytes.isEmpty }),
-            LogLine.text(first.bytes).contains(where: \.isLetter),
-            first.isComment || first.fields(separator: first.separator).allSatisfy({ Double(LogLine.text($0)) == nil })
+        guard let first = TableLine.all(in: text).first(where: { !$0.bytes.isEmpty }),
+            String(decoding: first.bytes, as: UTF8.self).contains(where: \.isLetter),
+            first.isComment || first.fields(separator: first.separator).allSatisfy({ Double($0) == nil })
         else { return text }
         let header = first.bytes
-        let cut = LogLine.all(in: text).compactMap { line -> LogLine? in
+        let cut = TableLine.all(in: text).compactMap { line -> TableLine? in
             guard line.bytes.count > header.count, line.bytes.suffix(header.count) == header else { return nil }
             let rest = line.bytes.dropLast(header.count)
             let hasDigit = rest.contains { $0 &- 48 < 10 }
-            return hasDigit && !line.isComment ? LogLine(bytes: rest, number: line.number) : nil
+            return hasDigit && !line.isComment ? TableLine(bytes: rest, number: line.number) : nil
         }
         guard let example = cut.first else { return text }
         let more = cut.count > 1 ? ", and \(cut.count - 1) more" : ""
         notes.append(
-            "\(name.printable): left out line \(example.number), \(LogLine.shown(example.bytes))\(more); a line "
+            "\(name.printable): left out line \(example.number), \(example.shown)\(more); a line "
                 + "without a line break before the next header may be cut off")
         var kept = [UInt8]()
         kept.reserveCapacity(text.count)
@@ -54,28 +54,28 @@ enum CutLine {
         guard text.last != 10, text.last != 13 else { return text }
         // The first line of the suffix may itself be cut off.
         let tail = text.suffix(1 << 14)
-        let lines = Array(LogLine.all(in: tail).dropFirst(tail.count < text.count ? 1 : 0))
+        let lines = Array(TableLine.all(in: tail).dropFirst(tail.count < text.count ? 1 : 0))
         let above = lines.dropLast().filter { !$0.isComment && !$0.bytes.isEmpty }
         guard let last = lines.last, !last.isComment, let separator = above.last?.separator else { return text }
         let fields = last.fields(separator: separator)
         let earlier = above.map { $0.fields(separator: separator) }
-        let numbers = earlier.compactMap { $0.last.flatMap(LogLine.number) }
+        let numbers = earlier.compactMap { $0.last.flatMap(LogTable.number) }
         guard let least = numbers.suffix(20).min(), let most = numbers.max() else { return text }
 
-        let value = fields.last.flatMap(LogLine.number)
+        let value = fields.last.flatMap(LogTable.number)
         // In a short log, a faulty line is more likely a mistake, which the reader reports.
         let isLong = numbers.count >= 20
         let lacksField =
             fields.count < earlier[earlier.count - 1].count
             || fields.last?.isEmpty == true && earlier.allSatisfy { $0.last?.isEmpty == false }
         if isLong, lacksField || value.map({ $0 < least / 5 && least >= 100 }) == true {
-            notes.append("\(name.printable): left out the last line, \(LogLine.shown(last.bytes)), which is cut off")
+            notes.append("\(name.printable): left out the last line, \(last.shown), which is cut off")
             return text[..<last.bytes.startIndex]
         }
         // With one more digit, the number would be at least ten times as large.
         if let value, value > 0, value <= most / 5 + 1 {
             notes.append(
-                "\(name.printable): the last line, \(LogLine.shown(last.bytes)), has no line break; "
+                "\(name.printable): the last line, \(last.shown), has no line break; "
                     + "if the program was killed, its last number may be cut off")
         }
         return text

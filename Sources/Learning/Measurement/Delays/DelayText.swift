@@ -7,21 +7,26 @@ enum DelayText {
     case updates([LoggedUpdate])
     case columns(DelayColumns)
 
-    /// A zero among these bytes marks a binary file. A crash can leave zeros later in a text file.
-    private static let bytesOfHead = 16
+    /// The bytes after the byte order mark. Throws unless they are text in UTF-8, apart from a last line that is cut off.
+    static func text(of bytes: [UInt8], name: String, expected: String) throws(InputError) -> ArraySlice<UInt8> {
+        let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
+        let lines = text.lastIndex { $0 == 10 || $0 == 13 }.map { text[...$0] } ?? text
+        try TextLines.requireText(lines, name: name, expected: expected)
+        return text
+    }
 
-    /// Reads text in UTF-8, and adds notes on how it was understood. With `keepsOrder`, columns also have `inOrder`.
+    /// Reads the text, and adds notes on how it was understood. With `keepsOrder`, columns also have `inOrder`.
     init(_ text: ArraySlice<UInt8>, name: String, keepsOrder: Bool, notes: inout [String]) throws(InputError) {
-        if text.prefix(Self.bytesOfHead).contains(0) {
-            throw InputError(at: name, found: "bytes that are not text", expected: StalenessSummary.expectedDelays)
-        }
-        let bytes = CutLine.removed(from: text, name: name, notes: &notes)
-        switch DelayFile(bytes) {
-        case .json, .histograms:
+        guard DelayFile(text) == .table else {
             throw InputError(at: name, found: "a summary of staleness", expected: StalenessSummary.expectedDelays)
-        case .log: self = .updates(try UpdateLogReader.updates(in: bytes, name: name, notes: &notes))
-        case .columns: self = .columns(try Self.columns(bytes, name: name, keepsOrder: keepsOrder))
-        case .threeColumns: self = try Self.threeColumns(bytes, name: name, keepsOrder: keepsOrder, notes: &notes)
+        }
+        let table = LogTable(CutLine.removed(from: text, name: name, notes: &notes), name: name, notes: &notes)
+        if Self.namesVersions(table) {
+            self = .updates(try UpdateLogReader.updates(in: table, notes: &notes))
+        } else if table.header == nil, Self.hasThreeColumns(table) {
+            self = try Self.threeColumns(table, keepsOrder: keepsOrder, notes: &notes)
+        } else {
+            self = .columns(try DelayColumns(table, keepsOrder: keepsOrder))
         }
         guard case .columns(let columns) = self else { return }
         if let note = columns.note { notes.append("\(name.printable): \(note)") }
@@ -30,48 +35,44 @@ enum DelayText {
         }
     }
 
-    private static func columns(_ bytes: ArraySlice<UInt8>, name: String, keepsOrder: Bool) throws(InputError)
-        -> DelayColumns
-    {
-        do { return try DelayColumns(bytes, name: name, keepsOrder: keepsOrder) } catch {
-            guard let plain = typedColumn(bytes, name: name),
-                let columns = try? DelayColumns(plain, name: name, keepsOrder: keepsOrder)
-            else { throw error }
-            return columns
+    /// Whether the first line names the columns of a log. Misspelt names count, so that such a log is refused and not
+    /// read as delays.
+    private static func namesVersions(_ table: LogTable) -> Bool {
+        guard let first = table.header ?? table.rows.first(where: { !$0.line.isComment }), first.hasNames else {
+            return false
         }
+        let columns = LogColumns(first.fields)
+        let words = first.fields.map { $0.lowercased() }
+        let isMisspelt = words.count > 2 && words.contains { $0.hasPrefix("write") || $0.hasSuffix("version") }
+        return columns.ofUpdates != nil || columns.tau == nil && isMisspelt
     }
 
-    /// A single column as people type it, without its titles, comments and stray separators. Nil for other tables, and
-    /// if the titles do not mention delays.
-    private static func typedColumn(_ bytes: ArraySlice<UInt8>, name: String) -> ArraySlice<UInt8>? {
-        // A longer file was not typed, and its lines would take much memory as strings.
-        let mostBytes = 1 << 24
-        guard bytes.count <= mostBytes else { return nil }
-        let text = TextLines(String(decoding: bytes, as: UTF8.self), name: name)
-        let rows = Array(text.rows)
-        guard let first = rows.first, rows.allSatisfy({ $0.fields.count == 1 }) else { return nil }
-        let titles = text.lines[..<first.line].flatMap(text.fields).joined(separator: " ").lowercased()
-        guard !titles.contains(where: \.isLetter) || DelayColumns.mentionsDelays(titles) else { return nil }
-        return Array(rows.map { $0.fields[0] + "\n" }.joined().utf8)[...]
+    /// Whether the first row has three whole numbers. Separators may follow them if they do so in the next rows, too.
+    private static func hasThreeColumns(_ table: LogTable) -> Bool {
+        let rows = Array(table.rows.lazy.filter { !$0.line.isComment }.prefix(1_000))
+        guard let first = rows.first?.fields, first.prefix(3).compactMap(LogTable.number).count == 3 else {
+            return false
+        }
+        return first.count == 3 || rows.allSatisfy { $0.fields.dropFirst(3).allSatisfy(\.isEmpty) }
     }
 
     /// Reads three columns without a header. They are normally read as a log of updates. If many lines would then have
     /// a write version below their read version, the columns are read as the delays of three workers instead.
-    private static func threeColumns(
-        _ bytes: ArraySlice<UInt8>, name: String, keepsOrder: Bool, notes: inout [String]
-    ) throws(InputError) -> DelayText {
+    private static func threeColumns(_ table: LogTable, keepsOrder: Bool, notes: inout [String]) throws(InputError)
+        -> DelayText
+    {
         let updates: [LoggedUpdate]
         do {
-            updates = try UpdateLogReader.updates(in: bytes, name: name)
+            updates = try UpdateLogReader.updates(in: table, notes: &notes)
         } catch {
-            guard let columns = try? DelayColumns(bytes, name: name, keepsOrder: keepsOrder) else { throw error }
+            guard let columns = try? DelayColumns(table, keepsOrder: keepsOrder) else { throw error }
             let pairs = Array(zip(columns.byWorker[1] ?? [], columns.byWorker[2] ?? []))
             guard 20 * pairs.count(where: { $1 < $0 }) > max(20, pairs.count) else { throw error }
             return .columns(columns)
         }
         if UpdateLogReader.repeatsVersions(updates) {
             notes.append(
-                "\(name.printable): read as \(StalenessSummary.form). If the columns are the delays of three workers, "
+                "\(table.name.printable): read as \(StalenessSummary.form). If the columns are the delays of three workers, "
                     + "add a header such as w0,w1,w2")
         }
         return .updates(updates)

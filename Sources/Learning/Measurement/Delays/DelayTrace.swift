@@ -19,9 +19,8 @@ package enum DelayTrace: Sendable, Equatable {
     /// from 1. The seeds of that setting are pooled.
     package init(reading path: String, run: Int? = nil, notes: inout [String]) throws(InputError) {
         let (name, all) = try InputFiles.unpackedContents(of: path, expected: Self.expected)
-        let bytes = try TextLines.utf8(of: all, name: name)
-        let kind = DelayFile(bytes)
-        switch kind {
+        let bytes = try DelayText.text(of: all, name: name, expected: Self.expected)
+        switch DelayFile(bytes) {
         case .json: try self.init(StoredDelays.all(json: bytes, name: name), run: run, name: name)
         case .histograms:
             // Our own program wrote the file in one piece, so a line that is cut off means that it is damaged.
@@ -30,13 +29,13 @@ package enum DelayTrace: Sendable, Equatable {
                 throw InputError(at: name, found: "a line that is cut off", expected: "whole lines; remove that line")
             }
             try self.init(StoredDelays.all(csv: bytes, name: name), run: run, name: name)
-        case .log, .threeColumns, .columns:
+        case .table:
             if let run {
                 throw InputError(at: name, found: "no runs for run=\(run) to choose from", expected: "a record")
             }
             do { self = try Self(text: bytes, name: name, notes: &notes) } catch {
                 // A trace may be made up, so its one column may count up or have any title, unlike measured delays.
-                guard kind == .columns, let delays = try? Self.delays(TextLines(reading: path, expected: Self.expected))
+                guard let delays = try? Self.delays(TextLines(reading: path, expected: Self.expected))
                 else { throw error }
                 self = .sequence(delays)
             }
@@ -93,7 +92,7 @@ package enum DelayTrace: Sendable, Equatable {
     /// Reads one delay from each line.
     package static func delays(_ text: TextLines) throws(InputError) -> [Int] {
         var delays: [Int] = []
-        for row in text.rows where !row.fields.allSatisfy({ LogLine.isMissing(Array($0.utf8)[...]) }) {
+        for row in text.rows where !row.fields.allSatisfy(LogTable.isMissing) {
             guard row.fields.count == 1, let tau = Int(whole: row.fields[0]), (0...longest).contains(tau) else {
                 throw InputError(
                     at: text.place(row.line), found: TextLines.shown(text.lines[row.line]),

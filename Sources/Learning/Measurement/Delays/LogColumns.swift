@@ -2,7 +2,8 @@
 
 /// The names of a log's columns, in lower case and without marks such as `_`.
 struct LogColumns {
-    private static let workerWords = ["worker", "rank", "thread"]
+    static let delayNames: Set = ["tau", "delay", "staleness"]
+    static let workerWords = ["worker", "rank", "thread"]
     private static let otherWorkerNames: Set<String> = {
         let words = workerWords + ["process", "client", "localrank", "globalrank"]
         let names = words.flatMap { word in ["", "id", "idx", "index", "no", "num", "number"].map { word + $0 } }
@@ -16,14 +17,20 @@ struct LogColumns {
 
     private let names: [String]
 
-    init(_ fields: [LogLine.Field]) {
-        names = fields.map { LogLine.text($0).lowercased().filter { $0.isLetter || $0.isNumber } }
+    init(_ fields: [String]) {
+        names = fields.map { $0.lowercased().filter { $0.isLetter || $0.isNumber } }
     }
 
     /// The column with the worker, such as `worker`, `rank` or `thread_id`.
     var worker: Int? {
         names.firstIndex(of: "worker") ?? names.firstIndex(where: Self.workerWords.contains)
             ?? names.firstIndex(where: Self.otherWorkerNames.contains)
+    }
+
+    /// The column with the delays; nil unless exactly one has such a name.
+    var tau: Int? {
+        let found = names.indices.filter { Self.delayNames.contains(names[$0]) }
+        return found.count == 1 ? found[0] : nil
     }
 
     /// The column that says how many updates each line stands for.

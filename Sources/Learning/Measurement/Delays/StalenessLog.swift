@@ -30,7 +30,7 @@ extension StalenessSummary {
     public init(readingLog path: String, notes: inout [String]) throws(InputError) {
         let expected = "a line \(Self.form) for each update"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
-        let text = try TextLines.utf8(of: bytes, name: name)
+        let text = try DelayText.text(of: bytes, name: name, expected: expected)
         try self.init(log: CutLine.removed(from: text, name: name, notes: &notes), name: name, notes: &notes)
     }
 
@@ -41,9 +41,11 @@ extension StalenessSummary {
     }
 
     /// Reads the bytes of a log as `init(readingLog:notes:)` does, or of a plain file of delays: one column, or one for
-    /// each worker. Errors call it `name`.
+    /// each worker. Errors call it `name`. If the file names no workers, `perWorker` is empty.
     package init(delays all: [UInt8], name: String, notes: inout [String]) throws(InputError) {
-        switch try DelayText(TextLines.utf8(of: all, name: name), name: name, keepsOrder: false, notes: &notes) {
+        let text = try DelayText.text(
+            of: all, name: name, expected: "\(Self.expectedDelays); \(TextLines.remedyForEncoding)")
+        switch try DelayText(text, name: name, keepsOrder: false, notes: &notes) {
         case .updates(let updates): try self.init(updates, name: name, notes: &notes)
         case .columns(let columns): try self.init(columns, name: name)
         }
@@ -57,6 +59,10 @@ extension StalenessSummary {
             let counts = columns.counts[ids[rank]]
             return (columns.byWorker[ids[rank]] ?? []).enumerated().map { ($1, counts?[$0] ?? 1) }
         }
+        if !columns.namesWorkers {
+            perWorker = []
+            workerIDs = nil
+        }
     }
 
     private static func check(workers: Int, name: String) throws(InputError) {
@@ -67,7 +73,8 @@ extension StalenessSummary {
     }
 
     init(log bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError) {
-        let updates = try UpdateLogReader.updates(in: bytes, name: name, notes: &notes)
+        let table = LogTable(bytes, name: name, notes: &notes)
+        let updates = try UpdateLogReader.updates(in: table, notes: &notes)
         try self.init(updates, name: name, notes: &notes)
     }
 

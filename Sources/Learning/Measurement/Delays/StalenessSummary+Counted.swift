@@ -23,6 +23,11 @@ extension StalenessSummary {
     package func id(ofWorker rank: Int) -> Int { workerIDs?.dropFirst(rank).first ?? rank }
 }
 
+extension RunRecord.Settings {
+    /// N; nil for the record of a log that names no workers.
+    package var knownWorkers: Int? { workers > 0 ? workers : nil }
+}
+
 extension StalenessSummary.Distribution {
     /// The same distribution as a `StalenessRecorder` gives, without its table of 2,048 counters.
     package init(_ delays: [StalenessSummary.Delay], rank: Int) {

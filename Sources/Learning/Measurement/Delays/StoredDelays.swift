@@ -40,21 +40,22 @@ struct StoredDelays {
         var runs = [StoredDelays]()
         var isInRun = false
         let hasLines = bytes.prefix { $0 != 10 && $0 != 13 }.suffix(9).elementsEqual("tableLine".utf8)
-        for line in LogLine.all(in: bytes) {
-            let fields = line.fields(separator: UInt8(ascii: ","))
-            let isAll = fields[0].elementsEqual("all".utf8)
+        for line in TableLine.all(in: bytes) {
+            let fields = line.fields(separator: TableLine.comma)
+            let isAll = fields[0] == "all"
             defer { isInRun = isAll }
             guard isAll else { continue }
-            guard fields.count >= 4, let tau = LogLine.number(fields[2]), let count = LogLine.number(fields[3]) else {
+            guard fields.count >= 4, let tau = LogTable.number(fields[2]), let count = LogTable.number(fields[3]) else {
                 throw InputError(
-                    at: "\(name):\(line.number)", found: LogLine.shown(line.bytes), expected: "all,,TAU,COUNT")
+                    at: "\(name):\(line.number)", found: line.shown, expected: "all,,TAU,COUNT")
             }
             if !isInRun {
-                let keys = fields.dropFirst(4).dropLast(hasLines ? 1 : 0).map(LogLine.text)
-                let label = keys.count < 3 ? "" : label(keys.dropLast(2).joined(separator: ","), keys[keys.count - 2])
+                let keys = Array(fields.dropFirst(4).dropLast(hasLines ? 1 : 0))
+                let label = keys.count < 3 ? "" : label(keys[0], keys[1])
                 runs.append(
                     StoredDelays(
-                        label: label, seed: keys.last ?? "", line: hasLines ? fields.last.flatMap(LogLine.number) : nil)
+                        label: label, seed: keys.last ?? "", line: hasLines ? fields.last.flatMap(LogTable.number) : nil
+                    )
                 )
             }
             runs[runs.count - 1].histogram.append([UInt64(tau), UInt64(count)])

@@ -15,10 +15,7 @@ struct LoggedUpdate {
 struct UpdateLogReader {
     static let columns = ["worker", "readVersion", "writeVersion"]
 
-    private let name: String
-    private var lineNumber = 0
-    /// Nil until the first line with fields has been read.
-    private var separator: UInt8?
+    private let table: LogTable
     /// `places` has the position of each of `columns` in a line. `header` has the names of all columns of the file.
     private var places = [0, 1, 2]
     private var header = columns
@@ -26,25 +23,20 @@ struct UpdateLogReader {
     /// The name of a column that seems to count updates.
     private var countName: String?
 
-    private init(name: String) { self.name = name }
+    private init(_ table: LogTable) { self.table = table }
 
-    /// Returns the updates in the order of the file. Skips empty lines and comments after `#`.
-    static func updates(in bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [LoggedUpdate] {
-        var notes: [String] = []
-        return try updates(in: bytes, name: name, notes: &notes)
-    }
-
-    static func updates(in bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError)
-        -> [LoggedUpdate]
-    {
-        var reader = UpdateLogReader(name: name)
+    /// Returns the updates in the order of the file.
+    static func updates(in table: LogTable, notes: inout [String]) throws(InputError) -> [LoggedUpdate] {
+        let name = table.name
+        var reader = UpdateLogReader(table)
+        if let header = table.header, !reader.takeHeader(header.fields) {
+            throw table.refusal(header, expected: StalenessSummary.form)
+        }
         // Check the memory for the updates and for the copy of them that the caller sorts.
-        let lines = TextLines.lineCount(of: bytes)
-        try TextLines.requireMemory(3 * MemoryLayout<LoggedUpdate>.stride * lines, toRead: name)
+        try table.requireMemory(bytesPerLine: 3 * MemoryLayout<LoggedUpdate>.stride)
         var updates: [LoggedUpdate] = []
-        updates.reserveCapacity(lines)
-        for line in LogLine.all(in: bytes) {
-            if let update = try reader.read(line) { updates.append(update) }
+        for row in table.rows {
+            if let update = try reader.read(row) { updates.append(update) }
         }
         if !reader.hasHeader, !updates.isEmpty, updates.allSatisfy({ $0.read >= DelayColumns.leastTimeStamp }) {
             throw InputError(
@@ -63,46 +55,36 @@ struct UpdateLogReader {
         2 * Set(updates.lazy.map(\.write)).count < updates.count
     }
 
-    /// The position of each of `columns` if `fields` name all three, in any spelling such as `read_version`.
-    static func places(in fields: [LogLine.Field]) -> [Int]? {
-        // With a number, the line is a row that was cut off, followed by a header.
-        fields.contains { LogLine.number($0) != nil } ? nil : LogColumns(fields).ofUpdates
-    }
-
-    private mutating func read(_ line: LogLine) throws(InputError) -> LoggedUpdate? {
-        lineNumber = line.number
-        let isComment = line.isComment
-        let mark = separator ?? line.separator
-        let fields = line.fields(separator: mark)
-        if fields.allSatisfy(\.isEmpty) { return nil }
-        let numbers = !isComment && fields.count == header.count ? places.map { LogLine.number(fields[$0]) } : []
+    private mutating func read(_ row: LogTable.Row) throws(InputError) -> LoggedUpdate? {
+        let fields = row.fields
+        let isWhole = fields.count >= header.count && fields.dropFirst(header.count).allSatisfy(\.isEmpty)
+        let numbers = isWhole && !row.line.isComment ? places.map { LogTable.number(fields[$0]) } : []
         guard numbers.count == 3, let worker = numbers[0], let read = numbers[1], let write = numbers[2] else {
             // A header can come again if logs were joined with `cat`.
-            if takeHeader(fields) || isComment { return nil }
+            if row.hasNames && takeHeader(fields) || row.line.isComment { return nil }
             guard let bad = numbers.firstIndex(of: nil), numbers.contains(where: { $0 != nil }) else {
-                throw refusal(LogLine.shown(line.bytes), header.joined(separator: ","))
+                throw table.refusal(row, expected: header.joined(separator: ","))
             }
-            throw refusal("\(Self.columns[bad]) \(LogLine.shown(fields[places[bad]]))", "a whole number from 0")
+            throw table.refusal(
+                row, found: "\(Self.columns[bad]) \(TextLines.shown(fields[places[bad]]))",
+                expected: "a whole number from 0")
         }
         guard write >= read else {
-            throw refusal(
-                "readVersion \(read) and writeVersion \(write)", "a writeVersion that is not below readVersion")
+            throw table.refusal(
+                row, found: "readVersion \(read) and writeVersion \(write)",
+                expected: "a writeVersion that is not below readVersion")
         }
-        separator = mark
         return LoggedUpdate(worker: worker, read: UInt64(read), write: UInt64(write))
     }
 
-    /// Takes the order of the columns from `fields` if they name all three.
-    private mutating func takeHeader(_ fields: [LogLine.Field]) -> Bool {
-        guard let found = Self.places(in: fields) else { return false }
+    /// Takes the order of the columns from `fields` if they name all three, in any spelling such as `read_version`.
+    private mutating func takeHeader(_ fields: [String]) -> Bool {
+        let columns = LogColumns(fields)
+        guard let found = columns.ofUpdates else { return false }
         places = found
-        header = fields.map(LogLine.text)
-        countName = LogColumns(fields).count.map { header[$0] } ?? countName
+        header = fields
+        countName = columns.count.map { fields[$0] } ?? countName
         hasHeader = true
         return true
-    }
-
-    private func refusal(_ found: String, _ expected: String) -> InputError {
-        InputError(at: "\(name):\(lineNumber)", found: found, expected: expected)
     }
 }

@@ -15,9 +15,11 @@ extension TrainingResult {
     /// one.
     package var updateLogText: String {
         let hasChunks = updateLog.contains { $0.chunk > 0 }
-        var text = "worker,readVersion,writeVersion\(hasChunks ? ",chunk" : "")\n"
+        var text = CSVRow.text(["worker", "readVersion", "writeVersion"] + (hasChunks ? ["chunk"] : []))
         for entry in updateLog.sorted(by: { ($0.writeVersion, $0.chunk) < ($1.writeVersion, $1.chunk) }) {
-            text += "\(entry.worker),\(entry.readVersion),\(entry.writeVersion)\(hasChunks ? ",\(entry.chunk)" : "")\n"
+            var values: [any CSVValue] = [entry.worker, entry.readVersion, entry.writeVersion]
+            if hasChunks { values.append(entry.chunk) }
+            text += CSVRow.text(values)
         }
         return text
     }

@@ -6,11 +6,8 @@ public enum ByteOrderMark {
     /// The length of the UTF-8 byte order mark at the start of `head`, the first bytes of a file: 3, or 0 if there is
     /// none.
     ///
-    /// Throws if it begins with the mark of UTF-16, or like compressed data. `name` is the file's name for the error.
+    /// Throws if it begins like compressed data. `name` is the file's name for the error.
     public static func length(in head: some Collection<UInt8>, name: String) throws(InputError) -> Int {
-        if head.starts(with: [0xFF, 0xFE]) || head.starts(with: [0xFE, 0xFF]) {
-            throw InputError(at: name, found: "text in UTF-16", expected: "text in UTF-8")
-        }
         if let compression = FileCompression(head: Array(head.prefix(FileCompression.headBytes))) {
             throw InputError(
                 at: name, found: "compressed data", expected: "plain text; unpack it with \(compression.unpacker)")

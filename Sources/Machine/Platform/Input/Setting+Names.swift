@@ -21,6 +21,7 @@ extension Setting {
     public static var category: Setting { "category" }
     public static var missing: Setting { "missing" }
     public static var decimal: Setting { "decimal" }
+    package static var encoding: Setting { "encoding" }
     public static var columns: Setting { "columns" }
     public static var testLabel: Setting { "test-label" }
     public static var testArray: Setting { "test-array" }

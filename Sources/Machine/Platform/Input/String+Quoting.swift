@@ -14,21 +14,9 @@ extension String {
         return isPlain && !isEmpty ? self : "'" + replacing(scalar: "'", with: "'\\''") + "'"
     }
 
-    /// The text as a field of CSV, in quotes if it needs them.
-    public var quotedField: String {
-        unicodeScalars.contains { ",\";\t\n\r".unicodeScalars.contains($0) }
-            ? "\"" + replacing(scalar: "\"", with: "\"\"") + "\"" : self
-    }
-
     /// The text, escaped for spreadsheets. A spreadsheet would evaluate a text such as `=1+1` even in quotes, so such a
     /// text gets a leading apostrophe.
     public var withoutFormula: String { isFormulaAfterApostrophes ? "'" + self : self }
-
-    /// Like `withoutFormula`, for the name of a class, a column or a user. Numbers such as `-1` and single signs get no
-    /// apostrophe, because they are common names and no spreadsheet evaluates them.
-    package var asCellText: String {
-        utf8.count == 1 && self != "=" || Double(self)?.isFinite == true ? self : withoutFormula
-    }
 
     /// The inverse of `withoutFormula`.
     package var restoringFormula: String {

@@ -13,7 +13,7 @@ public struct TextLines: Sendable {
     /// The lines without their line breaks. Empty lines at the end are dropped.
     public let lines: [Substring]
 
-    /// Reads the file `path`, or standard input for `-`. The text is in UTF-8, or in UTF-16 with a byte order mark.
+    /// Reads the file `path`, or standard input for `-`. The text is in UTF-8, with or without a byte order mark.
     ///
     /// Throws if the file does not exist, is longer than `maximumBytes` or is not such a text. `expected` says in
     /// errors what the file should be.
@@ -27,35 +27,28 @@ public struct TextLines: Sendable {
         // An array that grows needs up to three times the size of its elements.
         let lineBytes = 3 * MemoryLayout<Substring>.stride * Self.lineCount(of: bytes[...])
         try Self.requireMemory(2 * bytes.count + lineBytes, toRead: name)
-        // Decodes UTF-16 or UTF-8. Text with a zero byte is refused below, because number parsers would stop there and
-        // ignore the rest.
-        var text = Self.wideText(bytes)
-        if text == nil {
-            let mark = try ByteOrderMark.length(in: bytes, name: name)
-            text = String(validating: bytes[mark...], as: UTF8.self)
-        }
-        guard let text, !text.utf8.contains(0) else {
-            throw InputError(at: name, found: "bytes that are not text", expected: expected)
-        }
-        self.init(text, name: name)
+        let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
+        try Self.requireText(text, name: name, expected: expected)
+        self.init(String(decoding: text, as: UTF8.self), name: name)
     }
 
-    /// The bytes of a text in UTF-8, without a byte order mark. Text in UTF-16 is converted.
-    package static func utf8(of bytes: [UInt8], name: String) throws(InputError) -> ArraySlice<UInt8> {
-        if let text = wideText(bytes) { return Array(text.utf8)[...] }
-        return bytes[try ByteOrderMark.length(in: bytes, name: name)...]
-    }
+    /// The end of an error about bytes that are not UTF-8, for files to which `--encoding` applies.
+    package static let remedyForEncoding =
+        "for another encoding, add an option such as \(Setting.encoding) windows-1252"
 
-    /// Decodes UTF-16 with a byte order mark, which spreadsheets call "Unicode text". Returns nil for anything else.
-    private static func wideText(_ bytes: [UInt8]) -> String? {
-        let isLittleEndian = bytes.starts(with: [0xFF, 0xFE])
-        guard isLittleEndian || bytes.starts(with: [0xFE, 0xFF]), bytes.count.isMultiple(of: 2) else { return nil }
-        let (low, high) = isLittleEndian ? (0, 1) : (1, 0)
-        let units = stride(from: 2, to: bytes.count, by: 2).map { k -> UInt16 in
-            let unit = UInt16(bytes[k + high]) << 8
-            return unit | UInt16(bytes[k + low])
+    /// Throws an error with the line unless the bytes are text in UTF-8. A zero byte is refused, too, because the
+    /// parsers of numbers would stop there and ignore the rest.
+    package static func requireText(_ bytes: ArraySlice<UInt8>, name: String, expected: String) throws(InputError) {
+        var end = bytes.firstIndex(of: 0) ?? bytes.endIndex
+        do {
+            _ = try UTF8Span(validating: bytes.span)
+        } catch {
+            end = min(end, bytes.startIndex + error.byteOffsets.lowerBound)
         }
-        return String(validating: units, as: UTF16.self)
+        if end == bytes.endIndex { return }
+        throw InputError(
+            at: "\(name):\(lineCount(of: bytes[..<end]))", found: "bytes that are not text in UTF-8", expected: expected
+        )
     }
 
     /// Reads the file `path`, or standard input for `-`. Returns its bytes, and its name for errors.

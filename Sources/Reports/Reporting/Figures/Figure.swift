@@ -218,23 +218,24 @@ extension Figure {
     /// them.
     public var csv: String {
         if let table { return table }
-        func number(_ value: Double?) -> String { value.map { $0.isFinite ? NumberText.exact($0) : "" } ?? "" }
         switch content {
         case .curves(let curves, _):
             let hasSamples = curves.contains { $0.points.contains(where: \.isSampled) }
-            var text = "series,x,y,low,high" + (hasSamples ? ",sampled\n" : "\n")
+            let width = hasSamples ? 6 : 5
+            var text = CSVRow.text(Array(["series", "x", "y", "low", "high", "sampled"].prefix(width)))
             for curve in curves {
-                let label = curve.label.withoutFormula.quotedField
                 for point in curve.points {
-                    text += "\(label),\(number(point.x)),\(number(point.y)),\(number(point.low)),\(number(point.high))"
-                    text += hasSamples ? ",\(point.isSampled)\n" : "\n"
+                    let values: [any CSVValue] = [
+                        curve.label, point.x, point.y, point.low, point.high, point.isSampled,
+                    ]
+                    text += CSVRow.text(Array(values.prefix(width)))
                 }
             }
             return text
         case .matrix(let rows):
-            var text = "row,column,value\n"
+            var text = CSVRow.text(["row", "column", "value"])
             for (i, row) in rows.enumerated() {
-                for (j, value) in row.enumerated() { text += "\(i),\(j),\(number(value))\n" }
+                for (j, value) in row.enumerated() { text += CSVRow.text([i, j, value]) }
             }
             return text
         }

@@ -2,6 +2,7 @@
 
 public import Measurement
 public import Platform
+import Writers
 
 /// Writes a file with only the staleness data, as CSV or as the JSON object that run records contain.
 @_documentation(visibility: internal)
@@ -30,14 +31,12 @@ public enum StalenessFile {
     package static func write(_ records: RunRecords, to path: String) throws {
         let runs = records.runs.enumerated().map { (run: $1, line: records.tableLines?[$0]) }
         if try isCSV(path) {
-            var text =
-                "table,index,value,count,algorithm,workers,seed\(records.tableLines == nil ? "" : ",tableLine")\n"
+            let keys = ["algorithm", "workers", "seed"] + (records.tableLines == nil ? [] : ["tableLine"])
+            var text = CSVRow.text(columns + keys)
             for (run, tableLine) in runs {
-                let settings = run.settings
-                let end =
-                    ",\(settings.algorithm.withoutFormula.quotedField),\(settings.workers),\(settings.seed)"
-                    + (tableLine.map { ",\($0)\n" } ?? "\n")
-                for line in csv(run.staleness).split(separator: "\n").dropFirst() { text += line + end }
+                var keys: [any CSVValue] = [run.settings.algorithm, run.settings.workers, run.settings.seed]
+                if let tableLine { keys.append(tableLine) }
+                for row in rows(of: run.staleness) { text += CSVRow.text(row + keys) }
             }
             try AtomicFile.write(text, to: path, option: option)
         } else {
@@ -68,23 +67,27 @@ public enum StalenessFile {
     /// | `overTime` | updates of the model until the end of the period | mean tau | updates |
     /// | `lockWait` | the shortest wait in seconds; the longest is twice that | mean tau | updates |
     public static func csv(_ staleness: StalenessSummary) -> String {
-        var text = "table,index,value,count\n"
-        func add(_ table: String, _ index: String, _ distribution: StalenessSummary.Distribution) {
-            for pair in distribution.histogram { text += "\(table),\(index),\(pair[0]),\(pair[1])\n" }
+        CSVRow.text(columns) + rows(of: staleness).map(CSVRow.text).joined()
+    }
+
+    private static let columns = ["table", "index", "value", "count"]
+
+    private static func rows(of staleness: StalenessSummary) -> [[any CSVValue]] {
+        var rows: [[any CSVValue]] = []
+        func add(_ table: String, _ index: Int?, _ distribution: StalenessSummary.Distribution) {
+            for pair in distribution.histogram { rows.append([table, index, pair[0], pair[1]]) }
         }
-        add("all", "", staleness.all)
-        for (rank, worker) in staleness.perWorker.enumerated() { add("worker", "\(rank)", worker) }
-        for server in staleness.perServer ?? [] { add("server", "\(server.server ?? 0)", server) }
-        if let span = staleness.readSpan { add("readSpan", "", span) }
+        add("all", nil, staleness.all)
+        for (rank, worker) in staleness.perWorker.enumerated() { add("worker", rank, worker) }
+        for server in staleness.perServer ?? [] { add("server", server.server ?? 0, server) }
+        if let span = staleness.readSpan { add("readSpan", nil, span) }
         for (i, row) in (staleness.delayedBy ?? []).enumerated() {
-            for (j, count) in row.enumerated() { text += "delayedBy,\(i),\(j),\(count)\n" }
+            for (j, count) in row.enumerated() { rows.append(["delayedBy", i, j, count]) }
         }
-        for period in staleness.overTime ?? [] {
-            text += "overTime,\(period.updates),\(period.mean.map { "\($0)" } ?? ""),\(period.count)\n"
-        }
+        for period in staleness.overTime ?? [] { rows.append(["overTime", period.updates, period.mean, period.count]) }
         for wait in staleness.lockWaits ?? [] {
-            text += "lockWait,\(wait.atLeastSeconds),\(wait.meanStaleness),\(wait.count)\n"
+            rows.append(["lockWait", wait.atLeastSeconds, wait.meanStaleness, wait.count])
         }
-        return text
+        return rows
     }
 }

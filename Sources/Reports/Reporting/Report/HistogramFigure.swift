@@ -43,7 +43,7 @@ extension ReportFigures {
         let hasLongTail = entries.contains { TauBins.hasLongTail($0.run.staleness.all) }
         let hues = series.map { $0.groups[0].hue }
         var curves: [Figure.Curve] = []
-        var table = "series,panel,seed,firstTau,lastTau,share,fittedShare,law\n"
+        var table = CSVRow.text(["series", "panel", "seed", "firstTau", "lastTau", "share", "fittedShare", "law"])
         for (panel, own) in panels.map({ panel in (panel, entries.filter { $0.panel == panel }) }) {
             let tookTurns = own.contains { $0.run.workersTookTurns }
             let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
@@ -54,10 +54,9 @@ extension ReportFigures {
                 let shares = bins.shares(of: run.staleness.all)
                 let fitted = fit?.law.flatMap { DelayDistribution(parsing: $0) }.map(bins.shares)
                 for (index, bin) in bins.ranges.enumerated() {
-                    table +=
-                        "\(name.asField),\(panel.asField),\(seed),\(bin.lowerBound),\(bin.upperBound),"
-                    table += "\(NumberText.exact(shares[index])),\(fitted.map { NumberText.exact($0[index]) } ?? ""),"
-                    table += (fit?.law ?? "").asField + "\n"
+                    table += CSVRow.text([
+                        name, panel, seed, bin.lowerBound, bin.upperBound, shares[index], fitted?[index], fit?.law,
+                    ])
                 }
                 guard shown.contains(panel) else { continue }
                 // If both histograms of a panel have the same hue, distinguish them by dash and shade.

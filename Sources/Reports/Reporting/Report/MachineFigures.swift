@@ -1,5 +1,6 @@
 // Makes the figures of `relaxed machine --measure-latency`.
 
+import Platform
 import Writers
 
 extension ReportFigures {
@@ -19,9 +20,9 @@ extension ReportFigures {
                     + "Blocks along the diagonal are CPUs that share an L3 cache or a socket.",
                 x: .init(axis + " (colour: nanoseconds)"), y: .init(axis), .matrix(seconds.map { $0.map { 1e9 * $0 } }))
             let lines = zip(cpus, seconds).flatMap { from, row in
-                zip(cpus, row).map { to, time in "\(from),\(to),\(NumberText.exact(time))\n" }
+                zip(cpus, row).map { to, time in CSVRow.text([from, to, time]) }
             }
-            figure.table = "fromCPU,toCPU,seconds\n" + lines.joined()
+            figure.table = CSVRow.text(["fromCPU", "toCPU", "seconds"]) + lines.joined()
             return figure
         }
     }

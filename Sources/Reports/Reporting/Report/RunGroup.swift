@@ -60,10 +60,11 @@ struct RunGroup {
     private(set) var summary: RunSummary
 
     var workers: Int { summary.workers }
+    var knownWorkers: Int? { runs[0].settings.knownWorkers }
     /// The runs that the summary includes. Interrupted runs are left out, as described in `RunSummary`.
     var runs: [RunRecord] { summary.runs }
 
-    var label: String { "\(algorithm), N = \(workers)" }
+    var label: String { algorithm + (knownWorkers.map { ", N = \($0)" } ?? "") }
 
     /// The key by which runs are grouped. If a seed occurs twice, `repetition` puts the second run into another group.
     private struct Pool: Hashable {

@@ -36,7 +36,7 @@ extension ReportFigures {
             + axes.map { "\($0.names.column) to target" } + (isComplete ? [] : ["ended"])
         let rows = groups.map { group -> [String] in
             var row =
-                [group.algorithm, "\(group.workers)", "\(group.runs.count)"]
+                [group.algorithm, group.knownWorkers?.description ?? "-", "\(group.runs.count)"]
                 + (showsSteps ? [group.runs[0].settings.stepSize] : [])
                 + ordered.map { group.summary.text(of: $0) }
             for axis in axes { row.append(target.flatMap { group.text(untilLoss: $0, axis) } ?? "-") }
@@ -111,7 +111,7 @@ extension ReportFigures {
         if hasOwnTarget { head += ["secondsToTargetRuns", "secondsToTargetIsBound"] }
         let lines = groups.map { group in
             let summary = group.summary
-            let counts = [summary.workers, summary.runs.count, summary.divergedRuns, summary.interruptedRuns ?? 0]
+            let counts = [summary.runs.count, summary.divergedRuns, summary.interruptedRuns ?? 0]
             var numbers = columns.flatMap { [summary[$0]?.mean, summary[$0]?.standardError] }
             var reached: [(runs: Int, isBound: Bool)] = []
             if let targetLoss {
@@ -121,10 +121,12 @@ extension ReportFigures {
             }
             let own = group.runs.compactMap(\.targetCrossing)
             if hasOwnTarget { reached.append((own.count, own.contains(where: \.isBound))) }
-            let marks: [String] = reached.flatMap { ["\($0.runs)", "\($0.isBound)"] }
-            return [group.algorithm.asField] + counts.map { "\($0)" }
-                + numbers.map { $0.flatMap { $0.isFinite ? NumberText.exact($0) : nil } ?? "" } + marks
+            var values: [any CSVValue] = [group.algorithm, group.knownWorkers]
+            values += counts as [any CSVValue]
+            values += numbers as [any CSVValue]
+            for (runs, isBound) in reached { values += [runs, isBound] }
+            return CSVRow.text(values)
         }
-        return ([head] + lines).map { $0.joined(separator: ",") + "\n" }.joined()
+        return CSVRow.text(head) + lines.joined()
     }
 }

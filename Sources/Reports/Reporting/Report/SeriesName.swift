@@ -41,7 +41,7 @@ struct SeriesName {
             SettingSyntax(parts: parts.mapValues { SettingSyntax(keys: [$0.name: $0.entries.map(\.key)]) }))
         values = run.settings.algorithmSettings ?? [:]
         for option in options { values[option.name] = option.value }
-        values[Setting.workers.name] = "\(run.settings.workers)"
+        values[Setting.workers.name] = run.settings.knownWorkers?.description
         values[Setting.codec.name] = codec ?? run.settings.options?[Setting.codec.name]
         values[Setting.network.name] = run.exchange?.network
         guard let exchange = run.exchange, exchange.network == nil else { return }

@@ -15,9 +15,14 @@ extension ReportFigures {
 
     static var turnsLabel: String { ", more workers than cores" }
 
+    private static func panel(of group: RunGroup) -> String {
+        (group.knownWorkers.map { "N = \($0)" } ?? "workers not named")
+            + (group.runs[0].workersTookTurns ? turnsLabel : "")
+    }
+
     /// Mean tau against N, with a curve for each algorithm. Empty if no run had more than one worker.
     var stalenessByWorkers: Figure {
-        let groups = tauGroups
+        let groups = tauGroups.filter { $0.knownWorkers != nil }
         // An axis needs two numbers, so for a single N it begins at one worker.
         let measured = Set(groups.map(\.workers))
         let counts = (measured.count == 1 ? measured.union([1]) : measured).sorted()
@@ -60,9 +65,8 @@ extension ReportFigures {
                     : ""),
             x: axis, y: .init("mean " + tauLabel, isWide ? .logarithmicFromZero : .linear, least: 0),
             .curves(counts.last ?? 0 > 1 ? curves : []))
-        figure.table = table(more: ",standardError") { staleness in
-            let error = staleness.parts.map { NumberText.exact($0.total.standardErrorUpdates) } ?? ""
-            return ["\(NumberText.exact(staleness.all.mean)),\(staleness.all.count),\(error)"]
+        figure.table = table(more: ["standardError"]) { staleness in
+            [[staleness.all.mean, staleness.all.count, staleness.parts?.total.standardErrorUpdates]]
         }
         return figure
     }
@@ -74,7 +78,7 @@ extension ReportFigures {
         let curves = groups.map { group in
             let label = group.algorithm + group.runs[0].delayLabel
             var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: label)
-            curve.panel = "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
+            curve.panel = Self.panel(of: group)
             return (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0, curve)
         }
         var figure = Figure(
@@ -82,17 +86,17 @@ extension ReportFigures {
             caption: "The share of updates whose gradient missed more than tau updates by others, over all seeds.",
             x: .init(tauLabel, .logarithmicFromZero), y: .init("share of updates above tau", .logarithmic),
             .curves(curves.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2).filter { !$0.points.isEmpty }))
-        figure.table = table { $0.all.histogram.filter { $0.count == 2 }.map { "\($0[0]),\($0[1])" } }
+        figure.table = table { $0.all.histogram.filter { $0.count == 2 }.map { [$0[0], $0[1]] } }
         return figure
     }
 
     /// A CSV with the columns `algorithm,workers,seed,tau,count`, followed by those in `more`. `lines` returns one
     /// run's lines without the first three fields.
-    private func table(more: String = "", lines: (StalenessSummary) -> [String]) -> String {
-        tauGroups.reduce(into: "algorithm,workers,seed,tau,count\(more)\n") { text, group in
+    private func table(more: [String] = [], lines: (StalenessSummary) -> [[any CSVValue]]) -> String {
+        tauGroups.reduce(into: CSVRow.text(["algorithm", "workers", "seed", "tau", "count"] + more)) { text, group in
             for run in group.runs {
-                let head = "\(group.algorithm.asField),\(group.workers),\(run.settings.seed)"
-                for line in lines(run.staleness) { text += "\(head),\(line)\n" }
+                let head: [any CSVValue] = [group.algorithm, group.knownWorkers, run.settings.seed]
+                for line in lines(run.staleness) { text += CSVRow.text(head + line) }
             }
         }
     }
@@ -108,7 +112,8 @@ extension ReportFigures {
             workers.count > 1
             ? workers.flatMap { count in groups.filter { $0.workers == count }.compactMap(Self.distributionInPanel) }
             : groups.compactMap(Self.distribution)
-        var marks = workers.count == 1 ? [Figure.Mark(Double(workers[0] - 1), "N - 1 = \(workers[0] - 1)")] : []
+        let common = workers.count == 1 ? groups[0].knownWorkers : nil
+        var marks = common.map { [Figure.Mark(Double($0 - 1), "N - 1 = \($0 - 1)")] } ?? []
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
         }
@@ -151,7 +156,7 @@ extension ReportFigures {
     private static func distributionInPanel(of group: RunGroup) -> Figure.Curve? {
         guard let points = distribution(of: group)?.points else { return nil }
         var curve = group.seriesCurve(points, style: .steps, label: group.algorithm + group.runs[0].delayLabel)
-        curve.panel = "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
+        curve.panel = Self.panel(of: group)
         return curve
     }
 

@@ -48,11 +48,12 @@ struct SweepResult {
         groups.flatMap(\.runs).compactMap(initial).filter(\.isFinite).max()
     }
 
-    /// The fields `mean,standardError,runs,diverged` of a line of CSV.
-    func fields(of group: RunGroup) -> String {
+    static let columns = ["mean", "standardError", "runs", "diverged"]
+
+    /// The values of `columns`, for a line of CSV.
+    func values(of group: RunGroup) -> [any CSVValue] {
         let estimate = estimate(of: group)
-        let numbers = [estimate?.mean, estimate?.standardError].map { $0.map { NumberText.exact($0) } ?? "" }
-        return numbers.joined(separator: ",") + ",\(group.runs.count),\(group.summary.divergedRuns)"
+        return [estimate?.mean, estimate?.standardError, group.runs.count, group.summary.divergedRuns]
     }
 }
 
@@ -89,7 +90,7 @@ extension ReportFigures {
     private func figure(_ result: SweepResult, by setting: SweptSetting) -> Figure {
         let (x, positions) = setting.axis
         let label = result.name == "updates-per-second" ? result.label + batchSizes : result.label
-        var table = "series,\(setting.name.asField),mean,standardError,runs,diverged\n"
+        var table = CSVRow.text(["series", setting.name] + SweepResult.columns)
         let series = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])
         let looks = CurveLook.all(hues: series.map { $0.groups[0].hue })
         let curves = zip(series, looks).map { series, look in
@@ -97,7 +98,7 @@ extension ReportFigures {
             }
             .sorted { $0.index < $1.index }
             for (index, group) in placed {
-                table += "\(series.name.asField),\(setting.values[index].asField),\(result.fields(of: group))\n"
+                table += CSVRow.text([series.name, setting.values[index]] + result.values(of: group))
             }
             let points = placed.compactMap { index, group in
                 result.estimate(of: group).map { Figure.Point(positions[index], $0.mean, error: $0.standardError) }
@@ -146,12 +147,11 @@ extension ReportFigures {
             var rows = y.values.map { _ in x.values.map { _ in Double.nan } }
             var colors = HeatMap(label: result.label, canSpanDecades: result.canSpanDecades)
             colors.ceiling = result.ceiling(for: cells.map(\.group))
-            var table = "series,\(x.name.asField),\(y.name.asField),mean,standardError,runs,diverged\n"
+            var table = CSVRow.text(["series", x.name, y.name] + SweepResult.columns)
             for (column, row, group) in cells {
                 rows[row][column] = result.estimate(of: group)?.mean ?? .nan
                 if group.summary.divergedRuns > 0 { colors.diverged.append((column, row)) }
-                table += [series, x.values[column], y.values[row]].map { $0.asField + "," }.joined()
-                table += result.fields(of: group) + "\n"
+                table += CSVRow.text([series, x.values[column], y.values[row]] + result.values(of: group))
             }
             var figure = Figure(
                 "\(result.name)-by-\(x.name)-and-\(y.name)" + (number > 0 ? "-\(number + 1)" : ""),
@@ -166,9 +166,4 @@ extension ReportFigures {
             return figure
         }
     }
-}
-
-extension String {
-    /// The text as a quoted CSV field, escaped so that no spreadsheet reads it as a formula.
-    var asField: String { withoutFormula.quotedField }
 }

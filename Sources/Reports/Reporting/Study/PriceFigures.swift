@@ -58,8 +58,10 @@ extension ReportFigures {
             setting?.index(of: $0) != nil && $0.runs.flatMap(\.repeats).contains(where: measure.isMeasured)
         }
         // The column of the step size has had this name in released versions.
-        let column = [Setting.stepSize.name: "stepSize", Setting.workers.name: "value"][key] ?? key.asField
-        var table = "series,workers,\(column),pairs,diverged,waitedForCores,percent,lowPercent,highPercent\n"
+        let column = [Setting.stepSize.name: "stepSize", Setting.workers.name: "value"][key] ?? key
+        var table = CSVRow.text([
+            "series", "workers", column, "pairs", "diverged", "waitedForCores", "percent", "lowPercent", "highPercent",
+        ])
         let curves = measured.series(without: [key]).enumerated().map { number, own in
             var points: [Figure.Point] = []
             var divergedAt: [Double] = []
@@ -68,10 +70,10 @@ extension ReportFigures {
                 let line = StudiedLine(group.runs)
                 let point = measure.change(line.repeats).map { Self.point(at: positions[index], $0.ratio) }
                 if let point { points.append(point) } else { divergedAt.append(positions[index]) }
-                let names = [own.name.asField, "\(group.workers)", (setting?.values[index] ?? "").asField]
-                let counts = ["\(line.repeats.count)", "\(line.divergedRuns)", "\(line.lackedCores)"]
-                let numbers = [point?.y, point?.low, point?.high].map { $0.map { NumberText.exact($0) } ?? "" }
-                table += (names + counts + numbers).joined(separator: ",") + "\n"
+                table += CSVRow.text([
+                    own.name, group.workers, setting?.values[index], line.repeats.count, line.divergedRuns,
+                    line.lackedCores, point?.y, point?.low, point?.high,
+                ])
             }
             // One worker is its own reference.
             if key == Setting.workers.name, setting?.values.first == "1", placed.allSatisfy({ $0.0 > 0 }) {

@@ -14,17 +14,19 @@ extension ReportFigures {
             zip(named, ofRuns).map { (name: $0.name, count: $1.count) }
             + all.filter(\.isRival).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
         var curves: [Figure.Curve] = []
-        var table = "series,workers,speedUp,rowsNeeded,sooner,soonerLow,soonerHigh,soonerAtMost\n"
+        var table = CSVRow.text([
+            "series", "workers", "speedUp", "rowsNeeded", "sooner", "soonerLow", "soonerHigh", "soonerAtMost",
+        ])
         for (number, own) in names.enumerated() {
             let lines = Array(all.prefix(own.count))
             all.removeFirst(lines.count)
             guard lines.contains(where: { $0.arrival?.sooner != nil }) else { continue }
             for row in lines.map(StudyRow.init) {
                 let errors = [-1.0, 1].map { sign in row.sooner.map { $0 + sign * (row.soonerStandardError ?? 0) } }
-                let numbers = [row.speedUp, row.rowsNeeded, row.sooner] + errors + [row.soonerAtMost]
-                table +=
-                    ([own.name.asField, "\(row.workers)"] + numbers.map { $0.map { NumberText.exact($0) } ?? "" })
-                    .joined(separator: ",") + "\n"
+                table += CSVRow.text([
+                    own.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, errors[0], errors[1],
+                    row.soonerAtMost,
+                ])
             }
             let name = lines[0].isRival ? lines[0].label : own.name
             curves += Self.curves(of: lines, name: name, color: Figure.Curve.color(ofSeries: number))

@@ -16,8 +16,8 @@ struct StudyColumn {
     var layout: TextTable.Column { isText ? .text(header) : .number(header) }
 
     static var workers: StudyColumn {
-        StudyColumn(header: "N") {
-            "\($0.workers)" + ($0.tookTurns ? StalenessRemarks.turnsMark : "")
+        StudyColumn(header: "N") { line in
+            line.record.settings.knownWorkers.map { "\($0)" + (line.tookTurns ? StalenessRemarks.turnsMark : "") }
         }
     }
 

@@ -49,6 +49,9 @@ struct TauTable {
     /// The lines that have a histogram, in the order of the table.
     var lines: [StudiedLine] { groups.flatMap(\.self) }
 
+    /// A log need not name its workers.
+    private var knowsWorkers: Bool { all.contains { $0.record.settings.knownWorkers != nil } }
+
     /// The table, its legend, and the sentences on it.
     func text(width: Int = Terminal.shortWidth) -> String {
         let sentences = ([groups.isEmpty ? nil : legend] + remarks).compactMap(\.self)
@@ -57,7 +60,7 @@ struct TauTable {
 
     private func table(width: Int) -> String {
         if groups.isEmpty { return "" }
-        let columns = StudyColumn.ofTau
+        let columns = Array(StudyColumn.ofTau.dropFirst(knowsWorkers ? 0 : 1))
         let cells = lines.map { one in (showsNames ? one.name : "", columns.map { $0.cell(one) ?? "-" }) }
         let rows = NamedRows(columns.map(\.layout), cells, room: width - Self.leastColumns)
         let gap = "  "
@@ -77,7 +80,8 @@ struct TauTable {
 
     private var legend: String {
         let varies = showsNames && lines.contains { $0.runs.count == 1 && !$0.record.deterministic }
-        return "N is the number of workers, and ± a standard error. A dot is a very low bar."
+        let workers = knowsWorkers ? "N is the number of workers, and ± a" : "± is a"
+        return "\(workers) standard error. A dot is a very low bar."
             + (varies ? " Each line is a single run, and the next may differ; \(Setting.seeds) makes several." : "")
     }
 

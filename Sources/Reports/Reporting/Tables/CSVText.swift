@@ -1,6 +1,7 @@
 // Converts records to CSV for other programs.
 
 import FoundationEssentials
+import Measurement
 import Platform
 
 /// Comma-separated values with one line per record.
@@ -13,53 +14,26 @@ public enum CSVText {
     /// are in quotes.
     public static func text(of rows: [some Encodable]) throws -> String {
         let lines = try rows.map { row in
-            var fields: [String: String] = [:]
-            try JSONDecoder().decode(Field.self, from: Data(JSONOutput.text(of: row).utf8)).add(to: &fields, named: "")
-            return fields
+            var cells: [String: any CSVValue] = [:]
+            let json = try JSONOutput.text(of: row)
+            add(try JSONDecoder().decode(UntypedValue.self, from: Data(json.utf8)), named: "", to: &cells)
+            return cells
         }
         let names = Set(lines.flatMap(\.keys)).sorted()
-        return names.joined(separator: ",") + "\n"
-            + lines.map { line in names.map { line[$0] ?? "" }.joined(separator: ",") + "\n" }.joined()
+        return CSVRow.text(names) + lines.map { line in CSVRow.text(names.map { line[$0] ?? "" }) }.joined()
     }
 
-    /// A JSON value.
-    private enum Field: Decodable {
-        case object([String: Field])
-        case text(String)
-        /// A number or a truth value, as text.
-        case number(String)
-        case none
-        case list
-
-        init(from decoder: any Decoder) throws {
-            let value = try decoder.singleValueContainer()
-            if let object = try? value.decode([String: Field].self) {
-                self = .object(object)
-            } else if let text = try? value.decode(String.self) {
-                self = .text(text)
-            } else if let truth = try? value.decode(Bool.self) {
-                self = .number("\(truth)")
-            } else if let whole = try? value.decode(Int.self) {
-                self = .number("\(whole)")
-            } else if let seed = try? value.decode(UInt64.self) {
-                self = .number("\(seed)")
-            } else if let number = try? value.decode(Double.self) {
-                self = .number("\(number)")
-            } else {
-                self = value.decodeNil() ? .none : .list
-            }
-        }
-
-        func add(to fields: inout [String: String], named name: String) {
-            switch self {
-            case .object(let object):
-                for (key, value) in object { value.add(to: &fields, named: name.isEmpty ? key : "\(name).\(key)") }
-            case .text(let text):
-                fields[name] = "\"" + text.withoutFormula.replacing(scalar: "\"", with: "\"\"") + "\""
-            case .number(let text): fields[name] = text
-            case .none: fields[name] = ""
-            case .list: break
-            }
+    private static func add(_ value: UntypedValue, named name: String, to cells: inout [String: any CSVValue]) {
+        switch value {
+        case .object(let object):
+            for (key, value) in object { add(value, named: name.isEmpty ? key : "\(name).\(key)", to: &cells) }
+        case .text(let text): cells[name] = CSVCell(quoting: text)
+        case .flag(let flag): cells[name] = flag
+        case .integer(let number): cells[name] = number
+        case .unsigned(let number): cells[name] = number
+        case .number(let number): cells[name] = CSVCell(number: "\(number)")
+        case .null: cells[name] = ""
+        case .list: break
         }
     }
 }

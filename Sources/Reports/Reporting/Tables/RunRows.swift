@@ -5,13 +5,14 @@ public import Measurement
 /// The run that a row belongs to.
 private struct RunKey: Encodable {
     let algorithm: String
-    let workers: Int
+    /// NaN, which becomes an empty field, for a log that names no workers.
+    let workers: Double
     let seed: UInt64
     let varied: [String: String]?
 
     init(_ record: RunRecord) {
         algorithm = record.settings.algorithm
-        workers = record.settings.workers
+        workers = record.settings.knownWorkers.map(Double.init) ?? .nan
         seed = record.settings.seed
         varied = record.varied
     }

@@ -1,4 +1,4 @@
-// Splits small tables of numbers, as people and spreadsheets save them, into fields.
+// Finds the rows of small tables of numbers, as people and spreadsheets save them.
 
 extension TextLines {
     /// A line of a table and its fields.
@@ -42,34 +42,24 @@ extension TextLines {
     }
 
     /// The fields of a line, split as in `rows`.
-    public func fields(of line: Substring) -> [String] { fields(of: line, keepsGaps: false) }
-
-    /// With `keepsGaps`, empty fields between commas are always kept, so that each field stays in its column.
-    func fields(of line: Substring, keepsGaps: Bool) -> [String] {
-        let isUnsignedNumbers = line.utf8.allSatisfy {
-            $0 &- 48 < 10 || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".")
+    public func fields(of line: Substring) -> [String] {
+        let line = TableLine(bytes: ArraySlice(line.utf8)).withoutComment
+        func withPoints(separator: UInt8) -> [String] {
+            line.fields(separator: separator).map {
+                $0.utf8.contains(TableLine.comma) ? $0.replacing(",", with: ".") : $0
+            }
         }
-        if isUnsignedNumbers && !keepsGaps { return line.split(separator: ",").map(String.init) }
-        var content = line
-        // A `#` starts a comment, except in a spreadsheet's error value such as `#DIV/0!`.
-        if let mark = line.firstIndex(of: "#"), !Self.isMissingNumber(line[mark...].prefix { !",;\t".contains($0) }) {
-            content = line[..<mark]
-        }
-        let separator = ["\t", ";"].first { content.contains($0) }
-        let parts: [Substring]
-        if let separator {
-            parts = content.split(separator: separator, omittingEmptySubsequences: false)
-        } else {
+        var fields: [String]
+        if line.separator != TableLine.comma {
+            fields = withPoints(separator: line.separator)
+        } else if line.bytes.contains(TableLine.blank), case let words = withPoints(separator: TableLine.blank),
+            words.count > 1, words.allSatisfy({ Double($0) != nil && $0.last != "." })
+        {
             // `1,5 2` has a decimal comma, and `1, 5` has two fields.
-            let words = content.split(separator: " ")
-            let areNumbers =
-                words.count > 1 && words.allSatisfy { Double(Self.field($0, hasDecimalComma: true)) != nil }
-            parts =
-                areNumbers || !content.contains(",")
-                ? words : content.split(separator: ",", omittingEmptySubsequences: false)
+            fields = words
+        } else {
+            fields = line.fields(separator: TableLine.comma)
         }
-        let hasDecimalComma = parts.contains { $0.contains(",") }
-        var fields = parts.map { Self.field($0, hasDecimalComma: hasDecimalComma) }
         while fields.last?.isEmpty == true { fields.removeLast() }
         return fields
     }
@@ -89,6 +79,9 @@ extension TextLines {
             || spreadsheetErrors.contains(word)
     }
 
+    /// The words, in lower case, with which a row of totals begins.
+    package static let wordsForTotals = ["total", "totals", "grand total", "sum"]
+
     /// What spreadsheets write for a value that they could not compute, in lower case. The last ones are German.
     private static let spreadsheetErrors: Set = [
         "#div/0!", "#n/a", "#name?", "#null!", "#num!", "#ref!", "#value!", "#calc!", "#spill!", "#error!",
@@ -97,12 +90,6 @@ extension TextLines {
 
     private static func beginsWithNumber(_ text: some StringProtocol) -> Bool {
         text.first.map { $0.isNumber || $0 == "-" } ?? false
-    }
-
-    private static func field(_ part: some StringProtocol, hasDecimalComma: Bool) -> String {
-        let isFrame = { (character: Character) in character == " " || character == "\"" || character == "\u{A0}" }
-        let text = String(part.drop(while: isFrame).reversed().drop(while: isFrame).reversed())
-        return hasDecimalComma ? text.replacing(",", with: ".") : text
     }
 }
 

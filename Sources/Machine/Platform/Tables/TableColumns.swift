@@ -34,7 +34,7 @@ package struct TableColumns: Sendable {
         }
         // The required names must be among the first `width` names, where `width` is the number of fields in a row.
         // This rules out a title such as "Edges from A to B".
-        let width = max(2, text.fields(of: text.lines[first.line], keepsGaps: true).count)
+        let width = max(2, first.fields.count)
         var found: [Int?]
         if let known = headers.last(where: { places(in: $0).prefix(2).allSatisfy { ($0 ?? width) < width } }) {
             names = known
@@ -70,7 +70,7 @@ package struct TableColumns: Sendable {
     /// end of the row are dropped.
     package func chosen(from row: TextLines.Row) -> TextLines.Row {
         let line = text.lines[row.line]
-        var all = text.fields(of: line, keepsGaps: true)
+        var all = row.fields
         // Drops R's row name, which is a quoted first field that has no name in the header.
         if all.count == names.count + 1, line.first == "\"", line.last != "\"" { all.removeFirst() }
         let nameless = all.indices.dropFirst(places.min() ?? 0).filter { k in

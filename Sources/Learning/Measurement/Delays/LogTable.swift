@@ -1,0 +1,174 @@
+// Finds the header and the rows of a log, as programs and spreadsheets save it.
+
+internal import Platform
+
+/// A log or a table of delays, without its titles and totals.
+struct LogTable {
+    /// A line that is not empty. It may still be a comment, or the header of a joined log.
+    struct Row {
+        let line: TableLine
+        let fields: [String]
+    }
+
+    let name: String
+    /// The line with the names of the columns; nil if there is none.
+    private(set) var header: Row?
+
+    private let text: ArraySlice<UInt8>
+    private var separator = TableLine.blank
+    /// The lines above the table. Joined logs repeat them.
+    private var titles: [TableLine] = []
+    /// The numbers of the lines that sum up others.
+    private var totals: Set<Int> = []
+
+    /// The header and the first row are searched for in this many lines, apart from comments.
+    private static let mostLinesAbove = 12
+    private static let wordsForTotals = TextLines.wordsForTotals + ["mean", "average"]
+
+    /// Adds notes on the lines that are left out.
+    init(_ text: ArraySlice<UInt8>, name: String, notes: inout [String]) {
+        self.text = text
+        self.name = name
+        let top = Self.top(of: text)
+        header = Self.header(among: top)
+        let content = top.filter { !$0.line.isComment }
+        guard let first = header ?? Self.firstRow(among: content) else { return }
+        // A header in a comment need not have the separator of the rows.
+        let below = first.line.isComment ? content.first { !$0.hasNames } : nil
+        separator = (below ?? first).line.separator
+        titles = content.map(\.line).filter { $0.number < first.line.number }
+        notes += titles.map { "\(name.printable): line \($0.number) is left out: \($0.shown) is a title" }
+        totals = findTotals()
+        if let number = totals.min() {
+            let more = totals.count > 1 ? ", and \(totals.count - 1) more like it" : ""
+            notes.append("\(name.printable): line \(number) is left out\(more): it sums up the rows above it")
+        }
+    }
+
+    /// The lines below the header.
+    var rows: some Sequence<Row> {
+        let hasNamedColumns = (header?.fields.count ?? 0) > 1
+        return lines.lazy.compactMap { line -> Row? in
+            if totals.contains(line.number) || titles.contains(where: { $0.bytes == line.bytes }) { return nil }
+            // Only a table with several named columns can have text, in which a `#` is no comment.
+            let content = hasNamedColumns || line.isComment ? line : line.withoutComment
+            let fields = content.fields(separator: line.isComment ? line.separator : separator)
+            return fields.allSatisfy(\.isEmpty) ? nil : Row(line: line, fields: fields)
+        }
+    }
+
+    /// Throws unless the memory has room for so many bytes for each line, and for each further field in it.
+    func requireMemory(bytesPerLine: Int, bytesPerField: Int = 0) throws(InputError) {
+        let fields = bytesPerField == 0 ? 0 : text.count { $0 == separator }
+        try TextLines.requireMemory(bytesPerLine * TextLines.lineCount(of: text) + bytesPerField * fields, toRead: name)
+    }
+
+    func refusal(_ row: Row, found: String? = nil, expected: String) -> InputError {
+        InputError(at: "\(name):\(row.line.number)", found: found ?? row.line.shown, expected: expected)
+    }
+
+    // MARK: Fields
+
+    /// Reads `12`, and also `12.0` and `1.2e+01`, as NumPy writes it. `12.000` is refused: it could mean 12000.
+    static func number(_ field: String) -> Int? {
+        if field.utf8.contains(0) || field.hasSuffix(".000") { return nil }
+        return Int(whole: field).flatMap { $0 >= 0 ? $0 : nil }
+    }
+
+    /// Whether a field is empty, or says that its number is missing. An infinite delay is not a missing one.
+    static func isMissing(_ field: String) -> Bool {
+        guard let first = field.utf8.first else { return true }
+        return (first == UInt8(ascii: "#") || first | 0x20 == UInt8(ascii: "n")) && TextLines.isMissingNumber(field)
+    }
+
+    // MARK: Around the rows
+
+    private var lines: some Sequence<TableLine> {
+        let above = header?.line.number ?? 0
+        return TableLine.all(in: text).lazy.filter { $0.number > above }
+    }
+
+    /// The first lines that have values, each split at its own separator. They end with the first row of numbers.
+    private static func top(of text: ArraySlice<UInt8>) -> [Row] {
+        var top: [Row] = []
+        var others = 0
+        for whole in TableLine.all(in: text) {
+            let line =
+                whole.isComment || whole.withoutComment.separator != TableLine.blank ? whole : whole.withoutComment
+            let row = Row(line: line, fields: line.fields(separator: line.separator))
+            if row.fields.allSatisfy(isMissing) || line.isComment && !row.namesKnownColumns { continue }
+            top.append(row)
+            if !line.isComment { others += 1 }
+            if !row.hasNames && row.hasOnlyNumbers || others > mostLinesAbove { break }
+        }
+        return top
+    }
+
+    /// The line of names that has the shape of the row below it. A title or a line of units may have that shape, too, so
+    /// well-known names are preferred, and then the line with the most names.
+    private static func header(among top: [Row]) -> Row? {
+        let candidates = top.enumerated().filter { index, row in
+            guard row.hasNames else { return false }
+            guard let below = top[index...].first(where: { !$0.hasNames }) else { return !row.line.isComment }
+            let hasSameSeparator = row.line.isComment || below.line.separator == row.line.separator
+            return hasSameSeparator && below.fields.count == row.fields.count
+                && (row.namesKnownColumns || !row.isPaddedTitle)
+        }.map(\.element)
+        // NumPy writes the header as a comment. But a comment may also be prose, so other lines come first.
+        let others = candidates.filter { !$0.line.isComment }
+        return others.first(where: \.namesKnownColumns) ?? others.max { $0.valueCount < $1.valueCount }
+            ?? candidates.last
+    }
+
+    /// The first row of a table without a header. The lines above it are left out only if they are clearly titles.
+    private static func firstRow(among content: [Row]) -> Row? {
+        guard let row = content.last, row.hasOnlyNumbers else { return content.first }
+        let above = content.dropLast()
+        let areTitles =
+            switch row.valueCount {
+            case 1: DelayColumns.mentionsDelays(above.flatMap(\.fields).joined().lowercased())
+            // `1,5` below a single name may have a decimal comma.
+            case 2: false
+            default: above.allSatisfy { $0.line.fields(separator: row.line.separator).count { !$0.isEmpty } == 1 }
+            }
+        return areTitles ? row : content.first
+    }
+
+    /// The lines that begin with a word such as `Total`. If two lines in a row do, the word is a value of its column.
+    private func findTotals() -> Set<Int> {
+        var found: [Int: String] = [:]
+        let initials = Set(Self.wordsForTotals.compactMap(\.utf8.first))
+        for line in lines {
+            guard let initial = line.bytes.first(where: { !" \t\",;".utf8.contains($0) }),
+                initials.contains(initial | 0x20),
+                let word = line.fields(separator: separator).first(where: { !$0.isEmpty })?.lowercased(),
+                Self.wordsForTotals.contains(word)
+            else { continue }
+            if found[line.number - 1] == word { return [] }
+            found[line.number] = word
+        }
+        return Set(found.keys)
+    }
+}
+
+extension LogTable.Row {
+    /// Whether the fields may be the names of columns. pandas writes the names `,0,1,2` by default.
+    var hasNames: Bool {
+        fields.allSatisfy { Double($0) == nil } && !fields.allSatisfy(LogTable.isMissing)
+            || fields.count > 1 && fields == [""] + (0..<fields.count - 1).map { "\($0)" }
+    }
+
+    var hasOnlyNumbers: Bool { fields.allSatisfy { Double($0) != nil || LogTable.isMissing($0) } }
+
+    fileprivate var valueCount: Int { fields.count { !$0.isEmpty } }
+
+    /// A spreadsheet fills the line of a title with separators.
+    fileprivate var isPaddedTitle: Bool { fields.count > 2 && valueCount == 1 }
+
+    fileprivate var namesKnownColumns: Bool {
+        let columns = LogColumns(fields)
+        // One known word in a comment is not enough, as in `# staleness log`.
+        let isProse = line.isComment && fields.count > 1 && columns.worker == nil && columns.count == nil
+        return columns.ofUpdates != nil || columns.tau != nil && !isProse
+    }
+}

@@ -1,0 +1,152 @@
+// Splits the records of tables, logs and all other CSV files into fields (RFC 4180).
+
+internal import Glibc
+
+/// Whether a byte is a space, a tab or a carriage return, which may separate the parts of a line.
+@inlinable @inline(__always) package func isSpace(_ byte: UInt8) -> Bool {
+    byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") || byte == UInt8(ascii: "\r")
+}
+
+/// An error at a position of the text.
+@usableFromInline package struct CSVFault: Error {
+    /// Bytes from the start of the text.
+    package let position: Int
+    package let found: String
+    package let expected: String
+
+    @usableFromInline package init(position: Int, found: String, expected: String) {
+        self.position = position
+        self.found = found
+        self.expected = expected
+    }
+}
+
+/// A field without its quotes and the blanks around it.
+@usableFromInline @unsafe package struct CSVField {
+    @usableFromInline package let text: UnsafeBufferPointer<UInt8>
+    @usableFromInline package let isQuoted: Bool
+    /// Whether it contains doubled quotes.
+    @usableFromInline package let hasQuotes: Bool
+
+    @inlinable package init(text: UnsafeBufferPointer<UInt8>, isQuoted: Bool = false, hasQuotes: Bool = false) {
+        unsafe self.text = unsafe text
+        unsafe self.isQuoted = isQuoted
+        unsafe self.hasQuotes = hasQuotes
+    }
+
+    /// The field as a string. A leading apostrophe that protects a formula from spreadsheets is removed.
+    package var string: String {
+        let string = unsafe String(decoding: text, as: UTF8.self).restoringFormula
+        if unsafe !hasQuotes { return string }
+        return string.split(separator: "\"\"", omittingEmptySubsequences: false).joined(separator: "\"")
+    }
+}
+
+/// A position in the text, from which fields are read one by one. The readers of tables call it for most fields, so it
+/// is inlinable.
+@usableFromInline @unsafe package struct CSVCursor {
+    /// The start of the whole text, from which the positions of faults count.
+    @usableFromInline package let base: UnsafePointer<UInt8>
+    /// The end of a record or of the text. The byte here must be readable. The parsers of numbers need 32 such bytes,
+    /// and no digit may follow the end of their text.
+    @usableFromInline package let end: UnsafePointer<UInt8>
+    @usableFromInline package let separator: UInt8
+    @usableFromInline package var p: UnsafePointer<UInt8>
+    /// The number of bytes in the record at `p` if it is an empty row; otherwise 0.
+    @usableFromInline package var emptyRowBytes: Int
+
+    @inlinable package init(
+        base: UnsafePointer<UInt8>, end: UnsafePointer<UInt8>, separator: UInt8, p: UnsafePointer<UInt8>
+    ) {
+        unsafe self.base = unsafe base
+        unsafe self.end = unsafe end
+        unsafe self.separator = separator
+        unsafe self.p = unsafe p
+        unsafe emptyRowBytes = 0
+    }
+
+    /// Whether a field ends at `q`. Moves `q` past a carriage return before a newline.
+    @inlinable @inline(__always) package static func endsField(
+        _ q: inout UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>, _ separator: UInt8
+    ) -> Bool {
+        let byte = unsafe q[0]
+        if byte == separator || byte == UInt8(ascii: "\n") { return true }
+        if unsafe q >= end { return true }
+        if unsafe byte == UInt8(ascii: "\r") && (q[1] == UInt8(ascii: "\n") || q + 1 >= end) {
+            unsafe q += 1
+            return true
+        }
+        return false
+    }
+
+    /// Moves past the separator or newline that ends a field. Returns true if that field was the last of its record.
+    @inlinable package mutating func endRecord() -> Bool {
+        if unsafe p >= end { return true }
+        let isLast = unsafe p[0] == UInt8(ascii: "\n")
+        unsafe p += 1
+        return isLast
+    }
+
+    /// Reads the next field, quoted or not. Afterwards the cursor is at the separator, newline or end that follows the
+    /// field.
+    @inlinable package mutating func field() throws(CSVFault) -> CSVField {
+        let start = unsafe p
+        unsafe skipBlanks()
+        if unsafe p < end && p[0] == UInt8(ascii: "\"") { return unsafe try quotedField(start) }
+        let first = unsafe p
+        var q = unsafe p
+        var bareReturn = unsafe p
+        while unsafe !Self.endsField(&q, end, separator) {
+            if unsafe q[0] == UInt8(ascii: "\"") {
+                throw unsafe fault(start, "a quote inside a field without quotes")
+            }
+            if unsafe q[0] == UInt8(ascii: "\r") { unsafe bareReturn = unsafe q }
+            unsafe q += 1
+        }
+        unsafe p = unsafe q
+        // Leave out blanks and a carriage return at the end.
+        while unsafe q > first && (isSpace(q[-1])) { unsafe q -= 1 }
+        if unsafe bareReturn < q && bareReturn[0] == UInt8(ascii: "\r") {
+            throw unsafe CSVFault(
+                position: start - base, found: "a carriage return without a newline",
+                expected: "lines that end with a newline, or with a carriage return and a newline")
+        }
+        return unsafe CSVField(text: UnsafeBufferPointer(start: first, count: q - first))
+    }
+
+    @usableFromInline mutating func quotedField(_ start: UnsafePointer<UInt8>) throws(CSVFault) -> CSVField {
+        let first = unsafe p + 1
+        var q = unsafe first
+        var hasQuotes = false
+        while true {
+            guard let quote = unsafe memchr(q, 0x22, end - q) else {
+                throw unsafe fault(start, "a quoted field without a closing quote")
+            }
+            let last = unsafe UnsafePointer(quote.assumingMemoryBound(to: UInt8.self))
+            if unsafe last + 1 < end && last[1] == UInt8(ascii: "\"") {
+                hasQuotes = true
+                unsafe q = unsafe last + 2
+                continue
+            }
+            unsafe p = unsafe last + 1
+            unsafe skipBlanks()
+            if unsafe !Self.endsField(&p, end, separator) {
+                throw unsafe fault(start, "text after the closing quote of a field")
+            }
+            return unsafe CSVField(
+                text: UnsafeBufferPointer(start: first, count: last - first), isQuoted: true, hasQuotes: hasQuotes)
+        }
+    }
+
+    @inlinable mutating func skipBlanks() {
+        while unsafe p < end && p[0] != separator && (p[0] == UInt8(ascii: " ") || p[0] == UInt8(ascii: "\t")) {
+            unsafe p += 1
+        }
+    }
+
+    @usableFromInline func fault(_ p: UnsafePointer<UInt8>, _ found: String) -> CSVFault {
+        unsafe CSVFault(
+            position: p - base, found: found,
+            expected: "a quoted field, with quotes inside it doubled, up to a separator or the end of the line")
+    }
+}
