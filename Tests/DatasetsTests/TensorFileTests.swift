@@ -96,23 +96,13 @@ import Testing
 
     @Test(arguments: ["model", "model.npy", "model.safetensors"])
     func `the first bytes decide the format, not the name`(name: String) throws {
-        let graph: [UInt8] = [0x3A, 0x90, 0x80, 0x01, 0x0A, 0x02, 0, 0]
-        let cases: [(String, [UInt8])] = [
-            ("ONNX", [8, 7, 0x12, 7] + "pytorch".utf8 + [0x1A, 3] + "2.1".utf8 + graph), ("ONNX", [8, 10] + graph),
-            ("TensorFlow Lite", [0x1C, 0, 0, 0] + "TFL3".utf8), ("Parquet", "PAR1".utf8 + [0x15, 4, 0x15, 0]),
-        ]
-        for (format, bytes) in cases {
-            #expect(
-                try refusal(name, bytes + [UInt8](repeating: 0, count: 4 - bytes.count % 4)).contains(
-                    "found \(format) data"))
-        }
+        #expect(try refusal(name, Self.bytes(as: "F32")).contains("another kind of file"))
         #expect(try read(name, safetensors([("w", "F32", [24], Self.bytes(as: "F32"))])) == [Self.values])
-        #expect(try read("raw", [8, 7, 0x12, 0x3F] + Self.bytes(as: "F32"))[0].count == 25)
     }
 
     @Test func `a file named f32 is raw whatever its first bytes are`() throws {
         let bytes = Array("plain text\n\n".utf8)
-        #expect(try refusal("x", bytes).contains("found text data") && read("x.f32", bytes)[0].count == 3)
+        #expect(try refusal("x", bytes).contains(".f32") && read("x.f32", bytes)[0].count == 3)
     }
 
     @Test(arguments: ["F16", "BF16", "F32", "F64"]) func `an element that is not finite is named`(type: String) throws {
@@ -133,9 +123,7 @@ import Testing
             ("a", npy("<f8", "(1,)", rawBytes([1e300])), "found 1e+300"),
             ("a", npy("<f4", "(4294967296, 4294967296)", []), "fits into memory"),
             ("a", safetensors([("w", "F32", [24], Self.bytes(as: "F32"))]).dropLast(4), "a complete safetensors file"),
-            ("a.safetensors", Self.bytes(as: "F32"), "safetensors"), ("a.npy", Self.bytes(as: "F32"), "a NumPy array"),
-            ("a.npz", Self.bytes(as: "F32"), "zip"), ("a", [], "found 0 bytes"), ("a.safetensors", [], "found 0 bytes"),
-            ("a.npy", [], "an empty file"),
+            ("a.f32", [], "found 0 bytes"), ("a.npy", [], "an empty file"),
         ]
         for (name, bytes, fragment) in cases {
             let found = try refusal(name, bytes)

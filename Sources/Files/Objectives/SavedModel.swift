@@ -121,10 +121,8 @@ public enum SavedModel: Sendable {
     /// 0, and then the header's opening brace.
     static func isDense(_ head: [UInt8]) -> Bool { head.count > 8 && head[7] == 0 && head[8] == UInt8(ascii: "{") }
 
-    /// Whether the first bytes may be text. That includes UTF-16, which is refused later with its own message.
-    static func isText(_ head: [UInt8]) -> Bool {
-        head.starts(with: [0xFF, 0xFE]) || head.starts(with: [0xFE, 0xFF]) || !head.contains { $0 < 9 }
-    }
+    /// Whether the first bytes may be text.
+    static func isText(_ head: [UInt8]) -> Bool { !head.contains { $0 < 9 } }
 }
 
 /// The bytes of a model file, and the position up to which they have been read.

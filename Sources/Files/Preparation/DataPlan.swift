@@ -22,6 +22,7 @@ public struct DataPlan: Sendable {
     public var header: DenseReader.Header?
     public var separator: UInt8?
     public var decimal: DecimalMark?
+    public var encoding: String?
     public var ignored, categories, missing: [String]?
     public var countsFromZero = false
     public var cache = DatasetFile.Cache.none
@@ -118,7 +119,7 @@ public struct DataPlan: Sendable {
         if let kind, let format, kind != format {
             throw InputError(at: .format, found: format.rawValue, expected: "\(kind.rawValue), which the model needs")
         }
-        return try DataInput(path, format: format ?? kind, earlier: earlier ?? ReadingRules())
+        return try DataInput(path, format: format ?? kind, encoding: encoding, earlier: earlier ?? ReadingRules())
     }
 
     /// Throws if the plan has a setting that does not apply to `format` and is not in `allowed`. `name` is the file's
@@ -146,6 +147,7 @@ public struct DataPlan: Sendable {
         try limit(.missing, missing != nil, to: [.csv])
         try limit(.decimal, decimal != nil, to: tables)
         try limit(.separator, separator != nil, to: tables)
+        try limit(.encoding, encoding != nil, to: tables + [.libsvm])
         try limit(.zeroBased, countsFromZero, to: [.libsvm])
         try limit(.columns, ratingColumns != nil, to: [.ratings])
         try limit(.testLabel, testLabel != nil, to: dense)

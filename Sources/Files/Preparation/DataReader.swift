@@ -67,6 +67,7 @@ package final class DataReader {
         rules.labels?.classes = nil
         rules.classes = classes
         rules.fieldCount = fieldCount == 1 ? nil : fieldCount
+        rules.encoding = plan.encoding ?? rules.encoding
         rules.missing = joined(rules.missing, plan.missing)
         rules.ignored = joined(rules.ignored, plan.ignored)
         rules.categories = joined(rules.categories, plan.categories)

@@ -140,7 +140,8 @@ public struct PreparedData {
             if let rows = train.rows.dense { try reader.checkWidth(of: test, features: rows.columnCount) }
             return test.rows
         }
-        let test = try reader.read(DataInput(path, format: .libsvm), like: train.columns, for: .testing)
+        let input = try DataInput(path, format: .libsvm, encoding: reader.plan.encoding ?? reader.earlier?.encoding)
+        let test = try reader.read(input, like: train.columns, for: .testing)
         try reader.checkWidth(of: test, features: rows.featureCount)
         if isNumbered { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }
         return test.rows

@@ -42,7 +42,8 @@ struct RatingsTrainingData: TrainingRows {
             plan.test == nil ? plan.holdOut : nil, seed: plan.seed, after: model.map { ($0.users, $0.items) })
         train = rest
         if let path = plan.test {
-            test = try reader.ratings(plan.openUnchecked(path, as: .ratings), like: (rest.users, rest.items)).dataset
+            let file = try plan.openUnchecked(path, as: .ratings, after: reading)
+            test = try reader.ratings(file, like: (rest.users, rest.items)).dataset
         } else {
             test = held
         }

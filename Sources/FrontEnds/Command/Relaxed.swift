@@ -50,7 +50,7 @@ struct Relaxed: ParsableCommand {
     static func run(on console: any Console) -> Int32 {
         let words = Array(console.commandLine.dropFirst())
         let files = InputFiles { (path, expected, limit) throws(InputError) in
-            try TextFile.decompressed(path, expected: expected, atMost: limit).bytes
+            try TextFile.decoded(path, encoding: nil, expected: expected, atMost: limit).bytes
         }
         return boundConsole.withValue(console) { StageClock().serve { files.serve { run(words) } } }
     }

@@ -99,6 +99,13 @@ public final class DataSection: OptionSection {
         "Decimal mark in a CSV file: '.' or ','. Default: detected from the first rows.", .reading,
         OptionTraits(rare: true))
 
+    public let encoding = text(
+        .encoding, "name",
+        """
+        Encoding of the text files with data, such as windows-1252, utf-16 or shift-jis. `iconv -l` lists the names. \
+        Default: that of the model, otherwise UTF-8.
+        """, .reading, OptionTraits(rare: true, soughtAs: ["charset", "codepage"]), example: "utf-8")
+
     public let columns = text(
         .columns, "columns",
         """

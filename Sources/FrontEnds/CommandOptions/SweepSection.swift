@@ -22,11 +22,11 @@ public final class SweepSection: OptionSection {
         "input", "kind",
         """
         The vectors to encode: heavy-tailed, normal or sparse random numbers, or a file: safetensors, .npy, .npz, or \
-        float32 as from train --gradient-out. Default: heavy-tailed.
+        raw float32 in a .f32 file. Default: heavy-tailed.
         """, [.benchCodecs, .benchCollectives],
         OptionTraits(help: [
             .benchCollectives:
-                "The gradient: heavy-tailed, normal or sparse random numbers, or a safetensors, .npy, .npz or float32 file. Several files, or a folder of them, give each worker its own. Default: heavy-tailed."
+                "The gradient: heavy-tailed, normal or sparse random numbers, or a safetensors, .npy, .npz or .f32 file. Several files, or a folder of them, give each worker its own. Default: heavy-tailed."
         ]), example: "normal")
 
     public let tensors = text(

@@ -53,7 +53,7 @@ public final class ToolSection: OptionSection {
         [.codecs], example: "0.3,-0.5,1.3")
     public let encodeFile = file(
         "encode-file",
-        "Encode the tensors of this file into --out. It may be safetensors, the index.json or folder of shards, .npy, .npz or float32.",
+        "Encode the tensors of this file into --out. It may be safetensors, the index.json or folder of shards, .npy, .npz or .f32.",
         [.codecs])
     public let decodeFile = file(
         "decode-file",

@@ -35,9 +35,9 @@ import Testing
     @Test(arguments: [dropping[0], dropping[2]]) func `bench collectives names the best other codec`(codec: String)
         throws
     {
-        try workspace.write("g", FixedGradients.spiky)
+        try workspace.write("g.f32", FixedGradients.spiky)
         let job =
-            "bench collectives --input g --clock virtual \(Self.network) --codec-time 1ms --codec int8;quantize:bits=4"
+            "bench collectives --input g.f32 --clock virtual \(Self.network) --codec-time 1ms --codec int8;quantize:bits=4"
         let (text, record) = try run("\(job);\(codec)")
         let choice = try #require(record["choices", as: [[String: Any]].self]?.first)
         let options = "--algorithm csgd --codec quantize:bits=4 --codec-time 1ms"
@@ -47,8 +47,8 @@ import Testing
     }
 
     @Test func `bench codecs names the best other codec`() throws {
-        try workspace.write("g", FixedGradients.spiky)
-        let job = "bench codecs --input g --rounds 1 --codec identity"
+        try workspace.write("g.f32", FixedGradients.spiky)
+        let job = "bench codecs --input g.f32 --rounds 1 --codec identity"
         // Whether a codec pays depends on its measured time.
         let (text, record) = try run("\(job);top-k:fraction=0.01")
         let wins = try #require(record["answer", as: [String].self]).contains { $0.contains(": top-k") }
@@ -96,10 +96,11 @@ import Testing
     }
 
     @Test func `the benchmark says if a list of nonzeros is shorter`() throws {
-        let job = "bench collectives --clock virtual \(Self.network) --codec int8 --input g"
-        try workspace.write("g", FixedGradients.spiky)
+        let job = "bench collectives --clock virtual \(Self.network) --codec int8 --input g.f32"
+        try workspace.write("g.f32", FixedGradients.spiky)
         #expect(try !run(job).text.contains("plain list"))
-        try workspace.write("g", (0..<10_000).flatMap { withUnsafeBytes(of: Float($0 % 100 == 0 ? 1 : 0), Array.init) })
+        try workspace.write(
+            "g.f32", (0..<10_000).flatMap { withUnsafeBytes(of: Float($0 % 100 == 0 ? 1 : 0), Array.init) })
         #expect(
             try run(job).text.contains(
                 "nonzeros takes 612 B, less than with bf16:rounding=stochastic, int8; gradient-aggregation sends"))

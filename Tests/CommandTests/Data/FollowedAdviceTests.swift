@@ -176,15 +176,6 @@ import Testing
         #expect(try !said("\(line) 20%").contains("--hold-out"))
     }
 
-    @Test(arguments: [
-        ("% Plants.\n\n@RELATION plants\n@attribute h real\n@data\n1,2\n", "ARFF", "scipy.io.arff"),
-        ("MATLAB 5.0 MAT-file, Platform: GLNXA64\n", "MATLAB", "scipy.io.loadmat"),
-        ("<stata_dta><header>", "Stata", "pandas.read_stata"), ("PAR1\u{15}\u{4}", "Parquet", "pandas.read_parquet"),
-    ]) func `a format that is not read is named, with a reader`(text: String, format: String, reader: String) throws {
-        try workspace.write("rows", text)
-        try expectRefusal("train rows --label y", in: workspace, [format, reader])
-    }
-
     @Test(arguments: ["", "--sparse"])
     func `predict writes a line for an empty row, wherever it stands`(model: String) throws {
         try workspace.write("rows", "a,b,y\n" + (0..<40).map { "\($0),\($0 % 3).5,\($0).25\n" }.joined())

@@ -27,12 +27,6 @@ struct MeaningOfStringsTests {
         }
     }
 
-    @Test(arguments: ["__label__a\tthe room was fine\n", "__label__a __label__b so, so\n", "not bad __label__1\n"])
-    func `the lines of fastText are named`(line: String) throws {
-        try workspace.write("lines", String(repeating: line, count: 9))
-        try expectRefusal("train lines", in: workspace, ["fastText", "TfidfVectorizer"])
-    }
-
     @Test(arguments: [", ", "\t"]) func `a table with fastText's labels stays a table`(separator: String) throws {
         let rows = (0..<20).map { ["__label__\($0 % 2)", "0.\($0 % 2)", "\($0 % 3).5", "red\n"] }
         try workspace.write("t", rows.map { $0.joined(separator: separator) }.joined())

@@ -17,6 +17,30 @@ struct OneReaderTests {
         #expect(run["traceNotes"] == ["delays.gz: each column was read as the delays of one worker"])
     }
 
+    @Test(arguments: ["--label y", "--label y --sparse", "--factors 2 --columns 1,2,3"])
+    func `a model remembers its encoding`(options: String) throws {
+        let text =
+            "city,k,y\n" + (0..<40).map { "\($0 % 2 == 0 ? "Zürich" : "Genève"),k\($0 / 2),\($0 % 2)\n" }.joined()
+        try workspace.write("clean.csv", text)
+        try workspace.write("latin.csv", text.unicodeScalars.map { UInt8($0.value) })
+        let job = "\(options) --algorithm sgd --epochs 2 --model-out"
+        _ = try workspace.runs("train clean.csv \(job) clean")
+        _ = try workspace.runs("train latin.csv --test latin.csv --encoding windows-1252 \(job) latin")
+        let scores = try ["clean clean.csv", "latin latin.csv", "latin clean.csv --encoding utf-8"].map {
+            try workspace.relaxed("predict \($0) --write scores --out -").output
+        }
+        #expect(Set(scores).count == 1 && scores[0].count { $0 == "\n" } == 40)
+        try expectRefusal("predict clean latin.csv", in: workspace, ["latin.csv:2", "--encoding"])
+    }
+
+    @Test func `a log may have an encoding, and need not name workers`() throws {
+        try workspace.write(
+            "log", "\u{FEFF}tau,count\n7,100\n8,20\n".utf16.flatMap { [UInt8($0 & 0xFF), UInt8($0 >> 8)] })
+        try expectRefusal("staleness --log log", in: workspace, ["log:1", "--encoding"])
+        let shown = try workspace.relaxed("staleness --log log --encoding utf-16").output
+        #expect(shown.contains("7.17") && !shown.split(whereSeparator: \.isWhitespace).contains("N"))
+    }
+
     @Test func `predict finds a user in any spelling`() throws {
         try workspace.write("rows", "user,item,rating\n1005,a,1\n1005.0,b,2\n7,c,3\n7,a,3\n")
         _ = try workspace.runs("train rows --factors 2 --epochs 1 --model-out m")

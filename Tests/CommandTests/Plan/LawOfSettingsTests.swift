@@ -47,7 +47,7 @@ struct LawOfSettingsTests {
             "it says how to read a file, and the identity has the checksum of the rows",
             [
                 "separator", "zero-based", "format", "array", "header", "decimal", "columns", "test-label",
-                "test-array",
+                "test-array", "encoding",
             ]
         ),
         ("it changes no result", ["cache", "cache-file", "jobs", "measure-cost", "allow-bias"]),

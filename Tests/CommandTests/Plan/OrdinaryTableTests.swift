@@ -97,13 +97,10 @@ import Testing
         #expect(try workspace.runs("train wide --hidden 4")[0]["network.inputs"] == 20_000)
     }
 
-    @Test(arguments: [
-        ([255, 255, 255, 255, 120, 0, 0, 0], "Arrow stream"), (Array("{\"a\": 1, \"y\": 0}\n".utf8), "JSON"),
-        (Array("1 |f a:1 b:2\n-1 'x| c:1\n".utf8), "Vowpal Wabbit"), (Array("PAR1\u{15}abc".utf8), "Parquet"),
-    ])
-    func `other formats are named`(bytes: [UInt8], name: String) throws {
-        try workspace.write("other", bytes)
-        try expectRefusal("train other --label y", in: workspace, [name, "Python"])
+    @Test(arguments: ["{\"a\": 1, \"y\": 0}\n", "<stata_dta><header>", "PAR1\u{15}\0", "__label__a it was fine\n"])
+    func `other formats get the list of formats`(text: String) throws {
+        try workspace.write("other", text)
+        try expectRefusal("data info other", in: workspace, ["LIBSVM text, CSV", "Python"])
     }
 
     @Test func `a damaged table is read or refused`() throws {

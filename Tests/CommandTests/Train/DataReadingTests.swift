@@ -210,7 +210,7 @@ struct DataReadingTests {
         let line = "simulate --events events --latency 1 --transfer-per-mb 1"
         #expect(try workspace.relaxed(line).code == 0)
         try workspace.write("events", [0xFF, 0xFE] + Array(events.data(using: .utf16LittleEndian)!))
-        #expect(try workspace.relaxed(line).errors == "error: events: found text in UTF-16, expected text in UTF-8\n")
+        #expect(try workspace.relaxed(line).errors.hasPrefix("error: events:1: found bytes that are not text in UTF-8"))
     }
 
     @Test func `a cache that cannot be written is a note, and the rows are trained on`() throws {

@@ -82,7 +82,7 @@ import Testing
     @Test func `a binary file is refused as such, and its bytes are not printed`() throws {
         let outcome = try workspace.shell(
             #"printf '\223NUMPY\1\0v\0{}\n1\n' > taus.npy; relaxed staleness --log taus.npy"#)
-        #expect(outcome.code == 2 && outcome.errors.hasPrefix("error: taus.npy: found bytes that are not text"))
+        #expect(outcome.code == 2 && outcome.errors.hasPrefix("error: taus.npy:1: found bytes that are not text"))
     }
 
     @Test func `periods count the model's updates up to their end`() throws {

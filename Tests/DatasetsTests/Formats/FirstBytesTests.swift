@@ -32,14 +32,6 @@ import Testing
         #expect(try rows(mark + text.utf8) == rows(text.utf8))
         #expect(try dense(scratch.file("data", mark + "a,b\n1,2\n".utf8)).columnNames == ["a", "b"])
         #expect(try DataInput(scratch.file("data", mark + text.utf8)).format == .libsvm)
-        for (mark, order) in [([0xFF, 0xFE], String.Encoding.utf16LittleEndian), ([0xFE, 0xFF], .utf16BigEndian)] {
-            let path = try scratch.file("data", mark.map { UInt8($0) } + text.data(using: order)!)
-            #expect(try contents(reader().read(path).dataset) == rows(text.utf8))
-            let table = "näme\tn\n🙂\t1,5\nx\t2,25\n"
-            let read = try dense(scratch.file("data", mark.map { UInt8($0) } + table.data(using: order)!))
-            #expect(read.columnNames == ["näme=x", "näme=🙂", "n"] && read.values(ofRow: 1) == [1, 0, 2.25])
-            #expect(throws: InputError.self) { try reader().read(scratch.file("cut", mark.map { UInt8($0) } + [0x31])) }
-        }
     }
 
     @Test func `rows with decimal commas are not taken for a table`() throws {
@@ -66,15 +58,13 @@ import Testing
         #expect(throws: InputError.self) { try rows(bytes.dropLast(9)) }
     }
 
-    @Test func `files of other kinds are called by their names`() throws {
-        let files: [(String, [UInt8])] = [
-            ("lz4", [0x04, 0x22, 0x4D, 0x18, 0x64]), ("lzip", Array("LZIP\u{1}".utf8)),
-            ("Parquet", Array("PAR1\u{15}".utf8)),
-            ("HDF5", [0x89, 0x48, 0x44, 0x46, 0x0D]), ("compress (.Z)", [0x1F, 0x9D, 0x90]),
+    @Test func `files of other kinds get the list of formats`() throws {
+        let heads: [[UInt8]] = [
+            [0x04, 0x22, 0x4D, 0x18, 0x64], Array("PAR1\u{15}".utf8), [0x89, 0x48, 0x44, 0x46, 0x0D],
         ]
-        for (name, bytes) in files {
-            let error = #expect(throws: InputError.self) { try rows(bytes + [0, 1, 2, 3]) }
-            #expect(error?.found == "\(name) data" && error?.expected.contains("gzip") == true)
+        for head in heads {
+            let error = #expect(throws: InputError.self) { try rows(head + [0, 1, 2, 3]) }
+            #expect(error?.expected.hasPrefix("LIBSVM text, CSV, ratings, IDX, NPY or NPZ") == true)
         }
         // A text can begin with the same bytes as bzip2 data.
         #expect(try dense(scratch.file("data", "BZh1,b\n1,2\n")).columnNames == ["BZh1", "b"])

@@ -47,19 +47,6 @@ import Testing
         #expect(error?.place == scratch.path + "/data.csv:2" && error?.found.hasPrefix("\"inf\"") == true)
     }
 
-    @Test func `texts in Windows-1252 are read, and differ where their bytes do`() throws {
-        let rows = [UInt8]("1,caf".utf8)
-        let latin: [UInt8] = Array("a,b\n".utf8) + rows + [0xE9, 10] + rows + [0xE8, 10] + rows + [0x80, 10]
-        let data = try dense(scratch.file("data.csv", latin), workers: 2, chunkBytes: 5)
-        #expect(data.columnNames == ["a", "b=cafè", "b=café", "b=caf€"])
-        #expect(data.allValues == [[1, 0, 1, 0], [1, 1, 0, 0], [1, 0, 0, 1]])
-        let heading = try dense(scratch.file("data.csv", [0xE9] + Array(",b\n1,2\n".utf8)))
-        #expect(heading.columnNames == ["é", "b"])
-        let good = try dense(scratch.file("data.csv", "a,b\né,1\nè,2\n"))
-        #expect(good.columnNames == ["a=è", "a=é", "b"])
-        #expect(throws: InputError.self) { try dense(scratch.file("data.csv", "a,b\nx\0,1\n")) }
-    }
-
     @Test(arguments: [",", ";", "|", "\t"]) func `a first line for spreadsheets says what separates`(separator: String)
         throws
     {

@@ -66,11 +66,6 @@ import Testing
         #expect(try ratings("# item,user,rating\n10,1,4\n20,2,5\n".utf8) { $0.header = .present }.rows == expected)
     }
 
-    @Test func `ratings may be in Windows-1252`() throws {
-        let found = try ratings(Array("a,x,1\nb,y,2\nc,y,2\nd,Am".utf8) + [0xE9] + "lie,5\n".utf8)
-        #expect(found.rows.last == "d Amélie 5.0" && found.notes.count == 1 && found.notes[0].contains("1252"))
-    }
-
     @Test(arguments: [
         ("a,x,\"1,036\"\nb,y,7\n", ["a x 1036.0", "b y 7.0"], "thousands separators"),
         ("a;x;3,125\nb;y;7\n", ["a x 3.125", "b y 7.0"], "decimal marks"),

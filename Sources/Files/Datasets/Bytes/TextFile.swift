@@ -85,12 +85,16 @@ package struct TextFile: ~Copyable {
         return bytes
     }
 
-    /// Like `TextLines.contents`, but decompresses the file if it is compressed.
-    package static func decompressed(_ path: String, expected: String, atMost limit: Int) throws(InputError) -> (
-        name: String, bytes: [UInt8]
-    ) {
+    /// Like `TextLines.contents`, but decompresses the file if it is compressed, and converts it from `encoding`.
+    package static func decoded(_ path: String, encoding: String?, expected: String, atMost limit: Int)
+        throws(InputError) -> (name: String, bytes: [UInt8])
+    {
         let file = try TextFile(path, expected: expected)
-        let (decoder, isPlainFile) = try file.decoder()
+        var (decoder, isPlainFile) = try file.decoder()
+        if let encoding {
+            decoder = try EncodingDecoder(decoder, encoding: encoding, name: file.name)
+            isPlainFile = false
+        }
         if isPlainFile { return try TextLines.contents(of: path, expected: expected, atMost: limit) }
         let block = try PageBuffer<UInt8>(count: 1 << 16)
         var bytes: [UInt8] = []
@@ -157,13 +161,6 @@ package struct TextFile: ~Copyable {
         let head = try blocks.head(FileCompression.headBytes)
         if let compression = FileCompression(head: head) {
             return (compression == .gzip ? try GzipDecoder(blocks) : try ArchiveDecoder(blocks), false)
-        }
-        if let other = FileCompression.unknown(head: head) {
-            throw InputError(
-                at: name, found: "\(other) data",
-                expected: "uncompressed data, or data compressed by gzip, bzip2, xz or zstd; "
-                    + ForeignFormat.remedy(for: other)
-            )
         }
         if skipped && !head.isEmpty { throw blocks.broken("other data follow a skippable zstd frame") }
         if skipped { return (PlainDecoder(blocks), false) }

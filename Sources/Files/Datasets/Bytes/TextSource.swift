@@ -30,8 +30,3 @@ func endOfLine(in text: UnsafeBufferPointer<UInt8>, from position: Int) -> Int {
     guard let newline = unsafe memchr(base + position, 10, text.count - position) else { return text.count }
     return unsafe UnsafeRawPointer(newline) - UnsafeRawPointer(base) + 1
 }
-
-/// Whether a byte is a space, a tab or a carriage return, which may separate the parts of a line.
-@inline(__always) func isSpace(_ byte: UInt8) -> Bool {
-    byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") || byte == UInt8(ascii: "\r")
-}

@@ -8,14 +8,19 @@ extension DataFormat {
     ///
     /// Text is CSV if the file name says so, or if its first lines have fields and are not `LABEL INDEX:VALUE …`.
     static func recognised(head: [UInt8], isWhole: Bool, name: String) -> (format: DataFormat, isCertain: Bool) {
-        if head.starts(with: NPYHeader.magic) { return (.npy, true) }
-        if head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6]) { return (.npz, true) }
-        if head.count >= 4 && head[0] == 0 && head[1] == 0 && head[3] > 0 { return (.idx, true) }
+        if let format = ofArray(head: head) { return (format, true) }
         if head.starts(with: MatrixMarketHeader.banner) { return (.ratings, true) }
         if head.starts(with: DeclaredColumns.mark) { return (.csv, true) }
         let stem = FileCompression.stem(of: name.lowercased())
         let text = TextFormat(
             head: head, isWhole: isWhole, isNamedTable: stem.hasSuffix(".csv") || stem.hasSuffix(".tsv"))
         return (text.format, text.isCertain)
+    }
+
+    /// The binary format that begins with these bytes; nil if there is none.
+    static func ofArray(head: [UInt8]) -> DataFormat? {
+        if head.starts(with: NPYHeader.magic) { return .npy }
+        if head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6]) { return .npz }
+        return head.count >= 4 && head[0] == 0 && head[1] == 0 && head[3] > 0 ? .idx : nil
     }
 }

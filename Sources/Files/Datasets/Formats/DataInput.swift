@@ -25,6 +25,11 @@ public final class DataInput {
     /// Whether a table keeps its text, so that it can be read again, even from a pipe.
     package var keepsText = false
     private var keptText: WholeText?
+    private let isFormatGiven: Bool
+
+    private static let formats =
+        "LIBSVM text, CSV, ratings, IDX, NPY or NPZ, plain or compressed by gzip, bzip2, xz, zstd or zip"
+    private static let remedyForFormat = "load other formats in Python"
 
     /// The number of bytes that are examined to recognise the format. They usually hold more than the first line.
     private static let headBytes = 16 << 10
@@ -36,12 +41,16 @@ public final class DataInput {
     ///
     /// Throws if the file does not exist or is a directory, or if compressed data are damaged at the start.
     public convenience init(_ path: String, format: DataFormat? = nil) throws(InputError) {
-        try self.init(path, format: format, earlier: nil)
+        try self.init(path, format: format, encoding: nil)
     }
 
     /// Opens data for a model. The model's `earlier` rules decide the format if the first bytes leave a doubt.
-    package init(_ path: String, format: DataFormat?, earlier: ReadingRules?) throws(InputError) {
+    /// `encoding` is a name that `iconv -l` lists. Default: that of the `earlier` rules, otherwise UTF-8.
+    package init(_ path: String, format: DataFormat?, encoding: String?, earlier: ReadingRules? = nil)
+        throws(InputError)
+    {
         self.path = path
+        isFormatGiven = format != nil
         file = try TextFile(path, expected: "a data file")
         let (decoder, canBeMapped) = try file.decoder()
         var head = try HeadDecoder(decoder, byteCount: Self.headBytes)
@@ -67,7 +76,11 @@ public final class DataInput {
         let declaredLabels = try zip.flatMap(DeclaredLabels.read)
         self.declaredLabels = declaredLabels
         self.isSparseMatrix = isSparseMatrix
-        if let text = try UTF16Decoder(head, head: head.head, name: file.name) {
+        let isArray = DataFormat.ofArray(head: head.head) != nil
+        // A byte order mark of UTF-8 and the first line of a data frame from Python both state the encoding.
+        let isUTF8 = head.head.starts(with: "\u{FEFF}".utf8) || head.head.starts(with: DeclaredColumns.mark)
+        if let encoding = encoding ?? earlier?.encoding, !isArray, !isUTF8 {
+            let text = try EncodingDecoder(head, encoding: encoding, name: file.name)
             head = try HeadDecoder(text, byteCount: Self.headBytes)
             isConverted = true
         }
@@ -77,10 +90,7 @@ public final class DataInput {
         }
         self.canBeMapped = canBeMapped && !isConverted
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
-        if format == nil, let other = ForeignFormat.name(head: head.head.dropFirst(mark)) {
-            throw InputError(
-                at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy(for: other))")
-        }
+        if !isArray { try Self.requireText(head.head, name: file.name) }
         if declaredLabels != nil {
             recognisedFormat = isSparseMatrix ? .libsvm : .npz
             self.format = recognisedFormat
@@ -94,6 +104,15 @@ public final class DataInput {
             self.format = format ?? earlier?.format(recognised: found, head: head.head) ?? found
         }
         self.decoder = head
+    }
+
+    /// Throws unless the first line is text in UTF-8. The parsers check the other lines.
+    private static func requireText(_ head: [UInt8], name: String) throws(InputError) {
+        var line = head.prefix { $0 != UInt8(ascii: "\n") }
+        // The head may end in the middle of a character.
+        if line.count == headBytes { line = line.dropLast(line.reversed().prefix { $0 >= 0x80 }.count) }
+        try TextLines.requireText(
+            line, name: name, expected: "\(formats); \(TextLines.remedyForEncoding); \(remedyForFormat)")
     }
 
     /// Recognises the format from the first bytes, skipping a byte order mark of `mark` bytes. Reads more bytes into
@@ -149,7 +168,11 @@ public final class DataInput {
             return result
         } catch {
             try file.checkUnchanged()
-            throw error
+            // If not even the first line can be read, the file may have a format that is not supported.
+            guard !isFormatGiven, error.place == "\(name):1" else { throw error }
+            throw InputError(
+                at: error.place, found: error.found,
+                expected: "\(error.expected). The formats are \(Self.formats); \(Self.remedyForFormat)")
         }
     }
 }

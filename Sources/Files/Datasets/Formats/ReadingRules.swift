@@ -15,6 +15,8 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     private var format: String?
     /// The format that was detected, if an option has overruled it.
     private var mistakenFormat: String?
+    /// The encoding of text files, if an option has named it.
+    package var encoding: String?
     package var table: TableSpelling?
     /// The lists of `DenseReader.Options` with the same names.
     package var missing, ignored, categories: [String]?

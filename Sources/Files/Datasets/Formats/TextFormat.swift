@@ -1,5 +1,7 @@
 // Tells LIBSVM text, tables and ratings apart by their first lines.
 
+internal import Platform
+
 /// Detects the format of a text by a majority vote of its first lines, so that a title or an unusual row cannot mislead
 /// it.
 package struct TextFormat {
@@ -11,7 +13,7 @@ package struct TextFormat {
 
     /// Examines the first bytes of a text. Unless `isWhole`, they may end in the middle of a line.
     package init(head: [UInt8], isWhole: Bool, isNamedTable: Bool) {
-        guard Self.isText(head) else {
+        if head.contains(0) {
             format = isNamedTable ? .csv : .libsvm
             isCertain = true
             return
@@ -28,13 +30,6 @@ package struct TextFormat {
             let isTable = unsafe !Self.areSparse(lines) && sample.separator(in: head) != nil
             return (isTable ? .csv : .libsvm, isCertain)
         }
-    }
-
-    private static func isText(_ head: [UInt8]) -> Bool {
-        // The last character may be incomplete here.
-        let letters = head.prefix(512)
-        let isUnicode = (0...3).contains { String(validating: letters.dropLast($0), as: UTF8.self) != nil }
-        return !head.contains(0) && (isUnicode || 2 * letters.count(where: { $0 >= 0x80 }) <= letters.count)
     }
 
     /// Whether the lines are ratings separated by `::`. At least half of the lines must have `::` in their first field.

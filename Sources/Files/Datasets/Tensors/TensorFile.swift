@@ -34,7 +34,7 @@ package final class TensorFile {
         var isColumnMajor = false
     }
 
-    static let formats = "safetensors, .npy, .npz or raw little-endian float32 numbers"
+    static let formats = "safetensors, .npy, .npz, or raw little-endian float32 numbers under a name that ends in .f32"
 
     /// Opens `path`, or standard input for `-`, and recognises the format by the first bytes. A file named `.f32` is
     /// raw unless it begins like an NPY file.
@@ -46,24 +46,18 @@ package final class TensorFile {
         self.file = file
         let fileName = path.split(separator: "/").last ?? ""
         let stem = path == "-" ? "input" : String(fileName[..<(fileName.lastIndex(of: ".") ?? fileName.endIndex)])
-        let head = unsafe Array(file.buffer.prefix(512))
-        let ends = unsafe head + file.buffer.dropFirst(512).suffix(1)
-        let format = path.lowercased().hasSuffix(".f32") ? nil : BinaryFormat.name(of: ends[...])
-        // Trust the file extension only if the bytes match no known format. The reader for that extension then reports
-        // why the file is invalid.
-        func isNamed(_ suffix: String) -> Bool { format == nil && path.hasSuffix(suffix) }
-        if head.starts(with: NPYHeader.magic) || isNamed(".npy") {
+        let head = unsafe Array(file.buffer.prefix(16))
+        if head.starts(with: NPYHeader.magic) {
             try listArray(named: stem)
-        } else if format == "safetensors" || isNamed(".safetensors") {
-            try listSafeTensors()
-        } else if format != nil && ZipFile.isZip(head) || isNamed(".npz") {
-            try listArchive()
-        } else if let format {
-            throw InputError(
-                at: name, found: "\(format) data",
-                expected: "\(Self.formats). A file named .f32 is always read as numbers")
-        } else {
+        } else if path.lowercased().hasSuffix(".f32") {
             try listRaw(named: stem)
+        } else if SafeTensorsHeader.begins(head) {
+            try listSafeTensors()
+        } else if ZipFile.isZip(head) {
+            try listArchive()
+        } else {
+            throw InputError(
+                at: name, found: head.isEmpty ? "an empty file" : "another kind of file", expected: Self.formats)
         }
     }
 

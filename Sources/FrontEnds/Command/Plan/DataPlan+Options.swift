@@ -18,6 +18,7 @@ extension DataPlan {
         seed = given.seed ?? 1
         l2 = given.l2
         factors = given.factors
+        encoding = given.encoding
         label = given.label
         testLabel = given.testLabel
         array = given.array

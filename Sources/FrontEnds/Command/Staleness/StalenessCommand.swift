@@ -58,13 +58,15 @@ struct StalenessCommand: VerbCommand {
     /// Shows the staleness of another program's run, from its log of updates.
     private func show(log: String) throws {
         let others = given.all.map(\.option).filter { !Options.output.options.map(\.facts.name).contains($0.name) }
-        if let other = data ?? others.first(where: { $0.name != Options.data.log.facts.name })?.description {
+        let own = [Options.data.log.facts.name, Options.data.encoding.facts.name]
+        if let other = data ?? others.first(where: { !own.contains($0.name) })?.description {
             throw InputError(at: "\(Options.data.log)", "cannot be combined with \(other)")
         }
         let output = try OutputPlan(given, inputs: [log])
         var notes: [String] = []
-        let (name, bytes) = try TextFile.decompressed(
-            log, expected: StalenessSummary.expectedDelays, atMost: StalenessSummary.mostBytes)
+        let (name, bytes) = try TextFile.decoded(
+            log, encoding: given.encoding, expected: StalenessSummary.expectedDelays, atMost: StalenessSummary.mostBytes
+        )
         let staleness = try StalenessSummary(delays: bytes, name: name, notes: &notes)
         output.note(notes)
         var record = RunRecord(log: log, staleness)

@@ -21,10 +21,7 @@ struct CSVReader {
     func read<Rows>(
         _ file: UnsafeBufferPointer<UInt8>, _ make: (TableFields) throws(InputError) -> Rows
     ) throws(InputError) -> (rows: Rows, notes: [String]) {
-        let (result, notes) = unsafe try Table.decoding(file) { text throws(InputError) in
-            unsafe try read(text, decimal: options.decimal, make)
-        }
-        return (result.rows, result.notes + notes)
+        unsafe try read(file, decimal: options.decimal, make)
     }
 
     private func read<Rows>(

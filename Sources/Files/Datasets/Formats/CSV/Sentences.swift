@@ -7,6 +7,8 @@ extension TableFields {
     private static let leastWords = 5
     /// A few long strings are categories, such as the answers of a survey.
     private static let leastSentences = 10
+    private static let remedyForText =
+        "text is not split into words here, so turn it into features first, as scikit-learn's TfidfVectorizer does"
 
     /// Adds a note on each column of sentences. Throws if the rows are for training, and nothing can be learned from them.
     func checkSentences(isTraining: Bool) throws(InputError) {
@@ -14,10 +16,10 @@ extension TableFields {
         if isTraining, columns.count == width, (0..<width).allSatisfy(hasUniqueRows), let first = columns.first {
             throw InputError(
                 at: name, found: "only sentences, as in column \"\(first)\"",
-                expected: "numbers or categories; \(ForeignFormat.remedyForText) "
+                expected: "numbers or categories; \(Self.remedyForText) "
                     + "(\(Setting.category) makes each whole sentence a category)")
         }
-        notes += columns.map { "column \"\($0)\" has sentences; \(ForeignFormat.remedyForText)" }
+        notes += columns.map { "column \"\($0)\" has sentences; \(Self.remedyForText)" }
     }
 
     /// Whether most rows have a string in feature k that no other row has.

@@ -1,6 +1,7 @@
 // Counts the rows and nonzeros in a chunk of LIBSVM text: pass 1 of reading. Each worker thread counts its own chunks.
 
 internal import Glibc
+internal import Platform
 
 /// The counts of rows and nonzeros in a chunk of text, found without parsing numbers. They let pass 2 parse straight
 /// into the arrays.

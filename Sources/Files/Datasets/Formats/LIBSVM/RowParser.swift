@@ -2,6 +2,7 @@
 // of its own chunks.
 
 internal import Glibc
+internal import Platform
 
 /// Pointers to the start of the arrays that receive the rows.
 @unsafe struct RowTarget {
@@ -270,13 +271,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
     }
 
     private func labelFault(at p: UnsafePointer<UInt8>) -> RowFault {
-        let token = unsafe token(at: p)
-        let isText = token.allSatisfy { $0 >= 0x20 && $0 < 0x7F }
-        return unsafe fault(
-            at: p, found: quoted(token),
-            expected: isText
-                ? "a label that is a finite number"
-                : "text of rows LABEL INDEX:VALUE …, plain or compressed by gzip, bzip2, xz or zstd")
+        unsafe fault(at: p, found: quoted(token(at: p)), expected: "a label that is a finite number")
     }
 
     private func pairFault(at p: UnsafePointer<UInt8>, _ previous: UInt32) -> RowFault {

@@ -74,14 +74,12 @@ public struct RatingsReader: Sendable {
         let (found, textBytes) = try input.unchanged { () throws(InputError) in
             let whole = try input.wholeText()
             defer { withExtendedLifetime(whole) {} }
-            let found = unsafe try Table.decoding(whole.text) { text throws(InputError) in
-                unsafe try read(file: text, name: input.name)
-            }
+            let found = unsafe try read(file: whole.text, name: input.name)
             return (found, unsafe whole.text.count)
         }
         return Loaded(
-            dataset: found.result.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
-            notes: found.result.notes + found.notes, spelling: found.result.spelling)
+            dataset: found.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
+            notes: found.notes, spelling: found.spelling)
     }
 
     private func read(file text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {

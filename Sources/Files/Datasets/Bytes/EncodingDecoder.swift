@@ -1,0 +1,86 @@
+// Converts text from another encoding to UTF-8. The thread that reads ahead in the file uses this code.
+
+internal import Glibc
+internal import Platform
+
+/// The text of another decoder, converted to UTF-8 by `iconv`.
+@safe final class EncodingDecoder: Decoder {
+    private let decoder: any Decoder
+    private let encoding: String
+    private let name: String
+    private let converter: iconv_t
+    private let input: PageBuffer<UInt8>
+    private let output: PageBuffer<UInt8>
+    /// The bytes of `input` that are not converted yet, and those of `output` that are not read yet.
+    private var unconverted = 0..<0
+    private var unread = 0..<0
+    private var line = 1
+    private var isAtEnd = false
+
+    /// `encoding` is a name that `iconv -l` lists. `name` is the file's name for errors.
+    init(_ decoder: any Decoder, encoding: String, name: String) throws(InputError) {
+        let input = try PageBuffer<UInt8>(count: 64 << 10)
+        let output = try PageBuffer<UInt8>(count: 64 << 10)
+        // For iconv, an empty name means the locale's encoding, and a slash begins options such as //IGNORE.
+        guard !encoding.isEmpty, !encoding.contains("/"), let converter = unsafe iconv_open("UTF-8", encoding),
+            unsafe Int(bitPattern: converter) != -1
+        else {
+            throw InputError(
+                at: .encoding, found: TextLines.shown(encoding),
+                expected: "a name that `iconv -l` lists, such as windows-1252, utf-16 or shift-jis")
+        }
+        self.decoder = decoder
+        self.encoding = encoding
+        self.name = name
+        unsafe self.converter = unsafe converter
+        self.input = input
+        self.output = output
+    }
+
+    deinit { unsafe iconv_close(converter) }
+
+    func read(into target: UnsafeMutablePointer<UInt8>, capacity: Int) throws(InputError) -> Int {
+        while unread.isEmpty {
+            try convert()
+            if isAtEnd { break }
+            if unread.isEmpty { try readMore() }
+        }
+        let count = min(capacity, unread.count)
+        unsafe target.update(from: output.pointer + unread.lowerBound, count: count)
+        unread.removeFirst(count)
+        return count
+    }
+
+    /// Converts as many whole characters as `input` has and `output` takes.
+    private func convert() throws(InputError) {
+        var source: UnsafeMutablePointer<CChar>? = unsafe UnsafeMutableRawPointer(
+            input.pointer + unconverted.lowerBound
+        )
+        .assumingMemoryBound(to: CChar.self)
+        var target: UnsafeMutablePointer<CChar>? = unsafe UnsafeMutableRawPointer(output.pointer)
+            .assumingMemoryBound(to: CChar.self)
+        // Without a source, iconv gives out the letter that some encodings hold back in case an accent follows.
+        if isAtEnd { unsafe source = nil }
+        var left = unconverted.count
+        var room = output.count
+        let isInvalid = unsafe iconv(converter, &source, &left, &target, &room) == -1 && errno == EILSEQ
+        unconverted = unconverted.suffix(left)
+        unread = 0..<output.count - room
+        line += unread.count { unsafe output.pointer[$0] == UInt8(ascii: "\n") }
+        if isInvalid { throw refusal("bytes that are not text in \(encoding)") }
+    }
+
+    /// Appends bytes to the incomplete character that `input` may still have.
+    private func readMore() throws(InputError) {
+        let kept = unconverted.count
+        unsafe input.pointer.update(from: input.pointer + unconverted.lowerBound, count: kept)
+        let count = unsafe try decoder.read(into: input.pointer + kept, capacity: input.count - kept)
+        unconverted = 0..<kept + count
+        if count == 0 && kept > 0 { throw refusal("an incomplete character of \(encoding) at the end") }
+        isAtEnd = count == 0
+    }
+
+    private func refusal(_ found: String) -> InputError {
+        InputError(at: "\(name):\(line)", found: found, expected: "the file's encoding as \(Setting.encoding)")
+    }
+}
