@@ -22,6 +22,7 @@ public struct DenseModel: Sendable, Equatable {
     public var notes: [String: String]
     /// How sparse training rows were prepared; nil if the rows were dense.
     package var trailer: ModelTrailer?
+    package var optimizerState: OptimizerState?
 
     /// `classNames` are 0, 1, … by default.
     public init(
@@ -83,6 +84,7 @@ extension DenseModel {
     /// - Metadata: the format and its version, the kind of model, the activation, the loss and the label column. The
     ///   names of the classes and of the columns are JSON arrays. A network on sparse rows also has the lines of its
     ///   `ModelTrailer`.
+    /// - For further training, the tensors under `optimizer-state` have the optimizer's state.
     ///
     /// The penalty is not saved, because predictions do not depend on it.
     public func safeTensors() throws -> SafeTensors {
@@ -113,6 +115,7 @@ extension DenseModel {
         if let columns { set(.columns, try Self.json(columns)) }
         if let labelName { set(.label, labelName) }
         if let trailer { set(.sparseRows, try trailer.text()) }
+        optimizerState?.add(to: &file)
         return file
     }
 
@@ -201,7 +204,9 @@ extension DenseModel {
         case .squared:
             targets = try Self.standardisation(Name.targets, count: network.outputs, from: &rest, name)
         }
-        if let extra = rest.keys.min() {
+        var others = SafeTensors(metadata: file.metadata.filter { Key(rawValue: $0.key) == nil }, tensors: rest)
+        let state = try OptimizerState.take(from: &others, parameters: network.parameterCount, name: name)
+        if let extra = others.tensors.keys.min() {
             throw InputError(
                 at: name, found: "an unknown tensor \(extra.debugDescription)", expected: "only tensors of this format")
         }
@@ -212,7 +217,8 @@ extension DenseModel {
         self.init(
             network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,
             classNames: names, columns: columns, labelName: file.metadata[Key.label.rawValue],
-            notes: file.metadata.filter { Key(rawValue: $0.key) == nil })
+            notes: others.metadata)
+        optimizerState = state
         guard let lines = file.metadata[Key.sparseRows.rawValue] else { return }
         trailer = try ModelTrailer(lines, features: network.inputs, at: name)
         guard !network.hidden.isEmpty, network.loss == .softmax || network.outputs == 1,
@@ -268,6 +274,20 @@ extension DenseModel {
             (0..<first.outputs).allSatisfy { parameters[$0 * first.inputs + input] == 0 }
         }
         return Set(unused)
+    }
+
+    /// The model with new inputs, whose weights are 0. Its preparation of the rows does not grow.
+    package func grown(by growth: FeatureGrowth) throws(InputError) -> DenseModel {
+        func spread(_ values: [Float]) -> [Float] {
+            growth.spread(values, tables: network.layers[0].outputs, filling: 0)
+        }
+        var grown = self
+        grown.network = try MultilayerPerceptron(
+            inputs: growth.count, hidden: network.hidden, outputs: network.outputs, activation: network.activation,
+            loss: network.loss)
+        grown.parameters = spread(parameters)
+        grown.optimizerState = optimizerState?.rearranged(by: spread)
+        return grown
     }
 
     /// The parameters that give the same predictions after the scales of the inputs have changed.

@@ -27,6 +27,9 @@ package struct ModelTrailer: Sendable, Equatable {
     package var details = Details()
     /// How the rows were made from a table; nil for other data.
     package var table: TableEncoding?
+    /// How firmly the rows so far have determined the weights, in the unit of the scaled rows.
+    package var curvature: FeatureCurvature?
+    package var optimizerState: OptimizerState?
 
     /// The classes for which the labels 0, 1, … stand; nil if the labels stand for themselves.
     package var classNames: [String]? { table?.classNames ?? details.reading?.classes?.names }
@@ -53,6 +56,8 @@ package struct ModelTrailer: Sendable, Equatable {
             text += Self.detailsPrefix + json + "\n"
         }
         if countsFromZero { text += Self.zeroBasedLine + "\n" }
+        text += curvature?.line ?? ""
+        text += optimizerState?.line ?? ""
         if let table { text += Self.tablePrefix + String(decoding: try table.json(), as: UTF8.self) + "\n" }
         return text
     }
@@ -70,6 +75,29 @@ package struct ModelTrailer: Sendable, Equatable {
             details.scales?.fit(featureCount: features, hasIntercept: true) != false,
             details.constants?.features.allSatisfy({ $0 < features }) != false
         else { throw InputError(at: place, found: "a preparation for other inputs", expected: "one for \(features)") }
+    }
+
+    /// Parses a line with the curvature or the optimizer's state, for a model of this size. Returns false for any other
+    /// line.
+    mutating func read(numbers line: ArraySlice<UInt8>, features: Int, parameters: Int, at place: String)
+        throws(InputError) -> Bool
+    {
+        func words(after prefix: String) -> [ArraySlice<UInt8>]? {
+            guard line.starts(with: prefix.utf8) else { return nil }
+            return line.dropFirst(prefix.utf8.count).split(
+                separator: UInt8(ascii: " "), omittingEmptySubsequences: false)
+        }
+        if let words = words(after: FeatureCurvature.prefix) {
+            curvature = FeatureCurvature(words: words)
+            if curvature?.isValid(featureCount: features) == true { return true }
+        } else if let words = words(after: OptimizerState.prefix) {
+            optimizerState = OptimizerState(words: words)
+            if optimizerState?.isValid(parameters: parameters) == true { return true }
+        } else {
+            return false
+        }
+        throw InputError(
+            at: place, found: "damaged numbers for further training", expected: "the line that train wrote")
     }
 
     /// Parses one line of a trailer. Returns false if the line does not belong to a trailer.

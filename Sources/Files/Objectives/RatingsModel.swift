@@ -17,6 +17,7 @@ public struct RatingsModel: Sendable {
     package var history: TrainingHistory?
     /// How these data were read; nil for models of earlier versions.
     package var reading: ReadingRules?
+    package var optimizerState: OptimizerState?
 
     public init(
         shape: MatrixFactorisation, parameters: [Float], users: NameTable, items: NameTable,
@@ -88,12 +89,23 @@ public struct RatingsModel: Sendable {
                 for k in 0..<grown.factors { x[start + number * grown.factors + k] = 0 }
             }
         }
+        return copying(parameters, into: x, of: grown)
+    }
+
+    /// The optimizer's state in the shape `grown`. It is 0 for new users and items.
+    package func optimizerState(in grown: MatrixFactorisation) -> OptimizerState? {
+        optimizerState?.rearranged { copying($0, into: Array(repeating: 0, count: grown.parameterCount), of: grown) }
+    }
+
+    /// Copies a vector in this model's shape to its places in a vector of the shape `grown`.
+    private func copying(_ values: [Float], into target: consuming [Float], of grown: MatrixFactorisation) -> [Float] {
+        var x = target
         for (old, start) in [
             (0..<shape.itemFactors, 0), (shape.itemFactors..<shape.userBiases, grown.itemFactors),
             (shape.userBiases..<shape.itemBiases, grown.userBiases),
             (shape.itemBiases..<shape.parameterCount, grown.itemBiases),
         ] {
-            x.replaceSubrange(start..<start + old.count, with: parameters[old])
+            x.replaceSubrange(start..<start + old.count, with: values[old])
         }
         return x
     }
@@ -146,7 +158,7 @@ extension RatingsModel {
             metadata[TrainingHistory.key] = history.json
             metadata["deviation"] = "\(shape.deviation)"
         }
-        return SafeTensors(
+        var file = SafeTensors(
             metadata: metadata,
             tensors: [
                 "users.factors": tensor([shape.users, shape.factors], from: 0),
@@ -154,6 +166,8 @@ extension RatingsModel {
                 "users.bias": tensor([shape.users], from: shape.userBiases),
                 "items.bias": tensor([shape.items], from: shape.itemBiases),
             ])
+        optimizerState?.add(to: &file)
+        return file
     }
 
     /// Writes the file, replacing any file at `path`. `option` is the argument that named it, for errors.
@@ -203,6 +217,8 @@ extension RatingsModel {
             parameters: Self.floats(of: parts), users: users, items: items, range: Self.range(in: file))
         if let rules = file.metadata[ReadingRules.key] { reading = try ReadingRules(json: rules, at: name) }
         if deviation != nil { history = TrainingHistory(json: file.metadata[TrainingHistory.key]) }
+        var rest = file
+        optimizerState = try OptimizerState.take(from: &rest, parameters: parameters.count, name: name)
     }
 
     /// The values of all parts in order.

@@ -67,6 +67,15 @@ public enum SavedModel: Sendable {
         }
     }
 
+    /// The state of the optimizer that trained the model; nil for plain SGD, and for models of earlier versions.
+    package var optimizerState: OptimizerState? {
+        switch self {
+        case .linear, .softmax: trailer?.optimizerState
+        case .dense(let model): model.optimizerState
+        case .ratings(let model): model.optimizerState
+        }
+    }
+
     /// All parameters as they are saved, apart from the intercept of a linear model.
     package var weights: [Float] {
         switch self {
@@ -170,7 +179,7 @@ struct ModelText: ~Copyable {
             throw refusal("nr_feature", expected: "nr_feature and a count up to \(UInt32.max)")
         }
         let expected = columns * (features + (bias >= 0 ? 1 : 0))
-        var weights = try readLines(columns: columns, reserving: expected)
+        var weights = try readLines(columns: columns, features: features, reserving: expected)
         guard weights.count == expected else {
             throw InputError(
                 at: name, found: "\(weights.count) weights", expected: "\(expected), as nr_feature and bias say")
@@ -194,7 +203,7 @@ struct ModelText: ~Copyable {
         return (weights, true)
     }
 
-    private mutating func readLines(columns: Int, reserving count: Int) throws(InputError) -> [Float] {
+    private mutating func readLines(columns: Int, features: Int, reserving count: Int) throws(InputError) -> [Float] {
         // A weight takes at least two bytes. The file may have fewer weights than its header claims.
         let most = min(count, bytes.count / 2)
         try MemoryEstimate.requireRoomForModel(of: most, at: name)
@@ -209,7 +218,11 @@ struct ModelText: ~Copyable {
                 trailer.table = try TableEncoding(json: json, at: "\(name):\(line + 1)")
                 break
             }
-            if let words = nextLine(), !words.isEmpty {
+            let text = nextLineBytes()
+            if try trailer.read(numbers: text, features: features, parameters: count, at: "\(name):\(line)") {
+                continue
+            }
+            if case let words = Self.words(in: text), !words.isEmpty {
                 if try trailer.read(words.joined(separator: " "), at: "\(name):\(line)") { continue }
                 let numbers = words.compactMap { Float($0) }.filter(\.isFinite)
                 guard words.count == columns, numbers.count == columns else {
@@ -257,12 +270,20 @@ struct ModelText: ~Copyable {
 
     /// Returns the words of the next line; nil at the end.
     private mutating func nextLine() -> [String]? {
-        if position >= bytes.count - 1 { return nil }
-        let rest = bytes[position..<bytes.count - 1]
-        let content = rest.prefix { $0 != UInt8(ascii: "\n") }
+        position < bytes.count - 1 ? Self.words(in: nextLineBytes()) : nil
+    }
+
+    /// Returns the next line without the blanks at its end.
+    private mutating func nextLineBytes() -> ArraySlice<UInt8> {
+        var content = bytes[position..<bytes.count - 1].prefix { $0 != UInt8(ascii: "\n") }
         position = min(content.endIndex + 1, bytes.count - 1)
         line += 1
-        return content.split(whereSeparator: Self.isBlank).map { String(decoding: $0, as: UTF8.self) }
+        while content.last.map(Self.isBlank) == true { content.removeLast() }
+        return content
+    }
+
+    private static func words(in line: ArraySlice<UInt8>) -> [String] {
+        line.split(whereSeparator: isBlank).map { String(decoding: $0, as: UTF8.self) }
     }
 
     static func isBlank(_ byte: UInt8) -> Bool {

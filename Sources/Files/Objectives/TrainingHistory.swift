@@ -19,7 +19,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     package private(set) var isPartial: Bool?
     /// Set if the model's last run was interrupted or has diverged. The rows of that run are not in the history.
     package private(set) var unfinished: UnfinishedRun?
-    /// The optimizer of the last run, whose state is not saved; nil for plain SGD, and in models up to version 0.8.
+    /// The optimizer of the last run; nil for plain SGD, and in models up to version 0.8.
     package var optimizer: String?
 
     package struct UnfinishedRun: Codable, Sendable, Equatable {

@@ -33,6 +33,25 @@ package enum ColumnMap: Codable, Sendable {
         }
     }
 
+    /// The number of features of each column, for a `FeatureGrowth`. Dense numbered features count as one column. Empty
+    /// for sparse numbered features, which are appended, and for arrays.
+    var featureCounts: [Int] {
+        switch self {
+        case .sparseTable(let encoding): return encoding.featureCounts
+        case .denseFeatures(_, let count?): return [count]
+        case .dense(let columns?, _, _):
+            var counts: [Int] = []
+            var previous: String?
+            for column in columns {
+                let source: String? = if case .indicator(let name, _) = column.kind { name } else { nil }
+                if source != nil && source == previous { counts[counts.count - 1] += 1 } else { counts.append(1) }
+                previous = source
+            }
+            return counts
+        case .features, .denseFeatures, .dense, .sparseArray: return []
+        }
+    }
+
     /// Whether the data can be read with these features. Sparse tables and arrays also accept LIBSVM text, because
     /// `data convert` writes them in that format.
     func accepts(_ input: DataInput) -> Bool {

@@ -84,8 +84,8 @@ package final class DataReader {
     }
 
     /// Reads rows, and maps their columns to features as `known` says. If it is nil, the plan and the file determine
-    /// the features, and whether rows are dense or sparse. If the file trains `start` further, the scales of a sparse
-    /// table are widened to its values.
+    /// the features, and whether rows are dense or sparse. If the file trains `start` further, it adds its new
+    /// categories, and the scales of a sparse table are widened to its values.
     ///
     /// - Precondition: if `known` is nil, the data are not ratings.
     package func read(
@@ -97,7 +97,8 @@ package final class DataReader {
                 expected: "\(known.source), like the training data")
         }
         var file =
-            try input.format.isDense ? columns(of: input, known, purpose, start) : features(of: input, known, purpose)
+            try input.format.isDense
+            ? columns(of: input, known, purpose, start) : features(of: input, known, purpose, grows: grows(start))
         try store(&file, of: input, like: known, for: purpose)
         if file.hasLabels || purpose == .inspecting || purpose == .predicting { return file }
         let setting: Setting = purpose == .testing ? .testLabel : .label
@@ -115,6 +116,9 @@ package final class DataReader {
         guard plan.label != nil || columns.contains(where: { $0.lowercased() == label }) else { return nil }
         return try? DataReader(plan, team: team, after: earlier).read(input, like: known, for: .inspecting)
     }
+
+    /// Whether a file adds its new features to `start`. Processes with their own files would each add other ones.
+    private func grows(_ start: StartingModel?) -> Bool { start != nil && !plan.hasOwnFile }
 
     private func label(of input: DataInput, for purpose: Purpose) -> String? {
         if purpose == .testing && input.declaredLabels != nil { return nil }
@@ -140,7 +144,7 @@ package final class DataReader {
         return loaded
     }
 
-    private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
+    private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, grows: Bool) throws -> File {
         let loaded = purpose == .testing ? openedTest.take()?.sparseRows : nil
         let rows = try loaded ?? sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
         let hasLabels = !input.isSparseMatrix || input.declaredLabels != nil || label(of: input, for: purpose) != nil
@@ -160,6 +164,7 @@ package final class DataReader {
                 throw InputError(
                     at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
             }
+            let count = grows ? count.map { max($0, rows.featureCount) } : count
             if purpose == .training, let count, rows.featureCount > count {
                 let new = Quantity.last(rows.featureCount - count, "feature")
                 add(["new, and left out because a network keeps its inputs: \(new)"], on: rows.name)
@@ -235,6 +240,7 @@ package final class DataReader {
         options.missing = plan.missing ?? []
         options.needsEveryRow = purpose == .predicting
         options.notesUnusedColumns = purpose == .training
+        options.addsCategories = grows(start)
         options.groups = purpose == .training ? plan.partition?.groupColumn : nil
         if case .dense(let columns, let inFile, let label) = known {
             options.like = columns

@@ -3,7 +3,7 @@
 
 package import Datasets
 internal import Measurement
-internal import Objectives
+package import Objectives
 public import Platform
 internal import Reporting
 public import Training
@@ -26,6 +26,9 @@ public struct PreparedData {
     private let kindOfArray: String?
     package let groups: RowGroups?
     package let continuation: Continuation?
+    /// The saved model that these rows continue, with their new categories.
+    package let start: StartingModel?
+    package var savedOptimizerState: OptimizerState?
     package let readSeconds: Double
     /// How the test rows were split off the training file; nil if they were not.
     let holdOut: HoldOut?
@@ -48,13 +51,16 @@ public struct PreparedData {
         try self.init(input, DataReader(plan, team: team), like: nil)
     }
 
-    /// If there is a model to `start` from, the rows are prepared as its training rows were. Only its scales may widen.
-    init(_ input: DataInput, _ reader: DataReader, like start: StartingModel?) throws {
+    /// If there is a model to `start` from, the rows are prepared as its training rows were. Only its scales may widen,
+    /// and it may gain features.
+    init(_ input: DataInput, _ reader: DataReader, like saved: StartingModel?) throws {
         let begin = monotonicNanoseconds()
         let plan = reader.plan
-        let known = start?.preparation
         let files = OwnFiles(reader)
-        var file = try files.read(input, continuing: start)
+        var file = try files.read(input, continuing: saved)
+        let start = try saved?.grown(to: file.columns, at: file.rows.name)
+        self.start = start
+        let known = start?.preparation
         var reading = reader.remember(input, file.spelling, classes: file.columns.encoding == nil ? file.classes : nil)
         try start?.giveFeatures(to: &file, of: input, reader)
         let union = try files.allLabels(of: file)
@@ -70,7 +76,6 @@ public struct PreparedData {
         // Here and after scaling, free the earlier copy of the rows before the next one is made.
         file.rows = train
         if start == nil { try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass() }
-        if start != nil, union == nil, let note = train.absentClassesNote { reader.notes.append(note) }
         if labels.loss != .squared, let holdOut, let note = test?.note(onClassesHeldOutBy: holdOut, from: train) {
             reader.notes.append(note)
         }
@@ -88,26 +93,30 @@ public struct PreparedData {
             reading.scaling = ofTable ?? (scales.scaling == .unscaled ? nil : scales.scaling)
         }
         let own = try files.history(of: train)
-        unfinishedHistory = StartingModel.unfinishedHistory(from: start, on: own)
+        unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: own)
         let preparation = DataPreparation(
             columns: file.columns, labels: labels, scales: scales,
             history: start == nil ? own : own.following(known?.history), reading: reading)
         self.preparation = preparation
         scaleChanges = known.map(preparation.scaleChanges) ?? []
         let moments = start?.moments(after: scaleChanges, for: train)
-        continuation = start.map {
-            Continuation(
-                on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false,
-                moments: moments)
-        }
-        // The rows of one process do not show what all rows have taught the model.
+        let newShare = start?.newShare(of: train)
         let unused = start?.unusedInputs
-        knowledge = plan.hasOwnFile ? nil : EarlierKnowledge(moments: moments, unusedInputs: unused)
+        let earlier = EarlierKnowledge(
+            moments: moments, curvature: start?.curvature(after: scaleChanges), unusedInputs: unused)
+        // The rows of one process do not show what all rows have taught the model.
+        knowledge = plan.hasOwnFile ? nil : earlier
         let used = scaleChanges.filter { unused?.contains($0.feature) != true }
         if let note = preparation.note(on: used, of: train) { reader.notes.append(note) }
         train = try scales.applied(to: train)
         file.rows = train
         test = try test.map(scales.applied)
+        let curvatures = try knowledge?.curvatures(before: train)
+        continuation = newShare.map {
+            Continuation(
+                on: own, after: known?.history, newShare: $0, isFactorisation: false, moments: moments,
+                curvatures: curvatures)
+        }
         if !plan.hasOwnFile, let rows = train.sparse {
             constants = start == nil ? ConstantFeatures(of: rows) : start?.constants?.remaining(in: rows)
         } else {
@@ -228,9 +237,18 @@ public struct PreparedData {
         let scales = preparation.scales.features
         var parameters = parameters
         var trailer = preparation.trailer
+        let allRows = continuation?.allRows ?? problem.rowCount
+        let weight = continuation?.weight ?? 1
+        let isFinished = preparation.history?.unfinished == nil
         func removeConstants(outputs: Int) {
             constants?.moveIntoIntercepts(of: &parameters, features: problem.summary.train.features, outputs: outputs)
             trailer.details.constants = constants
+        }
+        if !isFinished {
+            trailer.curvature = knowledge?.curvature
+        } else if withCurvature, let rows = train.sparse {
+            trailer.curvature = try knowledge?.curvature(
+                adding: rows, of: problem, at: parameters, allRows: allRows, weight: weight)
         }
         let file: ModelFile
         switch problem {
@@ -245,13 +263,13 @@ public struct PreparedData {
         case let problem as DenseProblem:
             var model = preparation.model(problem.network, parameters, data: baseName(train.name))
             knowledge?.removeConstantInputs(from: &model, trainedOn: problem)
-            if preparation.history?.unfinished != nil {
+            if !isFinished {
                 model.notes[InputMoments.key] = knowledge?.moments?.json
             } else if withCurvature {
-                try knowledge?.addCurvature(
-                    to: &model, trainedOn: problem, allRows: preparation.history?.rows,
-                    weight: continuation?.weight ?? 1)
+                model.notes[InputMoments.key] = try knowledge?.moments(
+                    adding: problem, at: model.parameters, allRows: allRows, weight: weight)?.json
             }
+            model.optimizerState = savedOptimizerState
             return try model.write(to: path, option: option)
         case let problem as SparseNetworkProblem:
             let network = problem.network
@@ -262,10 +280,12 @@ public struct PreparedData {
                 of: &model.parameters, features: network.features, outputs: network.width, isByOutput: true)
             trailer.details.constants = constants
             model.trailer = trailer
+            model.optimizerState = savedOptimizerState
             return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }
         trailer.details.interceptRemainders = file.interceptRemainders
+        trailer.optimizerState = savedOptimizerState
         var text = file.text
         text.tail = try trailer.text()
         try text.write(to: path, option: option)

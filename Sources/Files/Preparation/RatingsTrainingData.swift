@@ -22,6 +22,7 @@ struct RatingsTrainingData: TrainingRows {
     let continuation: Continuation?
     let readSeconds: Double
     let notes: [String]
+    var savedOptimizerState: OptimizerState?
 
     let format: DataFormat? = .ratings
     let lossName: String? = nil
@@ -53,7 +54,6 @@ struct RatingsTrainingData: TrainingRows {
         unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: own)
         if let model {
             let found = rest.growth(users: model.shape.users, items: model.shape.items)
-            reader.add(Self.notes(on: found, of: model, to: rest), on: rest.name)
             growth = found
             history = own.following(model.history)
             continuation = Continuation(on: own, after: model.history, newShare: found.newShare, isFactorisation: true)
@@ -108,6 +108,7 @@ struct RatingsTrainingData: TrainingRows {
             users: train.users, items: train.items, range: range)
         model.history = history
         model.reading = reading
+        model.optimizerState = savedOptimizerState
         try model.write(to: path, option: option)
     }
 
@@ -121,20 +122,7 @@ struct RatingsTrainingData: TrainingRows {
         return savedShape.converting(saved, to: ratingsProblem.shape)
     }
 
-    /// Says which users and items are new, and which of the model's are absent.
-    private static func notes(on growth: RatingsDataset.Growth, of model: RatingsModel, to train: RatingsDataset)
-        -> [String]
-    {
-        func list(_ users: Int, _ items: Int) -> String? {
-            let parts = [(users, "user"), (items, "item")].filter { $0.0 > 0 }.map { Quantity.plural($0.0, $0.1) }
-            return parts.isEmpty ? nil : parts.joined(separator: " and ")
-        }
-        let new = list(train.users.count - model.users.count, train.items.count - model.items.count)
-        return [
-            new.map { "new, and added to the model: \($0)" },
-            list(growth.absent.users, growth.absent.items).map { "not in this file, and kept in the model: \($0)" },
-        ].compactMap(\.self)
-    }
+    func optimizerState(from model: RatingsModel) -> OptimizerState? { model.optimizerState(in: savedShape) }
 
     private static func notes(on train: RatingsDataset, _ test: RatingsDataset?) -> [String] {
         let names = train.columnNames

@@ -3,26 +3,33 @@
 
 package import Datasets
 internal import Measurement
-internal import Objectives
+package import Objectives
 package import Platform
 internal import Reporting
 internal import Training
 
 /// A model that an earlier run or another program saved, in any format that `predict` reads.
 ///
-/// Further training keeps the model's feature numbers, classes and hashing. New numbered features, users and
-/// items are added, because they can be appended without moving existing parameters. Scales widen if values are out of
-/// range, and the parameters make up for that.
+/// Further training keeps the model's feature numbers, classes and hashing. New categories, numbered features, users
+/// and items are added. Scales widen if values are out of range, and the parameters make up for that.
 package struct StartingModel {
     package let path: String
     /// The path of the unfinished model that this one stands in for.
     private var replaced: String?
-    private let model: SavedModel
+    private var model: SavedModel
     /// How the model's training rows were prepared; nil for ratings.
-    let preparation: DataPreparation?
+    private(set) var preparation: DataPreparation?
+    private(set) var constants: ConstantFeatures?
+    /// The curvature that its rows gave a linear model, on dense rows and on sparse ones.
+    private var moments: InputMoments?
+    private var curvature: FeatureCurvature?
+    /// In the layout of `sparseWeights`, or of the model.
+    private var optimizerState: OptimizerState?
+    /// The inputs that `grown` has added to a model for dense rows.
+    private var addedInputs: [Int] = []
 
     /// Nil unless the model is for sparse rows.
-    private let sparseWeights: SparseWeights?
+    private var sparseWeights: SparseWeights?
 
     /// The parameters of a model for sparse rows: `outputs` weights for each feature, and then the intercepts or the
     /// dense part.
@@ -54,18 +61,11 @@ package struct StartingModel {
         }
     }
 
-    /// A note that the state of an optimizer is lost; nil if neither this model nor the new run has one. `optimizer` is
-    /// that of the new run.
-    package func note(onContinuingWith optimizer: String?) -> String? {
-        let remedy = "if the loss rises, give a smaller \(Setting.stepSize), or train on the joined files"
-        if let optimizer {
-            return "a model does not save the state of its optimizer, so that of \(optimizer) starts anew; \(remedy)"
-        }
-        return model.history?.optimizer.map { earlier in
-            "this run does not use the model's optimizer, whose state is not saved; "
-                + "\(Setting.optimizer) \(earlier.printable) starts it anew; \(remedy)"
-        }
-    }
+    /// The optimizer whose state the model has, as `--optimizer` names it.
+    package var optimizer: String? { optimizerState == nil ? nil : model.history?.optimizer }
+
+    /// Whether the model has Adagrad's sums.
+    package var hasSumsOfSquares: Bool { optimizerState?.family == .adagrad }
 
     /// The history of a model whose run from `start` on `file` does not finish.
     static func unfinishedHistory(from start: StartingModel?, on file: TrainingHistory) -> TrainingHistory {
@@ -81,6 +81,9 @@ package struct StartingModel {
         self.path = path
         self.model = model
         preparation = DataPreparation(of: model)
+        constants = model.trailer?.details.constants
+        curvature = model.trailer?.curvature
+        optimizerState = model.optimizerState
         // The layout for training is a copy, and `newShare` makes another. Every run needs more than that.
         try MemoryEstimate.requireRoomForModel(of: model.weights.count, copies: 2, at: path)
         switch model {
@@ -93,8 +96,38 @@ package struct StartingModel {
         case .dense(let model) where model.trailer != nil:
             let network = try SparseNetwork(model.network)
             sparseWeights = (network.parameters(fromDense: model.parameters), network.features, network.width)
-        case .dense, .ratings: sparseWeights = nil
+        case .dense(let model) where model.network.hidden.isEmpty:
+            moments = InputMoments(
+                json: model.notes[InputMoments.key], inputs: model.network.inputs, outputs: model.network.outputs)
+        case .dense, .ratings: break
         }
+    }
+
+    /// The model with a feature for each new category in `columns`, or with the new inputs of a network. Their weights
+    /// are 0, so no prediction changes.
+    func grown(to columns: ColumnMap, at name: String) throws(InputError) -> StartingModel {
+        guard let old = preparation?.columns.featureCounts,
+            let growth = FeatureGrowth(from: old, to: columns.featureCounts)
+        else { return self }
+        let width = sparseWeights?.outputs ?? network?.layers[0].outputs ?? 1
+        try MemoryEstimate.requireRoomForModel(of: growth.count * width, copies: 3, at: name)
+        var grown = self
+        grown.preparation?.scales.inputs = preparation?.scales.inputs?.grown(by: growth)
+        grown.preparation?.scales.features = preparation?.scales.features?.grown(by: growth)
+        if let parameters = sparseWeights?.parameters {
+            func spread(_ values: [Float]) -> [Float] { growth.spread(values, width: width, filling: 0) }
+            grown.sparseWeights = (spread(parameters), growth.count, width)
+            grown.optimizerState = optimizerState?.rearranged(by: spread)
+            grown.constants = constants?.grown(by: growth)
+            grown.curvature?.features = growth.places(of: curvature?.features ?? [])
+        } else if case .dense(let saved) = model {
+            grown.model = .dense(try saved.grown(by: growth))
+            grown.optimizerState = grown.model.optimizerState
+            let places = growth.places(of: Array(0..<UInt32(saved.network.inputs)))
+            grown.moments = moments?.grown(to: growth.count, places: places.map { Int($0) })
+            grown.addedInputs = growth.added
+        }
+        return grown
     }
 
     /// Throws if the model is for another kind of data than `input`.
@@ -122,22 +155,22 @@ package struct StartingModel {
     private var place: String { "\(Setting.modelIn) \(path)" }
 
     var network: MultilayerPerceptron? { if case .dense(let model) = model { model.network } else { nil } }
+
+    /// The dense inputs that have never varied. An added input is not among them, because it was 0 in the earlier rows.
     var unusedInputs: Set<Int> {
-        if case .dense(let model) = model, sparseWeights == nil { model.unusedInputs } else { [] }
+        guard case .dense(let model) = model, sparseWeights == nil else { return [] }
+        return model.unusedInputs.subtracting(addedInputs)
     }
-    var constants: ConstantFeatures? { model.trailer?.details.constants }
+
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
     /// The curvature that its rows gave a linear model on dense rows, for inputs whose scales have had these `changes`
     /// to suit the next `rows`.
     func moments(after changes: [ScaleChange], for rows: StoredRows) -> InputMoments? {
-        guard case .dense(let model) = model, model.network.hidden.isEmpty,
-            var moments = InputMoments(
-                json: model.notes[InputMoments.key], inputs: model.network.inputs, outputs: model.network.outputs)
-        else { return nil }
+        guard var moments else { return nil }
         for change in changes { moments.rescale(change.feature, shift: change.shift, stretch: change.stretch) }
         guard case let unused = unusedInputs, !unused.isEmpty, let statistics = rows.dense?.columnStatistics(),
-            statistics.count == model.network.inputs
+            statistics.count == network?.inputs
         else { return moments }
         // An input that is still constant must stay without effect. If one begins to vary, the earlier rows lie at its
         // old value. A value far from all new ones probably was a placeholder, as in an empty column.
@@ -145,6 +178,28 @@ package struct StartingModel {
             moments.clear(input)
         }
         return moments
+    }
+
+    /// The curvature that its rows gave a linear model on sparse rows, whose scales have had these `changes`.
+    func curvature(after changes: [ScaleChange]) -> FeatureCurvature? {
+        var changed = curvature
+        changed?.rescale(Dictionary(uniqueKeysWithValues: changes.map { ($0.feature, ($0.shift, $0.stretch)) }))
+        return changed
+    }
+
+    /// The optimizer's state, in the order of the training problem. It is 0 for new parameters.
+    ///
+    /// Wider scales leave it as it is, because they bring the new values to the size that the old ones had.
+    package func optimizerState(for rows: any TrainingRows) -> OptimizerState? {
+        if let ratings { return (rows as? RatingsTrainingData)?.optimizerState(from: ratings) }
+        return optimizerState?.rearranged { withNewFeatures($0, of: rows) }
+    }
+
+    /// Inserts zeros for the numbered features that sparse `rows` add. They come before the intercepts.
+    private func withNewFeatures(_ values: [Float], of rows: any TrainingRows) -> [Float] {
+        guard let (_, features, outputs) = sparseWeights else { return values }
+        let added = max(0, rows.problem.parameterCount - values.count)
+        return values.inserting(zeros: added, beforeLast: values.count - features * outputs)
     }
 
     /// Throws unless there is room for the initial parameters of all `runs`. Each run needs its own copy if the
@@ -163,9 +218,8 @@ package struct StartingModel {
         if case .dense(let model) = model, sparseWeights == nil { return model.parameters(after: changes) }
         if let ratings { return (rows as? RatingsTrainingData)?.start(from: ratings, seed: seed) ?? [] }
         guard let (saved, features, outputs) = sparseWeights else { return [] }
-        // New features get weights of 0, which are inserted before the intercepts.
-        let added = max(0, rows.problem.parameterCount - saved.count)
-        let plain = saved.inserting(zeros: added, beforeLast: saved.count - features * outputs)
+        let plain = withNewFeatures(saved, of: rows)
+        let added = plain.count - saved.count
         let remainders = model.trailer?.details.interceptRemainders
         // Only linear models are saved with their scales folded in.
         let folded = network == nil ? preparation?.scales.features : nil
@@ -262,11 +316,17 @@ package struct StartingModel {
             expected: "\(inputs) inputs and \(outputs) outputs, like the data")
     }
 
-    // MARK: Features of sparse rows
+    // MARK: New features
 
     /// The share of the nonzeros that belong to features which the model lacks or has never trained, such as the hashes
     /// of new ids.
     func newShare(of rows: StoredRows) -> Double {
+        if let rows = rows.dense, !addedInputs.isEmpty {
+            let nonzeros = zip(rows.columns, rows.columnStatistics()).map { column, values in
+                if case .indicator = column.kind { values.mean } else { 1.0 }
+            }
+            return addedInputs.reduce(0) { $0 + nonzeros[$1] } / max(1, nonzeros.reduce(0, +))
+        }
         guard let rows = rows.sparse, case (var weights, let features, let outputs)? = sparseWeights else { return 0 }
         // Constant features have weights of 0, but are not new.
         for feature in constants?.features ?? [] where feature < features { weights[feature * outputs] = 1 }
@@ -276,8 +336,8 @@ package struct StartingModel {
         return Double(count) / Double(max(1, rows.nonzeroCount))
     }
 
-    /// Widens sparse rows to all features of the model, and adds notes on new and absent features. Throws if the file
-    /// numbers its features differently from the model, or if the grown model does not fit into memory.
+    /// Widens sparse rows to all features of the model. Throws if the file numbers its features differently from the
+    /// model, or if the grown model does not fit into memory.
     func giveFeatures(to file: inout DataReader.File, of input: DataInput, _ reader: DataReader) throws(InputError) {
         guard let rows = file.rows.sparse, let (_, count, outputs) = sparseWeights, let columns = preparation?.columns
         else { return }
@@ -301,23 +361,11 @@ package struct StartingModel {
                 var memory = MemoryEstimate()
                 memory.add(rows.featureCount * outputs, times: 3 * MemoryLayout<Float>.size)
                 try memory.requireFit(at: rows.name, "a model of \(rows.featureCount) features")
-                let first = count + (fromZero ? 0 : 1)
-                let last = rows.featureCount - (fromZero ? 1 : 0)
-                let new = first == last ? "feature \(first)" : "features \(first) to \(last)"
-                reader.add(["new, and added to the model: \(new)"], on: rows.name)
             }
         } else if rows.featureCount > count {
             throw InputError(
                 at: rows.name, found: "\(rows.featureCount) features",
                 expected: "at most \(count), because the model \(path) was trained on \(columns.source)")
-        }
-        if rows.featureCount < count {
-            let absent = Quantity.last(count - rows.featureCount, "feature")
-            reader.add(["not in this file, and kept in the model: \(absent)"], on: rows.name)
-        }
-        if input.format == .csv, let hashed = columns.encoding?.hashedFeatures {
-            let features = Quantity.plural(hashed, "feature")
-            reader.add(["any new codes are hashed into the model's \(features)"], on: rows.name)
         }
         file.rows = .sparse(rows.widened(to: max(count, rows.featureCount)))
         if file.columns.encoding == nil { file.columns = columns }

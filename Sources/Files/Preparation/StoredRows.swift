@@ -38,15 +38,6 @@ public enum StoredRows: Sendable {
         }
     }
 
-    /// A note for the user if the rows lack some classes of the model that they continue to train; otherwise nil.
-    var absentClassesNote: String? {
-        guard let all = sparse?.classes == nil ? sparse?.classLabels?.count ?? dense?.classNames?.count : 2,
-            case .distinct(let own) = sparse?.labelSummary() ?? dense?.labelSummary(), own.count < all
-        else { return nil }
-        return
-            "\(name): the rows have only \(own.count) of the model's \(all) classes, so it will predict the others less often"
-    }
-
     /// A note if these held-out rows do not represent the classes of `train`; otherwise nil.
     func note(onClassesHeldOutBy holdOut: HoldOut, from train: StoredRows) -> String? {
         guard let held = rowsByLabel, let rest = train.rowsByLabel else { return nil }

@@ -2,6 +2,7 @@
 
 package import Datasets
 package import Measurement
+package import Objectives
 package import Platform
 internal import Reporting
 package import Training
@@ -38,6 +39,8 @@ package protocol TrainingRows {
     var unfinished: Self { get }
     /// The optimizer that a saved model names: see `TrainingHistory.optimizer`.
     var savedOptimizer: String? { get set }
+    /// The state of that optimizer, which the model is saved with.
+    var savedOptimizerState: OptimizerState? { get set }
     /// How many arrays of the parameters exist while the model is saved. Default: the result and one copy.
     var copiesForSaving: Int { get }
     /// Saves the model with these parameters.

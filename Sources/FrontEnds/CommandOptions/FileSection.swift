@@ -11,7 +11,7 @@ public final class FileSection: OptionSection {
 
     public let modelIn = file(
         .modelIn,
-        "Continue training this saved model. It keeps its features and classes. Options that describe the model default to its properties.",
+        "Continue training this saved model. It keeps its features, classes and optimizer, and gains new categories. Options that describe the model default to its properties.",
         [.train],
         OptionTraits(rare: true, soughtAs: ["load", "checkpoint"]))
 

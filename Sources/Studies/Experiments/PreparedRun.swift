@@ -370,8 +370,8 @@ public struct PreparedRun: Sendable {
         if let share = options.stepRule.denseShare, pilotsDenseShare {
             repeating.append("\(Setting.denseShare) \(share)")
         }
-        // With a given step size, the run would lack its anchor.
-        if options.attached.anchor != nil { repeating = [] }
+        // With a given step size, the run would lack its anchor or its blend.
+        if options.attached.anchor != nil || options.attached.blend != nil { repeating = [] }
         let figures = [
             workerChoice?.figure, tuning?.figure,
             pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: pilotStepFactor ?? 1),

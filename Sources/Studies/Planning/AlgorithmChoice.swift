@@ -85,6 +85,13 @@ package struct AlgorithmChoice {
         try AlgorithmChoice([algorithm], focus: nil, given: given, clock: clock, purpose: purpose, isHosted: false)
     }
 
+    /// The choice if the user had also given `optimizer`. Throws if the algorithms cannot use it.
+    func using(_ optimizer: OptimizerConfiguration, clock: ClockKind) throws(InputError) -> AlgorithmChoice {
+        try AlgorithmChoice(
+            named, focus: focus, given: given.union([.optimizer]), clock: clock, purpose: purpose, isHosted: false,
+            optimizer: optimizer)
+    }
+
     /// The algorithms to run on rows of this kind.
     package func running(on kind: RowKind) -> [Algorithm] {
         let all = compared(on: kind)

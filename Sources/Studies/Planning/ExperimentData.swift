@@ -29,7 +29,7 @@ extension VariantData {
             loaded.number = number
             byRows[rows] = loaded
             byModel[model] = loaded
-            guard loaded.kind == .sparse, let changed = request.withWeightDecayAsPenalty else { return loaded }
+            guard loaded.kind == .sparse, let changed = loaded.request.withWeightDecayAsPenalty else { return loaded }
             return try VariantData(changed, sharing: loaded, isSameModel: false, team: team)
         }
     }

@@ -20,9 +20,7 @@ extension VariantData {
         }
         notes +=
             partitionNotes(on: runs) + runs.compactMap(feedbackNote)
-            + [fewRowsNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(
-                \.self)
-        notes += runs.compactMap { start?.note(onContinuingWith: chosenOptimizer(of: $0)) }.distinct
+            + [fewRowsNote(runs), guessNote(runs), pilotedContinuation?.note].compactMap(\.self)
         if runs.contains(where: { $0.options.order == .blocks }), rows.problem.isSortedByLabel {
             notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better"
@@ -75,33 +73,31 @@ extension VariantData {
         )
     }
 
-    /// A warning if a saved model may be worse than one that was trained on all its rows together.
-    ///
-    /// Even a penalty is not enough if the files differ much. The first file has chosen the categories, the logarithms
-    /// and the values for gaps, and the shrinking steps may not have converged.
+    /// A warning if a saved model may have forgotten its earlier rows. That can happen to networks, to ratings, and to
+    /// linear models whose file has no curvature.
     package func forgettingWarning(_ record: RunRecord) -> Note? {
-        guard pilotedContinuation?.hasOtherRows == true, record.status != .diverged else { return nil }
+        guard let continuation = pilotedContinuation, continuation.hasOtherRows, !continuation.isProtected,
+            record.status != .diverged
+        else { return nil }
         let remedy = "to weight all rows equally, train on the joined files"
         if rows.networkRecord?.hidden.isEmpty == false {
             return Note(warning: "a network can forget its earlier rows when it trains on new ones; \(remedy)")
         }
         guard hasChangedMuch(record) else { return nil }
-        let risk =
-            anchor == nil
-            ? "and may now fit the earlier ones worse; \(remedy)" : "so the joined files may give a better model"
-        return Note(warning: "the model has changed much for the new rows, \(risk)")
+        return Note(
+            warning: "the model has changed much for the new rows, and may now fit the earlier ones worse; \(remedy)")
     }
 
     /// Whether the run has gained much on its rows. On rows like the earlier ones, a trained model has little left to gain.
     ///
-    /// Noisy labels keep the loss high, so no run lowers it by a large share. A model without a penalty is therefore also
-    /// judged by its lead over a constant prediction. Random parts of a table gave up to a quarter of that lead, and the
-    /// months of a year over half.
+    /// Noisy labels keep the loss high, so no run lowers it by a large share. The model is therefore also judged by its lead
+    /// over a constant prediction. Random parts of a table gave up to a quarter of that lead, and the months of a year
+    /// over half.
     private func hasChangedMuch(_ record: RunRecord) -> Bool {
         let losses = [record.points[0], record.points[record.points.count - 1]].map { $0.trainLoss ?? $0.loss }
         let gain = losses[0] - losses[1]
         if gain > 0.2 * losses[0] { return true }
-        guard anchor == nil, gain > 0.02 * losses[0],
+        guard gain > 0.02 * losses[0],
             let constant = (rows.problem as? any SampledProblem)?.constantTrainingLoss
         else { return false }
         return gain > 0.4 * (constant - losses[1])

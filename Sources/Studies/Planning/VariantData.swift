@@ -50,9 +50,10 @@ package struct VariantData {
 
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
     /// long.
-    package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
-        let weighsFiles = request.stepSizeChoice == nil && request.purpose == .training
-        let start = try request.modelIn.map { try weighsFiles ? StartingModel.retrying($0) : StartingModel($0) }
+    package init(_ given: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
+        let weighsFiles = given.stepSizeChoice == nil && given.purpose == .training
+        var start = try given.modelIn.map { try weighsFiles ? StartingModel.retrying($0) : StartingModel($0) }
+        let request = given.withOptimizer(of: start)
         let input = try request.data.open(after: start?.reading)
         try start?.check(input)
         try start?.check(request.data)
@@ -62,6 +63,7 @@ package struct VariantData {
             try options.check()
         }
         let rows = try request.data.read(input, like: start, team: team)
+        start = (rows as? PreparedData)?.start ?? start
         try start?.check(rows)
         self.init(request, machine, rows, try rows.groups(of: request.data))
         self.start = start
@@ -72,7 +74,7 @@ package struct VariantData {
     /// Shares the rows of `other`, whose request reads the data in the same way.
     init(_ request: VariantRequest, sharing other: VariantData, isSameModel: Bool, team: WorkerTeam) throws {
         self = other
-        self.request = request
+        self.request = request.withOptimizer(of: start)
         try start?.check(request.data)
         if !isSameModel {
             rows = try rows.withModel(of: request.data, like: start)
@@ -144,10 +146,10 @@ package struct VariantData {
     }
 
     /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.
-    var pilotedContinuation: Continuation? { hasPilot && request.stepSizeChoice == nil ? rows.continuation : nil }
-
-    /// The penalty that keeps what a saved model knew.
-    var anchor: Anchor? { pilotedContinuation?.anchor }
+    var pilotedContinuation: Continuation? {
+        guard hasPilot && request.stepSizeChoice == nil else { return nil }
+        return request.algorithms.named == nil ? rows.continuation : rows.continuation?.forAnyAlgorithm
+    }
 
     /// Whether the pilot search also tries momentum, which helps some neural networks and makes others overfit.
     /// Regression is excluded, because with the squared loss momentum brings the step size `auto` close to divergence.
@@ -338,21 +340,34 @@ package struct VariantData {
         run.pilotsDenseShare = run.pilotsStepSize && usualDenseShare != nil && options.stepRule.denseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.options.attached.scalesAsNeeded = request.data.scalesAsNeeded
-        if run.pilotsStepSize {
-            run.pilotStepFactor = pilotedContinuation?.stepShare
-            run.options.attached.anchor = anchor
-        }
-        if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
+        run.options.attached.returnsOptimizerState = request.savesModel && chosenOptimizer(of: options) != nil
+        if let start { continueFrom(start, in: &run) }
         run.label = request.names.label
         run.swept = request.names.swept
         run.ownOptions = request.names.own
         return run
     }
 
-    /// The optimizer that the user has chosen for `run`, if it has a state. Momentum that a pilot adds does not count,
-    /// because the next pilot decides anew.
-    func chosenOptimizer(of run: PreparedRun) -> String? {
-        var options = run.options
+    /// Makes `run` continue the saved model.
+    private func continueFrom(_ start: StartingModel, in run: inout RunRequest) {
+        let continuation = run.pilotsStepSize ? pilotedContinuation : nil
+        run.startParameters = { start.parameters(for: rows, seed: $0) }
+        run.pilotStepFactor = continuation?.stepShare
+        run.options.attached.anchor = continuation?.anchor
+        run.options.attached.blend = continuation?.blend
+        // The twins and controls of a study begin without a state, so its runs must, too.
+        guard request.purpose == .training, chosenOptimizer(of: run.options) != nil else { return }
+        run.options.attached.optimizerState = start.optimizerState(for: rows)
+        // Adagrad's sums already shorten the steps by the root of the file's share.
+        if start.hasSumsOfSquares && run.options.stepRule.optimizer.facts.sumsSquares {
+            run.pilotStepFactor = run.pilotStepFactor?.squareRoot()
+        }
+    }
+
+    /// The optimizer that the user has chosen, if it has a state. Momentum that a pilot adds does not count, because the
+    /// next pilot decides anew.
+    private func chosenOptimizer(of options: TrainingOptions) -> String? {
+        var options = options
         options.stepRule = request.commonOptions.stepRule
         return options.optimizerWithState
     }
@@ -360,7 +375,7 @@ package struct VariantData {
     /// The rows that save the model of `run`.
     package func rows(saving run: PreparedRun) -> any TrainingRows {
         var rows = rows
-        rows.savedOptimizer = chosenOptimizer(of: run)
+        rows.savedOptimizer = chosenOptimizer(of: run.options)
         return rows
     }
 

@@ -54,6 +54,8 @@ package struct VariantRequest {
     package var needsDetails = true
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?
+    /// Whether the trained model is saved for further training.
+    package var savesModel = false
 
     /// The given worker counts. Only a staleness study can have more than one.
     package var workers: [Int]?
@@ -133,6 +135,19 @@ package struct VariantRequest {
         request.algorithms.restoreHogwild()
         request.data.l2 = (data.l2 ?? 0) + commonOptions.stepRule.weightDecay
         request.commonOptions.stepRule.weightDecay = 0
+        return request
+    }
+
+    /// This request with the optimizer of the saved model, unless the user has chosen one or the run cannot use it.
+    func withOptimizer(of start: StartingModel?) -> VariantRequest {
+        guard purpose == .training, !hasGivenOptimizer, let name = start?.optimizer else { return self }
+        var request = self
+        request.hasGivenOptimizer = true
+        do {
+            try request.commonOptions.stepRule.set(optimizer: name, momentum: nil)
+            request.algorithms = try algorithms.using(request.commonOptions.stepRule.optimizer, clock: clock)
+            try request.check()
+        } catch { return self }
         return request
     }
 

@@ -46,8 +46,7 @@ import Testing
         let tested = try #require(record.points.last?.loss)
         #expect(try abs(loss("a.\(format)") - tested) < 1e-5)
         #expect(try loss("later.\(format)") == loss("a.\(format)"))
-        let notes = try train("b.\(format) --model-in m").errors
-        #expect(notes.contains("adds 60 rows"), "\(notes)")
+        try train("b.\(format) --model-in m")
         #expect(try loss("later.\(format)") == loss("a.\(format)"))
     }
 

@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// By default, `relaxed train` continues a saved model with a fraction of the step size that a new model would get.
+/// By default, `relaxed train` continues a model without a curvature with a fraction of a new model's step size.
 struct ContinuedStepSizeTests {
     private let workspace = try! Workspace()
 
@@ -12,10 +12,22 @@ struct ContinuedStepSizeTests {
         return try #require(Double(record.settings.stepSize.prefix { $0 != "*" }))
     }
 
-    /// Continues the model `m` in place, and returns its step size as a share of a new model's.
-    private func share(_ file: String, _ kind: DailyFile) throws -> Double {
-        try firstStep("\(file) \(kind.format) --model-in m --model-out m")
+    /// Continues the model `m` in place, and returns its step size as a share of a new model's. A linear model on sparse
+    /// rows first loses its curvature, which earlier versions did not save.
+    private func share(_ file: String, _ kind: DailyFile, keepsCurvature: Bool = false) throws -> Double {
+        if !keepsCurvature, try workspace.bytes("m").starts(with: "solver_type".utf8) {
+            try workspace.write("m", workspace.text("m").replacing(/# curvature .*\n/, with: ""))
+        }
+        return try firstStep("\(file) \(kind.format) --model-in m --model-out m")
             / firstStep("\(file) \(kind.format) \(kind.model)")
+    }
+
+    @Test(arguments: [DailyFile.linear, .softmax])
+    func `a sparse model with its curvature takes the steps of a new one`(kind: DailyFile) throws {
+        try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
+        try workspace.write("next", kind.rows(24, of: 2...13, seed: 2))
+        _ = try firstStep("first \(kind.format) \(kind.model) --model-out m")
+        #expect(try share("next", kind, keepsCurvature: true) == 1)
     }
 
     @Test func `the options that repeat a continued run leave the scales to the model`() throws {
@@ -39,14 +51,12 @@ struct ContinuedStepSizeTests {
         }
     }
 
-    @Test(arguments: [(DailyFile.network, "0.4"), (.hashed, "0.4"), (.ratings, "0.2")])
-    func `models of tables and ratings keep their history, too`(kind: DailyFile, share: String) throws {
+    @Test(arguments: [(DailyFile.network, 0.4), (.hashed, 0.4), (.ratings, 0.2)])
+    func `models of tables and ratings keep their history, too`(kind: DailyFile, expected: Double) throws {
         try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
         try workspace.write("next", kind.rows(48, of: 2...13, seed: 2))
         _ = try firstStep("first \(kind.format) \(kind.model) --model-out m")
-        #expect(
-            try notes("next \(kind.format)").contains("adds 48 rows to the model's 192, so the step size is \(share)"))
-        #expect(try notes("first \(kind.format)").contains("was trained on these rows before"))
+        #expect(abs(try share("next", kind) / expected - 1) < 0.05)
     }
 
     @Test func `new features get large steps, also in a model without a history`() throws {
@@ -56,9 +66,7 @@ struct ContinuedStepSizeTests {
                 + String(repeating: "0\n", count: 14))
         try workspace.write("known", DailyFile.linear.rows(100, of: 2...13, seed: 1))
         try workspace.write("new", DailyFile.linear.rows(48, of: 14...19, seed: 1))
-        #expect(try notes("known").contains("to an assumed 50,000"))
         #expect(abs(try share("known", .linear) / (2.0 * 100 / 50_100) - 1) < 0.01)
-        #expect(try notes("new").contains("50.0% of the file is new to the model"))
         #expect(abs(try share("new", .linear) / 0.5 - 1) < 0.01)
     }
 
@@ -75,10 +83,5 @@ struct ContinuedStepSizeTests {
         _ = try firstStep("first --model-out m")
         try workspace.write("m", workspace.text("m").replacing("\"rows\":96", with: "\"rows\":9600000000000"))
         #expect(abs(try share("next", .linear) / 1e-4 - 1) < 0.01)
-    }
-
-    private func notes(_ line: String) throws -> String {
-        let errors = try workspace.relaxed("train \(line) --workers 1 --epochs 2 --model-in m").errors
-        return errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")
     }
 }

@@ -44,25 +44,29 @@ import Testing
     }
 
     /// With x around 6, the scale of x widens, and the saved curvature must follow.
-    @Test(arguments: [0.0, 6], [UInt64(1), 2])
-    func `three files in turn give the slope of the joined files`(centre: Double, seed: UInt64) throws {
+    @Test(arguments: [0.0, 6], [(UInt64(1), ""), (2, ""), (1, "--sparse"), (2, "--algorithm hogwild")])
+    func `three files in turn give the slope of the joined files`(centre: Double, job: (UInt64, String)) throws {
+        let (seed, options) = job
+        let later = options.contains("algorithm") ? options : ""
         try write("a.csv", rows: 1_200, slope: 1, seed: seed)
         try write("b.csv", rows: 300, slope: 0, seed: seed + 10, xAround: centre)
         try write("c.csv", rows: 500, slope: 2, seed: seed + 20)
         try join("a.csv", "b.csv", "c.csv")
-        try train("joined.csv --label y --model-out joined")
-        try train("a.csv --label y --model-out m")
-        let notes = try train("b.csv --model-in m --model-out m") + train("c.csv --model-in m --model-out m")
-        #expect(notes.contains("adds 300 rows to the model's 1,200; a penalty keeps") && !notes.contains("forget"))
+        try train("joined.csv --label y \(options) --model-out joined")
+        try train("a.csv --label y \(options) --model-out m")
+        for file in ["b.csv", "c.csv"] {
+            #expect(try !train("\(file) \(later) --model-in m --model-out m").contains("warning"))
+        }
         #expect(abs(try slope("m") - slope("joined")) < 0.06)
     }
 
     /// The steps are a retried job, a second pass, and a new file after two passes.
-    @Test func `files that come again keep the slope of the joined files`() throws {
+    @Test(arguments: ["", "--sparse"])
+    func `files that come again keep the slope of the joined files`(storage: String) throws {
         try write("a.csv", rows: 1_200, slope: 1, seed: 1)
         try write("b.csv", rows: 400, slope: 0, seed: 2)
         try write("c.csv", rows: 800, slope: 3, seed: 3)
-        try train("a.csv --label y --model-out m")
+        try train("a.csv --label y \(storage) --model-out m")
         for (files, expected) in [("bbb", 0.75), ("abb", 0.75), ("c", 1.5)] {
             for file in files { try train("\(file).csv --model-in m --model-out m") }
             #expect(abs(try slope("m") - expected) < 0.06, "\(files)")
@@ -82,7 +86,7 @@ import Testing
         try write("a.csv", rows: 1_500, slope: 1, seed: 1) { "c\(Int.random(in: 1...150, using: &$0))" }
         try write("b.csv", rows: 500, slope: 0, seed: 2) { "c\(Int.random(in: 1...150, using: &$0))" }
         try train("a.csv --label y --model-out m")
-        #expect(try train("b.csv --model-in m --model-out m").contains("a penalty keeps"))
+        try train("b.csv --model-in m --model-out m")
         #expect(abs(try slope("m") - 0.75) < 0.08)
     }
 
@@ -105,39 +109,81 @@ import Testing
         #expect(abs(try slope("m")) < 0.15)
     }
 
-    @Test func `a small file of wrong classes does not turn a classifier around`() throws {
+    @Test(arguments: ["", "--sparse", "--objective hinge"])
+    func `a small file of wrong classes does not turn a classifier around`(model: String) throws {
         try write("a.csv", rows: 2_000, slope: 1, seed: 1, asClasses: true)
         try write("b.csv", rows: 200, slope: -1, seed: 2, asClasses: true)
-        try train("a.csv --label y --model-out m")
+        try train("a.csv --label y \(model) --model-out m")
         try train("b.csv --model-in m --model-out m")
         try workspace.write("asked.csv", "v,x,z\n1,1,0\n1,-1,0\n")
         #expect(try workspace.relaxed("predict m asked.csv --out - --quiet").output == "yes\nno\n")
     }
 
-    @Test func `with the penalty, only a file that differs much gets a warning`() throws {
-        try write("a.csv", rows: 600, slope: 1, seed: 1)
-        try write("like.csv", rows: 600, slope: 1, seed: 2)
-        try write("unlike.csv", rows: 600, slope: -1, seed: 3)
-        try train("a.csv --label y --model-out m")
-        #expect(try train("unlike.csv --model-in m").contains("the joined files may give a better model"))
-        #expect(try !train("like.csv --model-in m").contains("warning"))
+    /// Writes texts of ten words. A third of the words are typical of the text's class.
+    private func writeTexts(_ name: String, rows: Int, classes: Range<Int>, seed: UInt64) throws {
+        var random = SplitMix(seed: seed)
+        let lines = (0..<rows).map { row in
+            let label = classes.lowerBound + row % classes.count
+            let words = (0..<10).map { k in
+                k < 3 ? 20 * label + Int.random(in: 1...20, using: &random) : Int.random(in: 1...120, using: &random)
+            }
+            return "\(label) " + Set(words).sorted().map { "\($0):1" }.joined(separator: " ") + "\n"
+        }
+        try workspace.write(name, lines.joined())
     }
 
-    @Test func `models without a penalty warn that they may forget`() throws {
+    @Test(arguments: [
+        (4, ""), (2, ""), (2, "--objective hinge"), (4, "--optimizer adagrad"), (4, "--l2 0.001"),
+        (4, "--momentum 0.5"),
+    ])
+    func `a sparse file that lacks classes leaves the model as good as the joined files`(classes: Int, options: String)
+        throws
+    {
+        try writeTexts("first", rows: 800, classes: 0..<classes, seed: 1)
+        try writeTexts("next", rows: 200, classes: 0..<classes / 2, seed: 2)
+        try writeTexts("test", rows: 1_000, classes: 0..<classes, seed: 3)
+        try workspace.write("joined", workspace.text("first") + workspace.text("next"))
+        func accuracy(_ line: String) throws -> Double {
+            let run = try workspace.runs("train \(line) \(options) --workers 1 --test test --model-out m")[0]
+            let saved = try #require(try workspace.runs("predict m test")[0]["evaluation.accuracy", as: Double.self])
+            #expect(run.lastPoint["accuracy"] as? Double == saved)
+            return saved
+        }
+        let joined = try accuracy("joined")
+        _ = try accuracy("first")
+        #expect(try accuracy("next --model-in m") > joined - 0.015)
+    }
+
+    @Test func `the size of a model does not grow with its rows`() throws {
+        let sizes = try [300, 1_200].map { rows in
+            try writeTexts("rows", rows: rows, classes: 0..<2, seed: 1)
+            try train("rows --optimizer adagrad --model-out m")
+            return try workspace.bytes("m").count
+        }
+        #expect(abs(sizes[1] - sizes[0]) < sizes[0] / 20)
+    }
+
+    /// Makes a model of sparse rows like those of earlier versions.
+    private func removeCurvature(from model: String) throws {
+        try workspace.write(model, workspace.text(model).replacing(/# curvature .*\n/, with: ""))
+    }
+
+    @Test func `models without a curvature warn that they may forget`() throws {
         try write("a.csv", rows: 600, slope: 1, seed: 1)
         try write("like.csv", rows: 600, slope: 1, seed: 2)
         try write("unlike.csv", rows: 600, slope: -1, seed: 3)
         try train("a.csv --label y --hidden 4 --model-out network")
         #expect(try train("like.csv --model-in network").contains("warning: a network can forget"))
         try train("a.csv --label y --sparse --model-out sparse")
+        try removeCurvature(from: "sparse")
         #expect(try train("unlike.csv --model-in sparse").contains("may now fit the earlier ones worse"))
-        #expect(try !train("like.csv --model-in sparse").contains("warning"))
-        try train("unlike.csv --model-in sparse --model-out sparse")
-        #expect(try train("a.csv --model-in sparse").contains("may now fit the earlier ones worse"))
+        #expect(try !train("like.csv --model-in sparse --model-out sparse").contains("warning"))
+        #expect(try !train("unlike.csv --model-in sparse --model-out sparse").contains("warning"))
+        #expect(abs(try slope("sparse") - 1 / 3) < 0.1)
     }
 
     /// The labels are so noisy that no file lowers the loss by a fifth.
-    @Test(arguments: ["", "--test a.csv"]) func `a weak model without a penalty warns, too`(test: String) throws {
+    @Test(arguments: ["", "--test a.csv"]) func `a weak model without a curvature warns, too`(test: String) throws {
         for (name, seed, base) in [("a.csv", UInt64(1), 0.3), ("like.csv", 2, 0.3), ("unlike.csv", 3, 0.5)] {
             var random = SplitMix(seed: seed)
             let lines = (0..<2_000).map { _ in
@@ -147,6 +193,7 @@ import Testing
             try workspace.write(name, "x,y\n" + lines.joined())
         }
         try train("a.csv --label y --sparse --model-out m")
+        try removeCurvature(from: "m")
         #expect(try train("unlike.csv --model-in m \(test)").contains("may now fit the earlier ones worse"))
         #expect(try !train("like.csv --model-in m \(test)").contains("changed much"))
     }

@@ -73,14 +73,17 @@ struct LaterRangesTests {
         #expect(try train("next --model-in m --algorithm sgd").contains("column \"late\" was empty"))
     }
 
-    @Test(arguments: [true, false]) func `ids that the model has never trained count as new`(isHashed: Bool) throws {
+    @Test(arguments: [true, false]) func `a small file teaches ids that the model has never trained`(isHashed: Bool)
+        throws
+    {
         for (name, ids, count) in [("first", [1, 9], 200), ("next", [4, 5], 20)] {
             try write(name, isHashed ? "y,ad" : nil, 0..<count) {
                 "\($0 % 2)" + (isHashed ? ",ad\(ids[$0 % 2])" : " \(ids[$0 % 2]):1")
             }
         }
         try train("first \(isHashed ? "--label y --hash 999" : "") --algorithm sgd --epochs 1")
-        #expect(try train("next --model-in m --epochs 1").contains("the step size is that of a new model"))
+        try train("next --model-in m")
+        #expect(try evaluation("next").accuracy == 1 && evaluation("first").accuracy == 1)
     }
 
     @Test(arguments: [2, 3], ["", "--hidden 4"]) func `a later file may have one class`(classes: Int, model: String)
@@ -89,7 +92,7 @@ struct LaterRangesTests {
         try write("first", nil, 0..<120) { "\($0 % classes) \($0 % classes + 1):1" }
         try write("next", nil, 0..<4) { _ in "1 2:1" }
         try train("first \(model) --algorithm hogwild --step-size 0.1 --epochs 10")
-        #expect(try train("next --model-in m").contains("only 1 of the model's \(classes) classes"))
+        try train("next --model-in m")
         #expect(try evaluation("first").accuracy == 1)
     }
 

@@ -1,4 +1,6 @@
+import Datasets
 import Foundation
+import Objectives
 import Testing
 
 /// A model that is trained further on another file keeps everything that it had learned.
@@ -51,7 +53,7 @@ struct NextFileTests {
     }
 
     @Test(arguments: [DailyFile.linear, .zeroBased, .softmax])
-    func `a model grows by new features, and absent ones keep their weights`(kind: DailyFile) throws {
+    func `a model grows by new features, and still knows the absent ones`(kind: DailyFile) throws {
         func weights(_ model: String) throws -> [Substring] {
             let lines = try workspace.text(model).split(separator: "\n").drop { $0 != "w" }.dropFirst()
             return lines.filter { !$0.hasPrefix("#") }.dropLast()
@@ -59,21 +61,21 @@ struct NextFileTests {
         try trainOldModel(kind)
         try workspace.write("higher", kind.rows(60, of: 14...19, seed: 2))
         try workspace.write("lower", kind.rows(60, of: 2...7, seed: 3))
-        #expect(try train("higher --model-in old --model-out new").contains("added to the model: features 14 to 19"))
-        let (old, new) = (try weights("old"), try weights("new"))
-        #expect(new.count == old.count + 6 && new.dropLast(6).suffix(12) == old.suffix(12))
-        let learned: Scores = try decode(workspace.relaxed("predict new higher --json -").output)
-        #expect(learned.evaluation.accuracy == 1)
-
-        #expect(try train("lower --model-in new --model-out last").contains("kept in the model: the last 12 features"))
-        #expect(try weights("last").suffix(12) == new.suffix(12) && weights("last") != new)
+        try train("higher --model-in old --model-out new")
+        #expect(try weights("new").count == weights("old").count + 6)
+        try train("lower --model-in new --model-out last")
+        #expect(try weights("last").count == weights("new").count && weights("last") != weights("new"))
+        for file in ["first", "higher"] {
+            let learned: Scores = try decode(workspace.relaxed("predict last \(file) --json -").output)
+            #expect(learned.evaluation.accuracy == 1, "\(file)")
+        }
     }
 
     @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/liblinear-predict")))
     func `LIBLINEAR reads a model that has grown`() throws {
         try trainOldModel(.linear)
         try workspace.write("higher", DailyFile.linear.rows(60, of: 14...19, seed: 2))
-        try train("higher --model-in old --model-out new")
+        try train("higher --model-in old --model-out new --optimizer adagrad")
         #expect(try workspace.shell("liblinear-predict higher new out").output.contains("(60/60)"))
     }
 
@@ -83,9 +85,7 @@ struct NextFileTests {
         try workspace.write("next", DailyFile.ratings.rows(240, of: 10...17, seed: 2))
         try workspace.write("absent", "user,item,rating\nu2,i0,4\nu3,i1,2\nu2,never,4\nnobody,i0,3\n")
         try workspace.write("added", "user,item,rating\nu16,i8,4\nu17,i8,2\n")
-        let notes = try train("next --format ratings --model-in old --model-out new")
-        #expect(notes.contains("new, and added to the model: 4 users and 1 item"), "\(notes)")
-        #expect(notes.contains("kept in the model: 8 users and 2 items"), "\(notes)")
+        try train("next --format ratings --model-in old --model-out new")
         expectEqual(try scores("old", "absent", .ratings), try scores("new", "absent", .ratings))
         let added = try scores("new", "added", .ratings)
         #expect(added.count == 2 && added[0] > added[1] + 1)
@@ -101,22 +101,17 @@ struct NextFileTests {
             let outcome = try workspace.relaxed("train next \(options) \(test) --model-in old --model-out new")
             #expect(outcome.code == 0 && !(outcome.output + outcome.errors).contains("unknown"), "\(outcome.output)")
         }
-        #expect(try !train("later --format ratings --epochs 1 --model-in new").contains("added"))
+        try train("later --format ratings --epochs 1 --model-in new --model-out last")
+        let users = try ["new", "last"].map { name -> Int? in
+            guard case .ratings(let model) = try SavedModel(contentsOf: workspace.folder.path + "/" + name) else {
+                return nil
+            }
+            return model.users.count
+        }
+        #expect(users == [13, 13])
     }
 
     // MARK: What is left out or refused
-
-    @Test(arguments: [
-        (DailyFile.networkOnFeatures, "left out because a network keeps its inputs: the last 2 features"),
-        (.dense, "their indicators are all 0"), (.sparseTable, "8 of 24 text fields"),
-        (.hashed, "any new codes are hashed into the model's 64 features"),
-    ])
-    func `a note says what becomes of new codes and features`(kind: DailyFile, note: String) throws {
-        try trainOldModel(kind)
-        try workspace.write("next", kind.rows(24, of: 10...15, seed: 2))
-        let notes = try train("next \(kind.format) --algorithm hogwild --epochs 1 --model-in old")
-        #expect(notes.contains(note), "\(notes)")
-    }
 
     @Test(arguments: [DailyFile.dense, .sparseTable, .hashed])
     func `a note names new columns, unless they are ignored`(kind: DailyFile) throws {
@@ -143,22 +138,13 @@ struct NextFileTests {
         try expectRefusal("train next --model-in old", in: workspace, ["no row with feature 1"])
     }
 
-    @Test(arguments: ["", "--hidden 3"]) func `a note says that the file lacks a class`(model: String) throws {
-        try workspace.write("three", DailyFile.softmax.rows(48, of: 2...13, seed: 1))
-        try workspace.write("two", DailyFile.softmax.rows(48, of: 3...4, seed: 2))
-        try train("three \(model) --algorithm hogwild --epochs 1 --model-out old")
-        let options = "--algorithm hogwild --epochs 1 --model-in old"
-        #expect(try train("two \(options)").contains("only 2 of the model's 3 classes"))
-        #expect(try !train("three \(options)").contains("classes"))
-    }
-
     @Test func `features from 1 are refused by a model that counts from 0`() throws {
         try trainOldModel(.zeroBased)
         try workspace.write("shifted", DailyFile.linear.rows(24, of: 3...14, seed: 2))
         try workspace.write("unclear", DailyFile.linear.rows(24, of: 3...9, seed: 2))
         let options = "--algorithm hogwild --epochs 1 --model-in old"
         try expectRefusal("train shifted \(options)", in: workspace, ["found no feature 0, but a feature 14"])
-        #expect(try train("shifted \(options) --zero-based").contains("added to the model: feature 14"))
+        try train("shifted \(options) --zero-based")
         #expect(try train("unclear \(options)").contains("features are taken to count from 0"))
     }
 }

@@ -61,7 +61,8 @@ struct RetriedJobTests {
         let gain = try before - loss()
         // This is not the model from which the stopped run began.
         try workspace.write("stopped.finished", workspace.bytes("m"))
-        #expect(try workspace.relaxed(job + " --model-in stopped").errors.contains("adds 200 rows to the model's 24"))
+        _ = try workspace.runs(job + " --model-in stopped")
+        #expect(try history().rows == 224)
         #expect(try before - loss() >= 0.98 * gain)
     }
 
@@ -88,8 +89,10 @@ struct RetriedJobTests {
         let job = "train data --objective squared --workers 1 --model-out m"
         _ = try workspace.relaxed(job, until: early)
         #expect(try history().rows == 0 && !workspace.files().contains("m.finished"))
-        #expect(try workspace.relaxed(job + " --model-in m").errors.contains("the step size is that of a new model"))
-        #expect(try history().rows == 100)
+        let steps = try [job + " --model-in m", job].map {
+            try workspace.runs($0)[0]["settings.stepSize", as: String.self]
+        }
+        #expect(try steps[0] != nil && steps[0] == steps[1] && history().rows == 100)
         let finished = try workspace.bytes("m")
         #expect(try workspace.relaxed(job + " --step-size 1e30").code == 1)
         #expect(try history().rows == 0 && workspace.bytes("m.finished") == finished)

@@ -153,20 +153,6 @@ import Testing
         #expect(try lastPoint(of: record)["accuracy"] as? Double == 1)
     }
 
-    @Test(arguments: ["", "--sparse"]) func `a new model with hashing learns new categories`(model: String) throws {
-        func table(_ prefix: String) -> String {
-            "x,y\n" + (0..<200).map { "\(prefix)\($0 % 4),\(Self.name($0.isMultiple(of: 2)))\n" }.joined()
-        }
-        try workspace.write("first", table("a"))
-        try workspace.write("next", table("b"))
-        _ = try said("train first --label y --workers 1 \(model) --model-out m")
-        #expect(try said("train next --workers 1 --model-in m").contains("a new model with --hash can learn new ones"))
-        _ = try said("train first --label y --workers 1 --hash 1000 --model-out m")
-        _ = try said("train next --workers 1 --model-in m --model-out m")
-        let expected = (0..<200).map { Substring(Self.name($0.isMultiple(of: 2))) }
-        #expect(try predictions("m", "next") == expected && predictions("m", "first") == expected)
-    }
-
     @Test(arguments: [0, 40], ["", "--hidden 8"])
     func `a hold-out that takes whole classes is named, and a random one helps`(mixed: Int, model: String) throws {
         let classes = (0..<1_200).map { $0 % 20 } + (0..<mixed).map { $0 / 2 }

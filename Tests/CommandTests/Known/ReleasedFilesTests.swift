@@ -107,7 +107,7 @@ struct ReleasedFilesTests {
     @Test func `an old model still knows the rows that it was trained on`() throws {
         let workspace = try workspace(with: "b661f5ea/logistic.model", "data/binary.libsvm")
         #expect(try workspace.shell("head -n 100 binary.libsvm > next").code == 0)
-        let outcome = try workspace.relaxed("train next --model-in logistic.model --workers 1")
-        #expect(outcome.code == 0 && outcome.errors.contains("adds 100 rows to the model's 300"), "\(outcome.errors)")
+        let outcome = try workspace.relaxed("train next --model-in logistic.model --workers 1 --model-out m")
+        #expect(try outcome.code == 0 && workspace.text("m").contains("\"rows\":400"), "\(outcome.errors)")
     }
 }

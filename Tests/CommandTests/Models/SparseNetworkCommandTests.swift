@@ -132,8 +132,8 @@ import Testing
         let run = try workspace.runs("train data --test more \(storage) --hidden 8 \(fixed) --model-out m")[0]
         let plain = try evaluation("predict m plain")["loss"]
         #expect(try evaluation("predict m more")["loss"] == plain && run.lastPoint["loss"] as? Double == plain)
-        if storage.isEmpty { return }
-        #expect(try workspace.relaxed("train more --model-in m --workers 1").errors.contains("of the file is new"))
+        _ = try workspace.runs("train more --model-in m --workers 1 --model-out m")
+        #expect(try evaluation("predict m more")["loss"] != evaluation("predict m plain")["loss"])
     }
 
     @Test func `new hashed ids all get the same score`() throws {

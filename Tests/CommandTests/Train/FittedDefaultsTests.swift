@@ -3,7 +3,7 @@ import Platform
 import Testing
 import Training
 
-/// Defaults that depend on the size of the data, or on a saved model.
+/// Defaults that depend on the size of the data.
 @Suite struct FittedDefaultsTests {
     private let workspace: Workspace
 

@@ -58,6 +58,8 @@ public struct DenseReader: Sendable {
         public var needsEveryRow = false
         /// Whether to add a note on the columns that the training data do not use, apart from those in `ignored`.
         package var notesUnusedColumns = false
+        /// Whether the categories that `like` lacks are added to their columns, instead of being left out.
+        package var addsCategories = false
         /// The column by which rows are grouped, by name or number; it may be an ignored column. For arrays, it can
         /// also name a file or an array with one number per row, as `label` does.
         package var groups: String?
@@ -99,7 +101,8 @@ public struct DenseReader: Sendable {
         let start = monotonicNanoseconds()
         let (dataset, textBytes, notes, spelling) = try input.unchanged { () throws(InputError) in try readDense(input)
         }
-        if let like = options.like, like.count != dataset.columnCount {
+        let mayGrow = options.addsCategories && input.format == .csv
+        if let like = options.like, like.count != dataset.columnCount, !mayGrow {
             throw InputError(
                 at: input.name, found: "\(dataset.columnCount) columns",
                 expected: "\(like.count), as in the training data")
@@ -124,7 +127,8 @@ public struct DenseReader: Sendable {
         let text = try input.wholeText()
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: chunkBytes)
         let ((dataset, spelling), notes) = unsafe try reader.read(text.text) { fields throws(InputError) in
-            (try fields.denseRows(isLikeOthers: options.like != nil), fields.spelling)
+            if options.addsCategories { fields.addNewCategories() }
+            return (try fields.denseRows(isLikeOthers: options.like != nil), fields.spelling)
         }
         return (dataset, unsafe text.text.count, notes, spelling)
     }

@@ -91,7 +91,8 @@ package struct TableReader {
             fields.isHeldOut = try holdOut.rule.rows(among: fields.rowCount, name: fields.name, seed: holdOut.seed)
         }
         if case .like(let encoding) = form {
-            return widensScales ? encoding.widened(to: fields, hasIntercept: hasIntercept) : encoding
+            let widened = widensScales ? encoding.widened(to: fields, hasIntercept: hasIntercept) : encoding
+            return dense.options.addsCategories ? widened.addingCodes(of: fields) : widened
         }
         try fields.checkSentences(isTraining: needsLabels)
         fields.removeUniqueTexts()

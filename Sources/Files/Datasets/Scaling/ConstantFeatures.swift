@@ -14,7 +14,7 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
     }
 
     /// In ascending order of feature.
-    private let entries: [Entry]
+    private var entries: [Entry]
 
     package var features: [Int] { entries.map { Int($0.feature) } }
 
@@ -26,6 +26,15 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
 
     /// The features that keep their values in later rows; nil if there are none.
     package func remaining(in data: SparseDataset) -> ConstantFeatures? { ConstantFeatures(entries, in: data) }
+
+    /// The same features, after new ones have been inserted.
+    package func grown(by growth: FeatureGrowth) -> ConstantFeatures {
+        var grown = self
+        grown.entries = zip(growth.places(of: entries.map(\.feature)), entries).map {
+            Entry(feature: $0, value: $1.value)
+        }
+        return grown
+    }
 
     private init?(_ candidates: [Entry], in data: SparseDataset) {
         let ofBlocks = Blocks.map(of: data.rowCount, length: data.blockRows) { block in

@@ -77,6 +77,13 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return widened
     }
 
+    /// The same scales, after new features have been inserted.
+    package func grown(by growth: FeatureGrowth) -> FeatureScales {
+        var grown = self
+        grown.features = growth.places(of: features)
+        return grown
+    }
+
     /// The changes that `widened` has made to `old`.
     package func changes(since old: FeatureScales) -> [ScaleChange] {
         if self == old { return [] }

@@ -248,6 +248,15 @@ extension Standardisation {
         return widened
     }
 
+    /// The standardisation with room for new columns, which it does not scale.
+    package func grown(by growth: FeatureGrowth) -> Standardisation {
+        var grown = Standardisation(
+            offsets: growth.spread(offsets, filling: 0), scales: growth.spread(scales, filling: 1),
+            fills: growth.spread(fills, filling: 0))
+        grown.logarithmicColumns = growth.places(of: logarithmicColumns.map { UInt32($0) }).map { Int($0) }
+        return grown
+    }
+
     /// The changes that `widened` has made to `old`.
     package func changes(since old: Standardisation) -> [ScaleChange] {
         scales.indices.compactMap { ScaleChange(feature: $0, from: old.scale(of: $0), to: scale(of: $0)) }

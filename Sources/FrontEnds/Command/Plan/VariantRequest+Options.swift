@@ -37,6 +37,7 @@ extension VariantRequest {
         order = given.order.flatMap(RowOrder.init)
         hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         modelIn = given.modelIn
+        savesModel = given.modelOut != nil
         replay = given.replay
         try fillWorkers(from: given)
         needsDataChecksum = given.json != nil || console.host != nil || hasOtherVariants

@@ -41,8 +41,10 @@ struct TrainCommand: VerbCommand {
         let series = plan.series
         if output.given.modelOut != nil {
             let rows = series[0].loaded.rows
+            // An optimizer's state has up to two vectors, and a text file encodes them in several stages.
+            let copies = rows.copiesForSaving + (series[0].runs[0].options.attached.returnsOptimizerState ? 8 : 0)
             try MemoryEstimate.requireRoomForModel(
-                of: rows.problem.parameterCount, copies: rows.copiesForSaving, at: "\(Options.files.modelOut)")
+                of: rows.problem.parameterCount, copies: copies, at: "\(Options.files.modelOut)")
         }
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
         // Warn about too few updates only for a single series. A comparison prints this warning with its verdict.

@@ -41,7 +41,7 @@ struct InPlaceSetup {
         optimizers =
             try rule?.makeOptimizers(workers: plan.options.algorithm.facts.isSerial ? 1 : team.count) ?? .init()
         model.interleave(overNodes: team.placement.replicaNodes)
-        evaluator = try problem.makeEvaluator(team: team)
+        evaluator = try plan.blending(problem.makeEvaluator(team: team))
         if plan.options.gradientNorm != .never { try evaluator.layOutNorm(parameterCount: problem.parameterCount) }
         optimizers.sharedState?.interleave(overNodes: team.placement.replicaNodes)
     }

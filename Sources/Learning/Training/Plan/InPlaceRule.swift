@@ -102,8 +102,10 @@ struct InPlaceRule {
             try rule.makeOptimizer(for: 0..<run.problem.parameterCount, isInPlace: true)
         }
         guard let builtIn = made as? [CoordinateOptimizer] else { return Optimizers(own: made) }
-        guard isShared else { return Optimizers(builtIn: builtIn) }
-        let sharing = (0..<workers).map { _ in CoordinateOptimizer(sharing: builtIn[0], workers: workers) }
+        guard isShared else { return Optimizers(builtIn: builtIn.map { run.keepingState(of: $0) }) }
+        let sharing = (0..<workers).map {
+            run.keepingState(of: CoordinateOptimizer(sharing: builtIn[0], rank: $0, workers: workers))
+        }
         return Optimizers(builtIn: sharing, sharedState: builtIn[0].state)
     }
 

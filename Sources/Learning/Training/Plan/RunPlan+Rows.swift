@@ -25,7 +25,7 @@ extension RunPlan {
         let withGradient = hasPartitions || options.gradientNorm != .never
         let stated = problem.evaluatorBytes(workers: team.count, withGradient: withGradient)
         return try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
-            let evaluator = try problem.makeEvaluator(team: team)
+            let evaluator = try blending(problem.makeEvaluator(team: team))
             if withGradient { try evaluator.layOutGradient() }
             return evaluator
         }

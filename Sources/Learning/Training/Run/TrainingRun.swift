@@ -2,7 +2,7 @@
 // thread runs it; worker threads run the algorithm.
 
 internal import DataRows
-internal import Losses
+package import Losses
 public import Measurement
 internal import Messaging
 public import Platform
@@ -35,6 +35,8 @@ public struct TrainingResult: Sendable {
     public let computeTrace: [[Double]]
     /// The first messages and computations of the ranks, up to `TrainingOptions.keptEvents`.
     public let timeline: Timeline?
+    /// The final state of the optimizer, if it was requested.
+    package internal(set) var optimizerState: OptimizerState? = nil
     /// See `FormerTrainers.swift`.
     var linearModel: LinearModel? = nil
 }
@@ -69,10 +71,15 @@ public final class TrainingRun {
         problem: any MinibatchProblem, workers: Int, team: WorkerTeam, ranks: WorkerTeam? = nil,
         options: TrainingOptions, stop: StopRequest = StopRequest()
     ) throws(InputError) {
+        var options = options
+        if options.attached.optimizerState != nil || options.attached.returnsOptimizerState {
+            options.attached.optimizers = RunOptimizers(startingAt: options.attached.optimizerState)
+        }
         plan = try RunParts.resolve(problem, workers: workers, options, team: team)
         self.stop = stop
         (runner, estimatedMemoryBytes) = try plan.layOut(team: team, ranks: ranks, stop: stop)
         try runner.fill()
+        options.attached.optimizers?.restore()
     }
 
     /// Prepares a run that starts its own threads, placed on physical cores first.
@@ -141,7 +148,7 @@ public final class TrainingRun {
             return try run(&state, progress)
         } catch  where plan.run.capabilities.host?.queue.isCancelled == true {
             if runner.isFinite && state.appendUnevaluated() { runner.keep() }
-            throw AbandonedRun(result: try result(state, .interrupted, runner.finish(state, .interrupted)))
+            throw AbandonedRun(result: try finish(state, .interrupted))
         }
     }
 
@@ -201,7 +208,19 @@ public final class TrainingRun {
             if state.points.count > seen { saveCheckpoint(state) }
         }
         let end = try state.status(status ?? .completed, changed: runner.hasChanged, evaluated)
-        return try result(state, end, runner.finish(state, end))
+        return try finish(state, end)
+    }
+
+    /// Ends the workers, and returns the result with all that a saved model needs.
+    private func finish(_ state: TrainingState, _ status: RunStatus) throws -> TrainingResult {
+        var ofRunner = try runner.finish(state, status)
+        ofRunner.parameters = try plan.run.blended(ofRunner.parameters)
+        var finished = result(state, status, ofRunner)
+        let attached = plan.run.options.attached
+        if attached.returnsOptimizerState && status != .diverged {
+            finished.optimizerState = attached.optimizers?.state(parameters: plan.run.problem.parameterCount)
+        }
+        return finished
     }
 
     /// Joins the run that process 0 starts with `run`. Only the other MPI processes call this.

@@ -24,8 +24,6 @@ struct CSVLayout {
     var years: [Int: YearWindow] = [:]
     /// The columns that had another decimal mark than the rest of the training file.
     let otherDecimalColumns: Set<Int>
-    /// Whether a saved model continues its training on this file.
-    let isContinuing: Bool
     /// The columns that have dates or times, here or in the training data.
     var dateColumns: Set<Int> = []
     /// The columns in which `1005.0` and `1005` are the same category.
@@ -98,7 +96,6 @@ struct CSVLayout {
         let wasCategory = options.usualLabel.flatMap { options.earlier?.isCategory($0) } ?? false
         let labels = [label].compactMap(\.self).filter { wasCategory || categoryColumns.contains($0) }
         named = Set(options.like == nil ? categoryColumns + (table.form.declared?.categories ?? []) : labels)
-        isContinuing = options.like != nil && options.notesUnusedColumns
         let isSpelledAlike = table.form.earlierDecimal != nil && table.form.earlierDecimal == syntax.decimal
         otherDecimalColumns = Set(isSpelledAlike ? table.usual?.otherDecimalColumns?.compactMap(column) ?? [] : [])
         if let like = options.like {
@@ -199,6 +196,8 @@ struct CSVLayout {
 
     /// Ignores the column with the labels.
     mutating func removeLabel() { label = nil }
+
+    mutating func add(categories new: [String], toFeature k: Int) { categories[k]? += new }
 
     /// Removes the feature at index `k` of `features`.
     mutating func remove(feature k: Int) {

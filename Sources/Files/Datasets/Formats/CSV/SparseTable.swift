@@ -191,7 +191,7 @@ extension TableFields {
         if unknown == 0 { return }
         notes.append(
             "\(unknown) of \(all) text fields have a code that the model lacks, and are left out; they are in "
-                + names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", …" : "") + remedyForNewCodes)
+                + names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", …" : ""))
     }
 
     private func nonzeros(_ encoding: TableEncoding, _ firsts: [Int]) throws(InputError) -> NonzeroPages {

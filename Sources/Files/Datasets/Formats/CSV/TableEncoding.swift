@@ -84,6 +84,22 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     /// The index of each column's first feature, and then that of the first hashed feature.
     var firstFeatures: [Int] { columns.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.featureCount) } }
 
+    /// The number of features of each column, and then that of the hashed features.
+    package var featureCounts: [Int] { columns.map(\.featureCount) + [hashedFeatures ?? 0] }
+
+    /// Returns the encoding with a feature for each category of `fields` that it lacks.
+    func addingCodes(of fields: TableFields) -> TableEncoding {
+        var grown = self
+        for (k, column) in columns.enumerated() {
+            guard let known = column.codes?.table, let found = fields.texts(ofFeature: k)?.table else { continue }
+            // `1` and `0` may be this file's spellings of `true` and `false`.
+            let wereTruthValues = known.count == 2 && Spellings.areTruthValues([known[0], known[1]])
+            if wereTruthValues && found.areTruthValues { continue }
+            grown.columns[k].codes = Codes(known.adding(found.codes(composingAccents: composesAccents == true)))
+        }
+        return grown
+    }
+
     /// The names of the numeric columns, by their features.
     package var numericColumns: [Int: String] {
         Dictionary(uniqueKeysWithValues: zip(firstFeatures, columns).filter { $1.scale != nil }.map { ($0, $1.name) })

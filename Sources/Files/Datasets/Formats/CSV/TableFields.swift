@@ -31,8 +31,6 @@ final class TableFields {
     func firstYear(feature k: Int) -> Int? {
         layout.years[layout.features[k]].flatMap { $0 == .usual ? nil : $0.first }
     }
-    /// The end of a note on categories that the model lacks.
-    var remedyForNewCodes: String { layout.isContinuing ? "; a new model with \(Setting.hash) can learn new ones" : "" }
     /// The distinct strings of feature k; nil for a numeric column.
     func texts(ofFeature k: Int) -> TextColumn? { texts[layout.features[k]] }
 
@@ -160,6 +158,19 @@ final class TableFields {
         }
     }
 
+    /// Adds the strings that the training data lacked to the categories of their columns. If dense rows have no room for
+    /// all of them, the most frequent ones are added.
+    func addNewCategories() {
+        for k in 0..<width {
+            guard let known = layout.categories[k], let column = texts(ofFeature: k) else { continue }
+            let places = column.places(in: known)
+            let table = column.table
+            let new = places.indices.filter { places[$0] < 0 }.sorted { table.counts[$0] > table.counts[$1] }
+            let room = max(0, CategoryTable.limit - known.count)
+            layout.add(categories: Spellings.distinct(new.prefix(room).map { table.names[$0] }), toFeature: k)
+        }
+    }
+
     /// Builds dense rows with a one-hot indicator for each category. If a category is missing, all its indicators are
     /// missing. The result takes ownership of the values.
     func denseRows(isLikeOthers: Bool) throws(InputError) -> DenseDataset {
@@ -176,7 +187,7 @@ final class TableFields {
             notes.append(
                 "column \"\(name(ofFeature: k))\": \(count) row\(count == 1 ? " has" : "s have") texts that "
                     + "the model does not know, such as \(TextLines.shown(table.strings[first])); "
-                    + "they are left out, so their indicators are all 0" + remedyForNewCodes
+                    + "they are left out, so their indicators are all 0"
             )
         }
         let columns = (0..<width).flatMap { k -> [DenseColumn] in

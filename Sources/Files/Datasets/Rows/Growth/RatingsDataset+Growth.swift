@@ -120,12 +120,3 @@ extension RatingsDataset {
             ))
     }
 }
-
-extension NameTable {
-    /// These names, followed by those of `other` that are not among them in any spelling.
-    fileprivate func adding(_ other: NameTable) -> NameTable {
-        let known = numbers(ofAnySpelling: other)
-        let new = Blocks.indices(of: known.count) { known[$0] == Rating.unknown }
-        return NameTable(distinct: NameList(joining: [list, other.list.selecting(new)]))
-    }
-}

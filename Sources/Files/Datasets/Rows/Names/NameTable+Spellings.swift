@@ -21,6 +21,13 @@ extension NameTable {
         return (NameTable(distinct: list.selecting(merged.firsts)), merged.numbers)
     }
 
+    /// These names, followed by those of `other` that are not among them in any spelling.
+    func adding(_ other: NameTable) -> NameTable {
+        let known = numbers(ofAnySpelling: other)
+        let new = Blocks.indices(of: known.count) { known[$0] == Rating.unknown }
+        return NameTable(distinct: NameList(joining: [list, other.list.selecting(new)]))
+    }
+
     /// Like `numbers(of:)`, but a name may have any spelling. An exact match takes priority, so a model that
     /// distinguishes two spellings keeps doing so.
     package func numbers(ofAnySpelling other: NameTable) -> [UInt32] {

@@ -44,9 +44,9 @@ public struct Adam: StatefulAlgorithm, AdjustsAutomaticStep {
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        try State(
-            mean: reducer.makeReduction(for: worker),
-            adam: AdamMoments(settings, count: worker.x.count, weightDecay: plan.options.stepRule.weightDecay))
+        let count = worker.x.count
+        let adam = try AdamMoments(settings, count: count, weightDecay: plan.options.stepRule.weightDecay)
+        return State(mean: try reducer.makeReduction(for: worker), adam: plan.keepingState(of: adam, for: 0..<count))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {

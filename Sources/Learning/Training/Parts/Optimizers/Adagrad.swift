@@ -1,6 +1,7 @@
 // The optimizer adagrad.
 
 internal import Kernels
+internal import Losses
 internal import Platform
 
 /// Adagrad (Duchi et al. 2011), as in `torch.optim.Adagrad`.
@@ -34,6 +35,7 @@ struct Adagrad: CoordinateRule {
     }
 
     var stateCount: Int { 1 }
+    var family: OptimizerState.Family { .adagrad }
     var zeros: ZeroGradient { .changesNothing }
 
     @inline(never) func convert(_ gradient: GradientRuns, _ state: ParameterPointer) {

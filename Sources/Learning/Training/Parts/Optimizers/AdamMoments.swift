@@ -2,11 +2,12 @@
 
 internal import Glibc
 internal import Kernels
+internal import Losses
 internal import Messaging
 internal import Platform
 
 /// The state of Adam (Kingma and Ba 2015): m and v, the moving averages of the gradient and of its square.
-final class AdamMoments: Optimizer {
+final class AdamMoments: SavableOptimizer {
     static let adam = kind("adam", "m, v: moving averages of g and g g; x -= gamma m / (sqrt(v) + epsilon)")
     /// Adam with decoupled weight decay (Loshchilov and Hutter 2019).
     static let adamW = kind("adamw", "x -= gamma (weight decay) x, then `adam` without an L2 term", decouples: true)
@@ -66,6 +67,8 @@ final class AdamMoments: Optimizer {
     private let decay: Float
     /// The number of steps made so far on each range of parameters. The key is the range's first index.
     private var steps: [Int: Int] = [:]
+    /// The steps before this run.
+    private var earlierSteps = 0
 
     init(_ settings: Settings, count: Int, weightDecay: Double) throws(InputError) {
         self.settings = settings
@@ -78,6 +81,17 @@ final class AdamMoments: Optimizer {
         mean.fill(with: 0)
         meanSquare.fill(with: 0)
         steps = [:]
+        earlierSteps = 0
+    }
+
+    var family: OptimizerState.Family? { .adam }
+    var stepCount: Int { steps.values.max() ?? earlierSteps }
+    var vectors: [[Float]] { [mean.elements, meanSquare.elements] }
+
+    func restore(_ vectors: [ArraySlice<Float>], steps: Int) {
+        mean.load(vectors[0])
+        meanSquare.load(vectors[1])
+        earlierSteps = steps
     }
 
     /// Adam's bias correction, 1 - beta^steps. A moving average that starts at 0 has reached this share of its true
@@ -86,7 +100,7 @@ final class AdamMoments: Optimizer {
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
         if range.isEmpty { return }
-        let count = (steps[range.lowerBound] ?? 0) + 1
+        let count = (steps[range.lowerBound] ?? earlierSteps) + 1
         steps[range.lowerBound] = count
         let beta1 = settings.beta1
         let beta2 = settings.beta2

@@ -1,6 +1,7 @@
 // Adam, coordinate by coordinate: for lazy steps, and for a model that workers share.
 
 internal import Kernels
+internal import Losses
 
 /// The rule of `AdamMoments`. Its state is m and v. If it is lazy, it is `torch.optim.SparseAdam`.
 struct AdamRule: CoordinateRule {
@@ -28,6 +29,7 @@ struct AdamRule: CoordinateRule {
     }
 
     var stateCount: Int { 2 }
+    var family: OptimizerState.Family { .adam }
     var zeros: ZeroGradient { isLazy ? .isSkipped : .makesStep }
 
     mutating func begin(step: Int) {

@@ -1,6 +1,7 @@
 // Keeps the state of a `CoordinateRule`. One thread at a time uses an instance, but instances may share their state.
 
 internal import Kernels
+internal import Losses
 internal import Messaging
 internal import Platform
 
@@ -8,7 +9,7 @@ internal import Platform
 ///
 /// For a list, it only replaces the gradient by a direction. The caller then takes a plain step along that, in its own
 /// way: under a lock, atomically, or with a journal.
-@safe final class CoordinateOptimizer: Optimizer, GradientConverter {
+@safe final class CoordinateOptimizer: SavableOptimizer, GradientConverter {
     /// A dense step works on this many floats at a time, which stay in the first-level cache.
     private static let blockLength = 256
 
@@ -24,6 +25,11 @@ internal import Platform
     private var steps = 0
     /// The number of dense steps on each range of parameters. The key is the range's first index.
     private var denseSteps: [Int: Int] = [:]
+    /// The steps before this run.
+    private var earlierSteps = 0
+    /// The number of parameters whose state this instance saves and restores. Of those that share a state, only the
+    /// first does.
+    private let savedCount: Int
 
     init(_ rule: any CoordinateRule, _ setup: OptimizerSetup, decouplesWeightDecay: Bool = false) throws(InputError) {
         self.rule = rule
@@ -32,21 +38,50 @@ internal import Platform
         unsafe floats = state.pointer
         decay = decouplesWeightDecay ? (0, setup.weightDecay) : (setup.weightDecay, 0)
         workers = 1
+        savedCount = setup.count
     }
 
     /// The optimizer for one of several `workers` that share the state of `other`.
-    init(sharing other: CoordinateOptimizer, workers: Int) {
+    init(sharing other: CoordinateOptimizer, rank: Int, workers: Int) {
         rule = other.rule
         state = other.state
         unsafe floats = other.floats
         decay = other.decay
         self.workers = workers
+        savedCount = rank == 0 ? other.savedCount : 0
     }
 
     func reset() {
         unsafe state.floats.update(repeating: 0, count: state.count)
         steps = 0
         denseSteps = [:]
+        earlierSteps = 0
+    }
+
+    var family: OptimizerState.Family? { rule.family }
+    var stepCount: Int { max(steps, denseSteps.values.max() ?? 0) }
+
+    var vectors: [[Float]] {
+        let isPaired = rule.stateCount == 2
+        return (0..<rule.stateCount).map { k in
+            Blocks.elements(of: savedCount) { unsafe state.floats[Self.place(of: $0, in: k, isPaired: isPaired)] }
+        }
+    }
+
+    func restore(_ vectors: [ArraySlice<Float>], steps: Int) {
+        self.steps = steps
+        earlierSteps = steps
+        for (k, vector) in vectors.enumerated() {
+            // Pages of zeros take no memory until they are written.
+            for (j, value) in vector.prefix(savedCount).enumerated() where value != 0 {
+                unsafe state.floats[Self.place(of: j, in: k, isPaired: vectors.count == 2)] = value
+            }
+        }
+    }
+
+    /// The index in `state` of a parameter's float in one of the state's vectors.
+    private static func place(of parameter: Int, in vector: Int, isPaired: Bool) -> Int {
+        isPaired ? PairedState.place(of: parameter) + vector * PairedState.group : parameter
     }
 
     /// Begins a step whose gradient is converted run by run.
@@ -80,7 +115,7 @@ internal import Platform
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
         if range.isEmpty { return }
-        let step = (denseSteps[range.lowerBound] ?? 0) + 1
+        let step = (denseSteps[range.lowerBound] ?? earlierSteps) + 1
         denseSteps[range.lowerBound] = step
         rule.begin(step: step)
         unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: Self.blockLength) { block in

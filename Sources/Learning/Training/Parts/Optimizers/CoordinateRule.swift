@@ -1,6 +1,7 @@
 // Defines the arithmetic of an optimizer that treats each coordinate by itself. Each thread has its own copy of a rule.
 
 internal import Kernels
+internal import Losses
 
 /// Turns a gradient into the direction of a step, x -= gamma direction, and updates the optimizer's state.
 ///
@@ -8,6 +9,7 @@ internal import Kernels
 protocol CoordinateRule: Sendable {
     /// The floats of state for each coordinate, which start as zeros: 1, or 2 in a `PairedState`.
     var stateCount: Int { get }
+    var family: OptimizerState.Family { get }
     var zeros: ZeroGradient { get }
 
     /// Prepares step number `step`, from 1. Default: does nothing.

@@ -1,6 +1,7 @@
 // Momentum, coordinate by coordinate: for lazy steps, and for a model that workers share.
 
 internal import Kernels
+internal import Losses
 
 /// The rule of `MomentumSGD`. Its state is the velocity.
 struct MomentumRule: CoordinateRule {
@@ -9,6 +10,7 @@ struct MomentumRule: CoordinateRule {
     let isLazy: Bool
 
     var stateCount: Int { 1 }
+    var family: OptimizerState.Family { .momentum }
     var zeros: ZeroGradient { isLazy ? .isSkipped : .makesStep }
 
     @inline(never) func convert(_ gradient: GradientRuns, _ state: ParameterPointer) {

@@ -1,11 +1,12 @@
 // The optimizers sgd, momentum and nesterov. One thread at a time uses an instance.
 
 internal import Kernels
+internal import Losses
 internal import Messaging
 internal import Platform
 
 /// SGD with L2 weight decay, and with heavy-ball or Nesterov momentum.
-final class MomentumSGD: Optimizer {
+final class MomentumSGD: SavableOptimizer {
     static let plain = kind("sgd", "x -= gamma g", momentum: 0)
     static let heavyBall = kind("momentum", "v = mu v + g; x -= gamma v", momentum: 0.9)
     static let nesterov = kind("nesterov", "v = mu v + g; x -= gamma (g + mu v)", momentum: 0.9, isNesterov: true)
@@ -50,6 +51,12 @@ final class MomentumSGD: Optimizer {
         velocity.fill(with: 0)
         lost?.fill(with: 0)
     }
+
+    var family: OptimizerState.Family? { momentum != 0 ? .momentum : nil }
+    /// The steps do not depend on their number.
+    var stepCount: Int { 0 }
+    var vectors: [[Float]] { [velocity.elements] }
+    func restore(_ vectors: [ArraySlice<Float>], steps: Int) { velocity.load(vectors[0]) }
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
         let first = range.lowerBound

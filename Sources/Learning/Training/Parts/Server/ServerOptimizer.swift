@@ -26,6 +26,7 @@ final class ServerOptimizer: @unchecked Sendable {
         } else {
             optimizers = try optimized.map { chunk throws(InputError) in try rule.makeOptimizer(for: chunk) }
         }
+        for (optimizer, chunk) in zip(optimizers, chunks) { run.keepingState(of: optimizer, for: chunk) }
         let cuts = cutsGradients || chunks.count > 1
         buffers = try optimized.map { chunk throws(InputError) in try Vector(count: cuts ? chunk.count : 0) }
     }

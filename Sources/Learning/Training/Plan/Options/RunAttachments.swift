@@ -1,6 +1,7 @@
 // Defines what studies, trials and front ends attach to the options of a run.
 
 package import DataRows
+package import Losses
 package import Measurement
 internal import Platform
 
@@ -22,6 +23,14 @@ package struct RunAttachments: Sendable {
     var chosenLayout: ChosenLayout?
     /// The penalty that keeps the model close to `startParameters`. It follows from the saved model and the rows.
     package var anchor: Anchor?
+    /// Combines `startParameters` with the trained ones, instead of an `anchor`.
+    package var blend: Blend?
+    /// The state of the optimizer that trained `startParameters`.
+    package var optimizerState: OptimizerState?
+    /// Whether the result has the final state of the optimizer.
+    package var returnsOptimizerState = false
+    /// The optimizers whose state is restored or returned. `TrainingRun` sets this.
+    var optimizers: RunOptimizers?
     /// Whether features in very different units were to be scaled, which a recorded order remembers.
     package var scalesAsNeeded = false
     /// The cores of the workers, if they are threads of one process on the native clock.

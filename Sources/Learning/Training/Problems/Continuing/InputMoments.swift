@@ -2,7 +2,7 @@
 
 internal import DataRows
 internal import FoundationEssentials
-internal import Losses
+package import Losses
 package import Platform
 
 /// The curvature of the summed loss of some rows.
@@ -85,19 +85,10 @@ package struct InputMoments: Sendable, Equatable {
             guard reader.differentiate(index, row, at: parameters.span) else { return nil }
             for k in outputs.indices {
                 for j in point.indices { point[j] = row.value(j) }
-                let weight = Self.curvature(reader, row: index, output: k) * Double(rowCount) / Double(sample)
+                let weight = reader.curvature(row: index, output: k) * Double(rowCount) / Double(sample)
                 outputs[k].add(weight, at: &point)
             }
         }
-    }
-
-    /// The second derivative of a row's loss, whose first derivatives the reader has just computed.
-    private static func curvature(_ reader: RowReader, row: Int, output k: Int) -> Double {
-        guard reader.rows.loss == nil else { return 1 }
-        let classes = Double(reader.rows.outputs)
-        let probability = reader.outputs[k] + (Int(reader.label(row)) == k ? 1 : 0)
-        // The factor makes up for the terms between two classes. It is exact for two, and for equal probabilities.
-        return max(0, probability * (1 - probability)) * classes / max(1, classes - 1)
     }
 
     /// The moments of these rows and of `other` rows together.
@@ -117,6 +108,44 @@ package struct InputMoments: Sendable, Equatable {
             outputs[k].means[input] = (outputs[k].means[input] - shift) / stretch
             outputs[k].scale(input, by: 1 / stretch)
         }
+    }
+
+    /// The moments of a model that has grown to `count` inputs. `places` has the new index of each old input. The new
+    /// inputs were 0 in all rows.
+    package func grown(to count: Int, places: [Int]) -> InputMoments {
+        var grown = self
+        let entries = Self.scatterCount(inputs: count, outputs: outputs.count)
+        grown.outputs = outputs.map { old in
+            var new = Output(
+                total: old.total, means: Array(repeating: 0, count: count),
+                scatter: Array(repeating: 0, count: entries))
+            for (j, place) in places.enumerated() {
+                new.means[place] = old.means[j]
+                let from = old.row(j)
+                let to = new.row(place)
+                for (entry, k) in zip(from.first..., from.inputs) where to.inputs.contains(places[k]) {
+                    new.scatter[to.first + places[k] - to.inputs.lowerBound] = old.scatter[entry]
+                }
+            }
+            return new
+        }
+        return grown
+    }
+
+    /// The mean over the outputs, with only the diagonal of S; nil if the rows gave no curvature.
+    package var withoutCorrelations: FeatureCurvature? {
+        func mean(_ term: (Output) -> Double) -> Double { outputs.reduce(0) { $0 + term($1) } / Double(outputs.count) }
+        let inputs = outputs[0].means.indices
+        let squares = inputs.map { j in
+            mean { own in
+                let (columns, first) = own.row(j)
+                return own.scatter[first + j - columns.lowerBound] + own.total * own.means[j] * own.means[j]
+            }
+        }
+        let curvature = FeatureCurvature(
+            total: mean(\.total), features: inputs.map { UInt32($0) },
+            sums: inputs.map { j in Float(mean { $0.total * $0.means[j] }) }, squares: squares.map { Float($0) })
+        return curvature.isValid(featureCount: inputs.count) ? curvature : nil
     }
 
     /// The mean of an input, as the first output weights the rows.

@@ -128,6 +128,7 @@ public final class RankWorker: @unchecked Sendable {
         optimizer =
             d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
+        if let optimizer { plan.run.keepingState(of: optimizer, for: 0..<d) }
         completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d, sparse) : nil
         recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
         pauses = EvaluationPauses(rank: rank, isServer: isServer, x: x)

@@ -62,7 +62,7 @@ final class SparseDescent {
         shrinkage = shape.penalty + run.options.stepRule.weightDecay
         clipNorm = run.options.stepRule.clipNorm
         optimizer = try run.options.stepRule.makeSparseOptimizer(parameters: parameterCount).map {
-            ListOptimizer($0, parameters: run.problem.parameterCount)
+            ListOptimizer(run.keepingState(of: $0), parameters: run.problem.parameterCount)
         }
         usualEntries = Int(Double(batchSize) * shape.entriesPerRow) + 1
         own = SparseVector(width: shape.width)

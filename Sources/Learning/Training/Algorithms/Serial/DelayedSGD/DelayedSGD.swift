@@ -108,6 +108,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         -> SparseGradients
     {
         let optimizer = try plan.options.stepRule.makeSparseOptimizer(parameters: problem.parameterCount)
+        if let optimizer { plan.keepingState(of: optimizer) }
         return try SparseGradients(problem, plan, sampler, slots: slots, optimizer: optimizer)
     }
 

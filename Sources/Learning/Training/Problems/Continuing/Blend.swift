@@ -1,0 +1,117 @@
+// Combines a saved linear model with what a run has learned from new rows. The coordinator's thread uses this code.
+
+package import Losses
+internal import Platform
+
+/// Keeps what a linear model knew without changing any step, so it works with every algorithm, and sparse steps stay
+/// sparse.
+///
+/// The run trains on the new rows alone, and so moves the saved parameters by D. If the earlier rows have the curvature
+/// H and the new rows N, the joined rows would have moved them by about
+///
+///     (H + N + P)^-1 (N + P) D  =  D - (H + N + P)^-1 H D.
+///
+/// The run evaluates and returns that model. P = I / T stands for the run's limited length T, the sum of its step sizes
+/// per row. A weight with much less curvature than P is far from converged, so it keeps its whole change.
+///
+/// N is measured at the trained parameters. A file that lacks some classes drives their scores down without limit, and
+/// has little curvature there.
+package struct Blend: Sendable {
+    private let earlier: FeatureCurvature
+    private let earlierRows: Int
+    private let new: FeatureCurvature
+    private let weight: Int
+
+    /// - Parameters:
+    ///   - new: The curvature of the new rows for c = 1.
+    ///   - weight: How many times the new rows count. With 0, the model stays as it is.
+    package init(earlier: FeatureCurvature, rows: Int, new: FeatureCurvature, weight: Int) {
+        // With equal lists of features, one index serves both.
+        self.earlier = earlier.adding(new.scaled(by: 0))
+        earlierRows = rows
+        self.new = new
+        self.weight = weight
+    }
+
+    /// The blend of the `saved` parameters and those that a run of this `length` has `trained` on `rows`.
+    func parameters(saved: [Float], trained: [Float], on rows: LinearRows, length: Double) throws(InputError) -> [Float]
+    {
+        if weight == 0 { return saved }
+        let times = Double(weight)
+        let all = earlier.adding(new.scaled(by: try times * rows.meanCurvature(at: trained)))
+        let earlierPenalty = rows.l2 * Double(earlierRows)
+        let allPenalty = earlierPenalty + times * rows.l2 * Double(rows.count)
+        var columns = all.features.indices.map {
+            Column(
+                index: Int(all.features[$0]), earlierSum: Double(earlier.sums[$0]),
+                earlierScatter: earlier.scatter(at: $0) + earlierPenalty, sum: Double(all.sums[$0]),
+                scatter: all.scatter(at: $0) + allPenalty + times / length)
+        }
+        if rows.hasIntercept {
+            columns.append(
+                Column(
+                    index: rows.features, earlierSum: earlier.total, earlierScatter: 0, sum: all.total,
+                    scatter: times / length))
+        }
+        func sum(_ term: (Column) -> Double) -> Double {
+            Blocks.sum(of: columns.count) { block in columns[block].reduce(0) { $0 + term($1) } }
+        }
+        // H + N + P is a diagonal matrix plus one of rank 1, so the formula of Sherman and Morrison inverts it.
+        let divisor = all.total + sum { $0.sum * $0.sum / $0.scatter }
+        var blended = trained
+        for output in 0..<rows.outputs {
+            func change(_ column: Column) -> Double {
+                let j = rows.parameter(column.index, output)
+                return Double(trained[j]) - Double(saved[j])
+            }
+            let shift = sum { $0.earlierSum * change($0) } / earlier.total
+            /// An element of H D.
+            func pull(_ column: Column) -> Double { column.earlierScatter * change(column) + column.earlierSum * shift }
+            let common = sum { $0.sum * pull($0) / $0.scatter } / divisor
+            for column in columns {
+                let correction = (pull(column) - column.sum * common) / column.scatter
+                blended[rows.parameter(column.index, output)] -= Float(correction)
+            }
+        }
+        return blended
+    }
+
+    /// A feature or the intercept, with its elements of H and of H + N + P.
+    private struct Column {
+        let index: Int
+        let earlierSum, earlierScatter: Double
+        let sum, scatter: Double
+    }
+}
+
+/// Evaluates the `Blend` instead of the parameters that the workers train.
+final class BlendEvaluator: ProblemEvaluator {
+    typealias Blending = (_ trained: [Float]) throws(InputError) -> [Float]
+
+    private let rows: any ProblemEvaluator
+    private let blending: Blending
+
+    init(_ rows: any ProblemEvaluator, _ blending: @escaping Blending) {
+        self.rows = rows
+        self.blending = blending
+    }
+
+    private func blended(_ parameters: Span<Float>) throws(InputError) -> [Float] {
+        try blending(unsafe parameters.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) })
+    }
+
+    func evaluate(
+        _ parameters: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
+    ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
+        let x = try blended(parameters)
+        return try rows.evaluate(x.span, figures, gradient: &gradient)
+    }
+
+    func gradientNormSquared(at parameters: Span<Float>) throws(InputError) -> Double? {
+        let x = try blended(parameters)
+        return try rows.gradientNormSquared(at: x.span)
+    }
+
+    func layOutGradient() throws(InputError) { try rows.layOutGradient() }
+    func layOutNorm(parameterCount: Int) throws(InputError) { try rows.layOutNorm(parameterCount: parameterCount) }
+}
