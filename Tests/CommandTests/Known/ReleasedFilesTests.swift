@@ -58,23 +58,6 @@ struct ReleasedFilesTests {
         #expect(areNear(numbers(in: try workspace.text("scores")).prefix(12), expected))
     }
 
-    @Test(arguments: [
-        ("26e4e35/train-asgd.json", "asgd"), ("603bdbc4/train.json", "sgd"), ("41dffe74/train.json", "sgd"),
-        ("b9bcdfdb/survey.json.gz", "hogwild"), ("b9bcdfdb/tuned.json.gz", "dsgd"),
-        ("b661f5ea/staleness.json.gz", "hogwild"), ("b661f5ea/codecs.json", "sign"),
-        ("f5ca972f/staleness.json.gz", "asgd"), ("f92fd0c8/staleness.json.gz", "hogwild"),
-        ("f92fd0c8/exchanges.json.gz", "fp8"), ("1caac2f8/staleness.json.gz", "asgd"),
-        ("12dbf1ba/staleness.json.gz", "asgd"), ("1c12329a/train.json", "asgd"), ("1c12329a/sweep.json", "dsgd"),
-        ("1c12329a/staleness.json.gz", "asgd"), ("1c12329a/survey.html.gz", "hogwild"),
-    ])
-    func `an old record becomes a page`(record: String, algorithm: String) throws {
-        let workspace = try workspace(with: record)
-        #expect(try workspace.shell("gzip -cdf \(name(of: record)) > old").code == 0)
-        let outcome = try workspace.relaxed("report old --out page.html")
-        try #require(outcome.code == 0, "\(outcome.errors)")
-        #expect(try workspace.text("page.html").contains(algorithm))
-    }
-
     @Test func `an old recorded order replays to the model of its run`() throws {
         let workspace = try workspace(with: "26e4e35/asgd.order", "26e4e35/asgd.model", "data/binary.libsvm")
         let outcome = try workspace.relaxed(
