@@ -53,7 +53,7 @@ import Testing
         }
     }
 
-    @Test func `residuals continue in another fabric, and a reset clears them`() throws {
+    @Test func `residuals continue in another fabric`() throws {
         let workers = 3
         let run = CompressedRun(
             collective: .multiServer, codec: "sign:bucket=8", workers: workers, length: 50, hasFeedback: true,
@@ -71,8 +71,6 @@ import Testing
         }
         #expect(try pass(0) == whole.map { $0.vectors[0] })
         #expect(try pass(1) == whole.map { $0.vectors[1] })
-        for one in kept { one.average.reset() }
-        #expect(try pass(0) == whole.map { $0.vectors[0] })
     }
 
     /// Why this is Sendable: each rank's thread uses its own average, and the fabrics run one after the other.

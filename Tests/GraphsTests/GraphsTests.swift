@@ -342,3 +342,12 @@ extension Double {
     /// ceil(log2(self + 1)).
     fileprivate var logarithmCeiling: Double { ceil(Foundation.log2(self + 1)) }
 }
+
+extension SquareMatrix {
+    /// Whether all rows and all columns sum to 1 and no element is negative.
+    fileprivate func isDoublyStochastic(within tolerance: Double = 1e-9) -> Bool {
+        (rows + transposed.rows).allSatisfy { line in
+            line.allSatisfy { $0 >= -tolerance } && abs(line.reduce(0, +) - 1) <= tolerance
+        }
+    }
+}

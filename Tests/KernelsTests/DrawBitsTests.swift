@@ -18,12 +18,11 @@ import Testing
         }
     }
 
-    @Test func `blocks are the same by index, in pairs and in order, and the first ones never change`() {
+    @Test func `blocks are the same by index and in order, and the first ones never change`() {
         let bits = DrawBits(seed: 1, rank: 2, step: 3)
         var cursor = bits.cursor(at: 5)
         for i in stride(from: UInt64(5), to: 25, by: 2) {
             let expected = SIMD8(lowHalf: bits.block(i), highHalf: bits.block(i + 1))
-            #expect(bits.pair(i) == expected)
             #expect(cursor.next() == expected)
         }
         #expect(bits.block(0) == SIMD4(335_702_381, 1_899_941_617, 223_910_019, 2_905_714_083))

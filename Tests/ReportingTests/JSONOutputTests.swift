@@ -35,13 +35,6 @@ import Testing
         #expect(read.map(\.bitPattern) == values.map(\.bitPattern))
     }
 
-    @Test func `a missing folder is refused before the run, with the name of its option`() {
-        #expect(
-            throws: InputError(
-                at: "--json no/such/run.json", found: "no folder \"no/such\"", expected: "a folder that exists")
-        ) { try JSONOutput.check("no/such/run.json") }
-    }
-
     @Test func `a value that cannot be encoded does not change the old file`() throws {
         struct Failing: Encodable {
             func encode(to encoder: any Encoder) throws { throw CancellationError() }

@@ -74,7 +74,7 @@ import Writers
 
     @Test func `the drawing is well-formed XML with one block for each part of a message`() throws {
         for timeline in try [example(), example(.pipelined)] + others() {
-            let svg = timeline.svg(title: "a < b & c") { "rank <\($0)>" }
+            let svg = timeline.svg(title: "a < b & c", isRing: false) { "rank <\($0)>" }
             let counter = ElementCounter()
             let parser = XMLParser(data: Data(svg.utf8))
             parser.delegate = counter

@@ -52,9 +52,6 @@ public final class FeedbackMemory {
         memory = try PageBuffer(count: end, hugePages: true)
     }
 
-    /// Bytes that the residuals occupy.
-    public var memoryBytes: Int { memory.byteCount + 8 * starts.count }
-
     /// Begins an iteration with step size gamma_t, above zero.
     public func begin(stepSize: Double) {
         precondition(stepSize > 0 && stepSize.isFinite, "a step size of \(stepSize)")

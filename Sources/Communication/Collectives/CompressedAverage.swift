@@ -219,12 +219,6 @@ public final class CompressedAverage: CodedMessages {
         if case .sums(let sums) = scheme { sums.residual?.add(to: &sum, weight: 1 / Double(workers)) }
     }
 
-    /// Forgets the residuals and the last step size.
-    public func reset() {
-        sites.reset()
-        if case .sums(let sums) = scheme { sums.residual?.reset() }
-    }
-
     // MARK: What all algorithms use
 
     private func run(_ vector: FloatVector, over communicator: Communicator, _ body: () throws -> Void) throws {

@@ -134,8 +134,6 @@ final class CompressionSites {
             }
         }
     }
-
-    func reset() { feedback?.reset() }
 }
 
 /// A codec, together with cached copies of the properties that are read for every message.

@@ -107,9 +107,4 @@ final class VectorResidual {
     func add(to sum: inout [Double], weight: Double) {
         for i in sum.indices { sum[i] += weight * Double(unsafe memory.pointer[i]) }
     }
-
-    func reset() {
-        unsafe vector.update(repeating: 0)
-        previousStepSize = nil
-    }
 }

@@ -42,16 +42,6 @@ public struct SquareMatrix: Sendable, Equatable {
         return (0..<count).allSatisfy { i in (0..<count).allSatisfy { abs(difference[i, $0]) <= tolerance } }
     }
 
-    /// Whether no element is negative and all rows sum to 1, within `tolerance`.
-    public func isRowStochastic(within tolerance: Double = 1e-9) -> Bool {
-        elements.allSatisfy { $0 >= -tolerance } && rows.allSatisfy { abs($0.reduce(0, +) - 1) <= tolerance }
-    }
-
-    /// Whether all rows and all columns sum to 1 and no element is negative, within `tolerance`.
-    public func isDoublyStochastic(within tolerance: Double = 1e-9) -> Bool {
-        isRowStochastic(within: tolerance) && transposed.isRowStochastic(within: tolerance)
-    }
-
     public var transposed: SquareMatrix {
         var result = self
         for i in 0..<count {

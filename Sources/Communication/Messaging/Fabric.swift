@@ -87,12 +87,6 @@ public final class Fabric: Sendable {
         }
     }
 
-    /// Tests whether there is enough memory for the stacks of `count` ranks, and throws if not. Call it before you
-    /// prepare the ranks' data.
-    public static func check(count: Int, clock: FabricClock) throws(InputError) {
-        if clock.isVirtual && relaxed_is_sanitized() == 0 { _ = try FiberRanks(count: count) }
-    }
-
     /// A fabric of `count` ranks. It can run one program only.
     ///
     /// On the virtual clock it records the first `keptEvents` messages and computations for `timeline`.

@@ -23,8 +23,6 @@ internal import Synchronization
             alignment: MemoryLayout<Element>.alignment, node: node, threads: threads)
     }
 
-    public var capacity: Int { ring.capacity }
-
     /// The next free slot, or nil if all are full.
     @inlinable public func claim() -> UnsafeMutablePointer<Element>? {
         unsafe ring.claim()?.assumingMemoryBound(to: Element.self)
@@ -67,8 +65,6 @@ internal import Synchronization
 
     /// Closes the mailbox and wakes both sides. Any thread may call this.
     public func close() { ring.close() }
-
-    public var isClosed: Bool { ring.isClosed }
 }
 
 /// A mailbox for one small message at a time.
@@ -81,7 +77,6 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
     }
 
     @inlinable public func trySend(_ element: Element) -> Bool { ring.trySend(element) }
-    @inlinable public func tryReceive() -> Element? { ring.tryReceive() }
 
     @inlinable public func send(_ element: Element) throws(MailboxClosed) {
         unsafe try ring.waitToClaim().pointee = element
@@ -95,7 +90,6 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
     }
 
     public func close() { ring.close() }
-    public var isClosed: Bool { ring.isClosed }
 }
 
 /// A triple buffer that passes the newest complete vector from one writer to one reader. Neither waits for the other.

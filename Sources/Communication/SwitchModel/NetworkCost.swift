@@ -200,8 +200,6 @@ public struct Switch: Sendable {
         }
     }
 
-    public var ranks: Int { sendPorts.count }
-
     /// Reserves the ports for a message of `megabytes` posted at `at` seconds, as early as the ports allow.
     ///
     /// `from` and `to` are different ranks. `megabytes`, of 10^6 bytes, is finite and not negative.

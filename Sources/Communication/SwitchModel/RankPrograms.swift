@@ -63,7 +63,6 @@ public struct NeighbourPrograms: RankPrograms {
     }
 
     public var rankCount: Int { targets.count }
-    public var messageCount: Int { sources.reduce(0) { $0 + $1.count } }
 
     public func operation(of rank: Int, at step: Int) -> RankOperation? {
         let own = targets[rank]

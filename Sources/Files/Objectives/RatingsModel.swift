@@ -44,36 +44,6 @@ public struct RatingsModel: Sendable {
             .map { (item: $0.offset, rating: $0.element) }
     }
 
-    /// Returns the parameters of `other`, with this model's values for each user and item that both models know.
-    ///
-    /// - Precondition: both models have the same number of factors.
-    public func parameters(for other: RatingsModel) -> [Float] {
-        let own = shape
-        let new = other.shape
-        precondition(own.factors == new.factors, "\(own.factors) factors for \(new.factors)")
-        var x = other.parameters
-        func take(_ row: Int, _ number: Int?, factors: (own: Int, new: Int), biases: (own: Int, new: Int), shift: Float)
-        {
-            guard let number else { return }
-            for k in 0..<own.factors {
-                x[factors.new + row * own.factors + k] = parameters[factors.own + number * own.factors + k]
-            }
-            x[biases.new + row] = parameters[biases.own + number] + shift
-        }
-        for row in 0..<new.users {
-            // The shift compensates for the different mean rating mu, so that predictions do not change.
-            take(
-                row, users.number(of: other.users[row]), factors: (0, 0), biases: (own.userBiases, new.userBiases),
-                shift: own.mean - new.mean)
-        }
-        for row in 0..<new.items {
-            take(
-                row, items.number(of: other.items[row]), factors: (own.itemFactors, new.itemFactors),
-                biases: (own.itemBiases, new.itemBiases), shift: 0)
-        }
-        return x
-    }
-
     /// Returns the initial parameters for further training in `grown`, a shape that appends new users and items to this
     /// model's. `seed` determines the random factors.
     ///

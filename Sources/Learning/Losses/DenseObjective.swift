@@ -12,15 +12,9 @@ public protocol DenseObjective: Sendable {
     /// Number of predictions for each row.
     var predictionsPerRow: Int { get }
 
-    /// Returns the parameters at the start of training. The same seed gives the same bits on every machine.
-    func initialParameters(seed: UInt64) -> [Float]
-
     /// Throws if `rows` cannot be used for training or evaluation, because the number of features is wrong or labels
     /// are invalid. `name` is for the message.
     func check(_ rows: LabelledRows, name: String) throws(InputError)
-
-    /// Returns the penalty at `parameters`.
-    func penalty(at parameters: Span<Float>) -> Double
 
     /// Makes one worker's workspace for minibatches of up to `maximumRows` rows. Larger minibatches are divided into
     /// blocks of that size.
@@ -71,16 +65,6 @@ public struct DenseSums: Sendable, Equatable {
     static func += (sums: inout DenseSums, more: DenseSums) {
         sums.loss += more.loss
         if let right = more.right { sums.right = (sums.right ?? 0) + right }
-    }
-}
-
-extension DenseObjective {
-    /// Returns f at `parameters` over consecutive rows: their mean loss plus the penalty.
-    public func value(
-        at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>, workspace: any DenseWorkspace
-    ) -> Double {
-        unsafe workspace.sums(at: parameters, of: rows, in: range).loss / Double(max(1, range.count))
-            + penalty(at: parameters)
     }
 }
 

@@ -187,36 +187,6 @@ public final class SparsePenalty: Sendable {
         return low
     }
 
-    /// Like `apply`, but also detects a lost update at the weight of one `nonzero`. Returns the change by other workers
-    /// that this step overwrote; nil if there was none.
-    ///
-    /// The weight is loaded, and then written with an atomic exchange. If the exchange returns a different value than
-    /// the load, another worker's update came in between and is now lost. `meanwhile` runs between load and exchange.
-    @inlinable public func applyWatching(
-        _ row: Int, derivative: Float, stepSize: Float, nonzero: Int, meanwhile: () -> Void = {}
-    ) -> Float? {
-        let start = unsafe rows.rowOffsets[row]
-        let count = unsafe rows.rowOffsets[row &+ 1] &- start
-        let scale = -stepSize * derivative
-        unsafe applyNonzeros(start, nonzero, scale: scale, stepSize: stepSize)
-
-        let j = unsafe Int(rows.indices[start + nonzero])
-        let loaded = unsafe model[j].load(ordering: .relaxed)
-        var value = unsafe loaded.addingProduct(scale, rows.values[start + nonzero])
-        if let weights = unsafe penaltyWeights, let dither = unsafe dither {
-            let moved = unsafe scale * rows.values[start + nonzero]
-            let increment = unsafe decayingIncrement(loaded, moving: moved, decay: stepSize * l2 * weights[j])
-            value = unsafe ditheredSum(loaded, increment, step: moved, dither)
-        }
-        meanwhile()
-        // Relaxed, like every access to the model; see SparseKernels.swift.
-        let replaced = unsafe model[j].exchange(value, ordering: .relaxed)
-
-        unsafe applyNonzeros(start + nonzero + 1, count - nonzero - 1, scale: scale, stepSize: stepSize)
-        if unsafe interceptIndex >= 0 { unsafe addProduct(scale, 1, to: model + interceptIndex) }
-        return replaced.bitPattern == loaded.bitPattern ? nil : replaced - loaded
-    }
-
     /// Marks the cache lines that `apply` changes for a row.
     @inlinable @inline(__always) public func mark(_ row: Int, in marks: LineMarks) {
         let start = unsafe rows.rowOffsets[row]

@@ -19,9 +19,6 @@ public import Synchronization
         unsafe self.rounding = rounding
     }
 
-    /// Returns the target y of a row.
-    @inlinable @inline(__always) public func target(_ row: Int) -> Float { unsafe floats.target(row) }
-
     /// Returns the prediction <w, x> + b for a row.
     @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
         let rows = unsafe floats.rows

@@ -15,17 +15,6 @@ public struct CodingTime: Sendable, Equatable {
 }
 
 extension CodecConfiguration {
-    /// Measures the mean of the seconds to encode and to decode a megabyte of floats (10^6 bytes, 4 per float).
-    public func measuredSecondsPerMegabyte(elements: Int) throws(InputError) -> Double {
-        try measuredCodingTime(elements: elements).secondsPerMegabyte
-    }
-
-    /// Measures the time to encode and decode vectors of `elements` normally distributed numbers.
-    public func measuredCodingTime(elements: Int) throws(InputError) -> CodingTime {
-        let exchange = CompressedExchange(self, by: .coded(.multiServer), hasFeedback: false)
-        return try codingTime(in: CodecTrial(exchange, parameters: min(elements, 1 << 18), workers: 1))
-    }
-
     /// Measures the coding time as it is in training with N `workers`, where a biased codec has error feedback.
     package func codingTime(parameters: Int, workers: Int) throws(InputError) -> CodingTime {
         let exchange = CompressedExchange(

@@ -145,7 +145,7 @@ import Testing
         #expect(json?["findings"] as? [String] == sentences && sentences.count == 2)
         let report = try ReportFigures([StoredRecord(Array(text.utf8), name: "study.json")])
         #expect(report.findings.map(\.text).contains(sentences.joined(separator: " ")))
-        let page = try report.page(theme: nil, targetLoss: nil)
+        let page = try report.page(theme: nil, targetLoss: nil, title: nil)
         #expect(page.contains(sentences[0]) && page.contains("item &lt;b&gt;") && !page.contains("item <b>"))
     }
 }

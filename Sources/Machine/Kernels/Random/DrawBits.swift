@@ -57,11 +57,6 @@ internal import CPlatformShims
         unsafe unsafeBitCast(Self.scramble(counter(index), key), to: SIMD4<UInt32>.self)
     }
 
-    /// The block with the given index and the one after it.
-    @inline(__always) @inlinable public func pair(_ index: UInt64) -> SIMD8<UInt32> {
-        SIMD8(lowHalf: block(index), highHalf: block(index &+ 1))
-    }
-
     /// A reader of successive blocks that starts at `index`. It is a little cheaper than a call of `block` for each.
     @inline(__always) @inlinable public func cursor(at index: UInt64) -> Cursor {
         Cursor(counter: counter(index), key: key)

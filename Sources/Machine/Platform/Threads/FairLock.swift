@@ -46,8 +46,7 @@ internal import Synchronization
     public static var heldByteCount: Int { 48 }
 
     /// A lock for `threads` threads that take it again and again, and one more that takes it occasionally.
-    public init(threads: Int) { self.init(threads: threads, isFair: true) }
-
+    ///
     /// Without `isFair` the lock never has tickets: it is a plain mutex.
     package init(threads: Int, isFair: Bool) {
         let usesTickets = isFair && threads > 1 && Spinning(threads: threads) == .long
@@ -91,9 +90,6 @@ internal import Synchronization
         unsafe slots.deinitialize(count: slotCount)
         unsafe UnsafeMutableRawPointer(slots).deallocate()
     }
-
-    /// An upper bound on the memory that a lock takes, in bytes.
-    public static func byteCount(threads: Int) -> Int { 128 * (3 + 4 * (threads + 1)) }
 
     /// The ticket that is being served. The thread that has drawn it holds the lock. If no thread has, the lock is
     /// free.

@@ -7,12 +7,6 @@ public import Platform
 /// Writes values as JSON with sorted keys, line breaks and indentation. Slashes are not escaped, and infinity and NaN
 /// become null.
 public enum JSONOutput {
-    /// Checks whether `write` can write to `path`. Call it before a long run, so that the run is not wasted. `-` is
-    /// standard output.
-    public static func check(_ path: String, option: String = "\(Setting.json)") throws(InputError) {
-        try AtomicFile.check(path, option: option)
-    }
-
     /// Writes `value` and a newline to `path`; `-` is standard output. An existing file is only replaced when the new
     /// one is complete.
     ///

@@ -22,11 +22,8 @@ public enum StalenessFile {
 
     /// Writes several runs. The CSV has three more columns: algorithm, workers and seed. The JSON is a list of objects,
     /// which have these three keys and `staleness`.
-    public static func write(_ runs: [RunRecord], to path: String) throws {
-        try write(RunRecords(runs, isList: true), to: path)
-    }
-
-    /// Writes several runs. If `records` has the runs' line numbers in the printed table, they are added as the column
+    ///
+    /// If `records` has the runs' line numbers in the printed table, they are added as the column
     /// or key `tableLine`.
     package static func write(_ records: RunRecords, to path: String) throws {
         let runs = records.runs.enumerated().map { (run: $1, line: records.tableLines?[$0]) }

@@ -11,12 +11,7 @@ extension ReportFigures {
     /// that each group of runs took to reach `targetLoss`. The default is the target of the runs, or else the worst
     /// mean final loss among the groups that improved.
     ///
-    /// Throws if gnuplot is not installed.
-    public func page(theme: FigureTheme?, targetLoss: Double?) throws -> String {
-        try page(theme: theme, targetLoss: targetLoss, title: nil)
-    }
-
-    /// The page with `title` as its name. Default: the paths of the records.
+    /// `title` is the name of the page. Default: the paths of the records. Throws if gnuplot is not installed.
     package func page(theme: FigureTheme?, targetLoss: Double?, title: String?) throws -> String {
         let more = records.count > 5 ? " and \(records.count - 5) more" : ""
         let files = records.prefix(5).map(\.path).joined(separator: ", ") + more

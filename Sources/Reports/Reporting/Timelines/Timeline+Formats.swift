@@ -30,25 +30,13 @@ extension Timeline {
     }
 
     /// A standalone SVG document with a lane for the work, the send port and the receive port of each rank, a time axis
-    /// and a legend.
+    /// and a legend. Each block has a tooltip with its message and times. `name` returns the name of a rank.
     ///
-    /// Each block has a tooltip with its message and times. `name` returns the name of a rank.
-    public func svg(title: String, rank name: (Int) -> String) -> String {
-        svg(title: title, isRing: false, rank: name)
-    }
-
     /// `isRing` says that the timeline is that of one ring AllReduce. The drawing then shows its chunks and phases.
-    func svg(title: String, isRing: Bool, rank name: (Int) -> String) -> String {
+    package func svg(title: String, isRing: Bool, rank name: (Int) -> String) -> String {
         var svg = GrowingText()
         draw(into: &svg, title: title, until: end, isRing: isRing, rank: name)
         return svg.text
-    }
-
-    /// Writes the same document to a file, piece by piece.
-    public func writeSVG(
-        title: String, to path: String, option: String = "\(Setting.svg)", rank name: (Int) -> String
-    ) throws {
-        try writeSVG(title: title, to: path, option: option, axisEnd: end, rank: name)
     }
 
     /// Writes the document with a time axis that ends at `axisEnd` seconds, or at the last event if that is later.
