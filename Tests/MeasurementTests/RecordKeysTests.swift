@@ -15,7 +15,8 @@ import Testing
         // report tests expect.
         let ofExperiments = """
             "rounds": 12, "updatesAreRounds": true, "targetAccuracy": 0.91, "varied": {"lock": "fifo"},
-            "identity": {"seed": "s77"},
+            "identity": {"seed": "s77"}, "traits": ["hasServer"], "constantLoss": 0.693, "witness": "w1",
+            "delaysOfRepeats": [[2, 9]], "undisturbedRowsPerSecond": 812, "loadOfOthers": 0.031, "unfinished": "seeds",
             "exchange": {"network": "links.txt", "links": ["between 1ms 1Gbps"], "modelledSeconds": 3.25,
             """
         let estimates = #""estimates": [{"parameter": "mean", "value": 3.26, "standardError": 0.07}], "law""#
@@ -53,9 +54,10 @@ import Testing
             case .dictionary: self = .object((value as? [String: String] ?? [:]).mapValues(Tree.text))
             case .struct:
                 var object: [String: Tree] = [:]
-                for case (let name?, let child) in mirror.children where !["figures", "ownFigures"].contains(name) {
+                for case (let name?, let child) in mirror.children
+                where !["figures", "hasSlowedBaseline"].contains(name) {
                     switch Tree(reflecting: child, unset: &unset) {
-                    case .null: unset.insert(name)
+                    case .null, .list([]): unset.insert(name)
                     case .object(let keys) where name == "all" || name == "values": object.merge(keys) { own, _ in own }
                     case let tree: object[name] = tree
                     }
@@ -64,16 +66,6 @@ import Testing
             default: self = (value is String ? nil : Double("\(value)")).map(Tree.number) ?? .text("\(value)")
             }
         }
-    }
-
-    @Test func `properties that released programs read as figures are still found by name`() throws {
-        var record = try JSONDecoder().decode(RunRecord.self, from: json)
-        record.rounds = 7
-        record.varied = ["period": "2"]
-        record.exchange!.modelledSeconds = 1.5
-        #expect(record.figures["rounds"] == 7 && record.figures["varied"] == ["period": "2"])
-        #expect(record.exchange?.figures["modelledSeconds"] == 1.5)
-        #expect(!record.allFigures.contains { $0.name == "rounds" })
     }
 
     @Test func `reading puts each key into its own property`() throws {
@@ -87,6 +79,9 @@ import Testing
                 "estimatedParts", "rmse", "rank", "server", "values", "workerIDs", "probes", "pricedBytesSent", "bound",
                 "ownLoss",
                 "inRowsPerSecond",
+                // The tests of plans and studies cover these.
+                "notes", "defaults", "speedUpOverFastest", "pairs", "controls", "gradientError", "race", "rival",
+                "lossTables",
             ])
     }
 

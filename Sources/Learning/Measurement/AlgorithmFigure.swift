@@ -84,16 +84,6 @@ public struct FigureText: Sendable, ExpressibleByStringInterpolation {
 public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public internal(set) var all: [AlgorithmFigure] = []
 
-    /// Values that are now properties of the record. Older programs still look them up by name, through the subscript.
-    private var properties: [String: (any Codable & Sendable)?] = [:]
-
-    /// Returns a copy whose subscript also finds `properties`.
-    func alsoFinding(_ properties: [String: (any Codable & Sendable)?]) -> AlgorithmFigures {
-        var figures = self
-        figures.properties = properties
-        return figures
-    }
-
     public init() {}
     package init(_ all: [AlgorithmFigure]) { self.all = all }
     public init(from decoder: any Decoder) throws {
@@ -115,9 +105,7 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
     /// The value of the figure `name`; nil if there is none of this type.
     public subscript<Value: Codable & Sendable>(name: String) -> Value? {
         get {
-            guard let value = all.first(where: { $0.name == name })?.value ?? properties[name] ?? nil else {
-                return nil
-            }
+            guard let value = all.first(where: { $0.name == name })?.value else { return nil }
             return value as? Value ?? UntypedValue.convert(value, to: Value.self)
         }
         set {
@@ -140,10 +128,10 @@ public protocol RecordWithFigures: Codable {
 extension RecordWithFigures {
     public func encode(to encoder: any Encoder) throws {
         var object = encoder.container(keyedBy: FigureKey.self)
-        for case (let name?, let value) in Mirror(reflecting: self).children
-        where !["figures", "ownFigures"].contains(name) {
+        for case (let name?, let value) in Mirror(reflecting: self).children where name != "figures" {
             let mirror = Mirror(reflecting: value)
-            if mirror.displayStyle == .optional && mirror.children.isEmpty { continue }
+            // Nil and empty lists have no key.
+            if [.optional, .collection].contains(mirror.displayStyle) && mirror.children.isEmpty { continue }
             guard let value = value as? any Encodable else { preconditionFailure("\(name) cannot be encoded") }
             try object.encode(any: value, forKey: FigureKey(stringValue: name))
         }

@@ -20,11 +20,3 @@ public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {
 
     public var description: String { (isWarning ? "warning: " : "note: ") + text }
 }
-
-extension RunRecord {
-    /// The notes and warnings on this run and its data. Older records have none.
-    public var notes: [Note] {
-        get { figures["notes"] ?? [] }
-        set { figures["notes"] = newValue.isEmpty ? nil : newValue }
-    }
-}

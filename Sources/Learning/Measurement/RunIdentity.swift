@@ -28,14 +28,10 @@ public struct RunIdentity: Hashable, Codable, Sendable {
 
     package init() { values = [Self.version.key: Self.version.value] }
 
-    /// The identity of an old record without a version number, which stores the options as the user typed them.
-    package init(typedOptions: [String: String]) { values = typedOptions }
+    package init(values: [String: String]) { self.values = values }
 
     public init(from decoder: any Decoder) throws { values = try [String: String](from: decoder) }
     public func encode(to encoder: any Encoder) throws { try values.encode(to: encoder) }
-
-    /// Whether the values are normalised. False for an old identity, which has the options as the user typed them.
-    package var isCanonical: Bool { values[Self.version.key] != nil }
 
     /// The identity without the seed. Two runs have the same `series` if they differ only in their seed.
     public var series: RunIdentity { without([.seed]) }

@@ -42,10 +42,24 @@ extension RunRecord {
         targetAccuracy = try object.optional("targetAccuracy")
         varied = try object.optional("varied")
         identity = try object.optional("identity")
+        notes = object.fitting("notes") ?? []
+        defaults = object.fitting("defaults")
+        traits = object.fitting("traits")
+        constantLoss = object.fitting("constantLoss")
+        witness = object.fitting("witness")
+        speedUpOverFastest = object.fitting("speedUpOverFastest")
+        pairs = object.fitting("pairs") ?? []
+        delaysOfRepeats = object.fitting("delaysOfRepeats")
+        undisturbedRowsPerSecond = object.fitting("undisturbedRowsPerSecond")
+        controls = object.fitting("controls")
+        gradientError = object.fitting("gradientError")
+        race = object.fitting("race")
+        rival = object.fitting("rival")
+        lossTables = object.fitting("lossTables") ?? []
+        loadOfOthers = object.fitting("loadOfOthers")
+        unfinished = object.fitting("unfinished")
         figures = try object.remainingFigures()
-        // Before version 0.10, an identity left out the default AllReduce of a modelled network, which was the ring.
-        let isModelledRing = exchange?.latencySeconds != nil && exchange?.collective == "ring-allreduce"
-        if isModelledRing, identity?.isCanonical == true { identity?[.collective] = "ring-allreduce" }
+        RecordMigration.migrate(&self)
     }
 }
 
@@ -118,6 +132,13 @@ private struct RecordReader {
     mutating func optional<Value: Decodable>(_ name: String) throws -> Value? {
         known.insert(name)
         return try object.decodeIfPresent(Value.self, forKey: FigureKey(stringValue: name))
+    }
+
+    /// The value of a key that a user's algorithm may use, too. A value of another type stays among the figures.
+    mutating func fitting<Value: Decodable>(_ name: String) -> Value? {
+        let value = try? object.decodeIfPresent(Value.self, forKey: FigureKey(stringValue: name))
+        if value != nil { known.insert(name) }
+        return value
     }
 
     /// JSON has null for a number that is not finite.

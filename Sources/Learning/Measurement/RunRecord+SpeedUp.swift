@@ -6,7 +6,7 @@ extension RunRecord {
     @_documentation(visibility: internal)
     public struct SpeedUp: Codable, Sendable, Equatable {
         public var inUpdatesPerSecond: Double
-        /// Nil in records of earlier versions.
+        /// Nil if the speed of the single worker is unknown.
         package var inRowsPerSecond: Double?
         /// The time that one worker needed to reach the target loss, divided by `secondsToLoss`; nil if it is unknown.
         /// The target is `ownLoss` if that is set, and otherwise `loss`.
@@ -24,15 +24,13 @@ extension RunRecord {
         /// The algorithm of the one-worker run, set only in `speedUpOverFastest`. All algorithms then have the same
         /// target `loss`.
         public var baseline: String?
+        /// Whether `--straggler` slowed the single worker, too. Only `RecordMigration` finds that.
+        package var hasSlowedBaseline = false
+
+        private enum CodingKeys: CodingKey {
+            case inUpdatesPerSecond, inRowsPerSecond, inTimeToLoss, loss, secondsToLoss, ownLoss, bound, baseline
+        }
 
         package init(inUpdatesPerSecond: Double) { self.inUpdatesPerSecond = inUpdatesPerSecond }
-    }
-
-    /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one
-    /// worker.
-    @_documentation(visibility: internal)
-    public var speedUpOverFastest: SpeedUp? {
-        get { figures["speedUpOverFastest"] }
-        set { figures["speedUpOverFastest"] = newValue }
     }
 }

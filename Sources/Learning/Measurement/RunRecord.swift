@@ -236,14 +236,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var note: String?
         /// The injected faults and what they did; nil if there were none.
         public var faults: Faults?
-        private var ownFigures = AlgorithmFigures()
-        public var figures: AlgorithmFigures {
-            get { ownFigures.alsoFinding(["network": network, "links": links, "modelledSeconds": modelledSeconds]) }
-            set { ownFigures = newValue.alsoFinding([:]) }
-        }
-
-        /// The share of the run's samples that have reached the model. Only records before version 0.10 have it.
-        package var appliedShare: Double? { figures["appliedShare"] }
+        public var figures = AlgorithmFigures()
 
         public init(
             collective: String?, codec: String?, errorFeedback: Bool, momentum: Double, nesterov: Bool,
@@ -389,8 +382,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
     /// The number of epochs between two evaluations. Nil if there are several in an epoch, or none between start and
     /// end.
     public var epochsPerEvaluation: Int?
-    /// The number of sampled training rows, for the points that were evaluated on a sample. In older records, all
-    /// points used the sample.
+    /// The number of sampled training rows, for the points that were evaluated on a sample.
     public var sampledRows: Int?
     public var updatesPerSecond: Double
     public var samplesPerSecond: Double
@@ -421,15 +413,43 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var varied: [String: String]?
     /// The settings and checksums that identify the run; nil unless it was part of an experiment.
     public var identity: RunIdentity?
-    private var ownFigures = AlgorithmFigures()
-    public var figures: AlgorithmFigures {
-        get {
-            ownFigures.alsoFinding([
-                "rounds": rounds, "targetAccuracy": targetAccuracy, "varied": varied, "identity": identity,
-            ])
-        }
-        set { ownFigures = newValue.alsoFinding([:]) }
-    }
+    /// The notes and warnings on this run and its data.
+    public var notes: [Note] = []
+    /// The inputs of this run's defaults; nil unless the run comes from a plan.
+    package var defaults: ChosenDefaults?
+    /// The names of the run's `RunTrait`s; nil until they are stated.
+    var traits: [String]?
+    /// The loss of the best constant prediction on the training rows; nil if it is unknown.
+    package var constantLoss: Double?
+    /// A fingerprint of the first steps, which a host program adds to its runs.
+    package var witness: String?
+
+    /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one
+    /// worker.
+    @_documentation(visibility: internal)
+    public var speedUpOverFastest: SpeedUp?
+    /// The storage of `repeats`, named after its key.
+    var pairs: [Repeat] = []
+    /// Pairs of a tau and its count, over the runs of all `repeats`; nil without repeats.
+    package var delaysOfRepeats: [[UInt64]]?
+    /// For a single worker under `--straggler`: its speed in a control run without that option.
+    package var undisturbedRowsPerSecond: Double?
+    /// The timings of the control runs. A study makes them only for its `hogwild` run with the most workers.
+    package var controls: Controls?
+    /// The error of stale gradients. A study measures it only for the runs with the most workers.
+    package var gradientError: GradientError?
+    /// Nil unless a study has searched for the rows that this run needs. It does so for the lowest seed of a series.
+    package var race: RaceResult?
+    package var rival: RivalResult?
+    /// The trials behind `race`, `rival` and the step size. If lines share a table, only the first run has it.
+    package var lossTables: [LossTable] = []
+    /// The share of the workers' cores that other programs took just before and after the run; nil if it was not probed.
+    package var loadOfOthers: Double?
+    /// What the study of this run lacks; nil if it is complete.
+    package var unfinished: String?
+
+    /// The values that the algorithm and the other parts of the run have added.
+    public var figures = AlgorithmFigures()
     /// All values that the algorithm has added to the record, including those in its nested objects.
     public var allFigures: [AlgorithmFigure] {
         figures.all + (exchange?.figures.all ?? []) + (exchange?.faults?.figures.all ?? [])

@@ -17,10 +17,7 @@ package enum RunTrait: String, CaseIterable, Sendable {
 }
 
 extension RunRecord {
-    package func has(_ trait: RunTrait) -> Bool {
-        let stated: [String]? = figures["traits"]
-        return stated?.contains(trait.rawValue) ?? implies(trait)
-    }
+    package func has(_ trait: RunTrait) -> Bool { traits?.contains(trait.rawValue) ?? false }
 
-    package mutating func state(_ traits: Set<RunTrait>) { figures["traits"] = traits.map(\.rawValue).sorted() }
+    package mutating func state(_ traits: Set<RunTrait>) { self.traits = traits.map(\.rawValue).sorted() }
 }

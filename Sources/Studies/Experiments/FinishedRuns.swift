@@ -20,7 +20,7 @@ enum FinishedRuns {
         var found = [RunRecord?](repeating: nil, count: identities.count)
         let place = "\(Setting("resume")): \(path)"
         for record in stored where record.status != .interrupted {
-            guard let identity = record.identity?.reparsed, identity.isCanonical else {
+            guard let identity = record.identity else {
                 throw InputError(
                     at: place, found: "runs of an early version, which had other defaults", expected: otherFile)
             }
@@ -30,7 +30,7 @@ enum FinishedRuns {
             found[index] = record
         }
         // Interrupted runs are repeated, but a file from a different command must not be overwritten.
-        if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity?.reparsed,
+        if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity,
             open[other] == nil
         {
             throw refusal(other, identities, at: place)

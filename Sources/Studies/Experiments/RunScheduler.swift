@@ -91,7 +91,7 @@ final class RunScheduler {
         }
         for seeds in series where runs[seeds.lowerBound].workerChoice != nil {
             let first = finished[seeds].compactMap(\.self).first
-            guard let choice: RunRecord.WorkerChoice = first?.figures["workerChoice"] else { continue }
+            guard let choice = first?.workerChoice else { continue }
             for index in seeds { try runs[index].use(choice, on: machine) }
             chooser.remember(choice, of: runs[seeds.lowerBound])
         }

@@ -6,10 +6,10 @@ import Testing
 @Suite struct ModelCheckTests {
     private func section(realStep: String) throws -> String {
         var (modelled, real) = (record(seconds: 2), record(seconds: 3))
-        modelled.identity = RunIdentity(typedOptions: [
+        modelled.identity = RunIdentity(values: [
             "version": "2", "clock": "virtual", "step-size": "auto", "tune": "step-size",
         ])
-        real.identity = RunIdentity(typedOptions: ["version": "2", "clock": "mpi", "step-size": realStep])
+        real.identity = RunIdentity(values: ["version": "2", "clock": "mpi", "step-size": realStep])
         real.settings.stepSize = realStep
         return ModelCheck.section(for: try figures([modelled, real]).groups)
     }
@@ -28,7 +28,7 @@ import Testing
     {
         let runs = [("virtual", "ring-allreduce"), ("mpi", real)].map { clock, collective in
             var run = record(seconds: 2)
-            run.identity = RunIdentity(typedOptions: ["version": "2", "clock": clock])
+            run.identity = RunIdentity(values: ["version": "2", "clock": clock])
             run.exchange = RunRecord.Exchange(
                 collective: collective, codec: nil, errorFeedback: false, momentum: 0, nesterov: false, weightDecay: 0,
                 clipNorm: nil, warmUpEpochs: 0, clock: clock, latencySeconds: nil, secondsPerMegabyte: nil, ports: nil,

@@ -85,7 +85,7 @@ import Testing
         let record = try studied(problem, "delayed-sgd:law=constant:9", workers: 1, scope) {
             $0.stepSize = StepSize(stepSize)
         }
-        #expect(record.repeats.count == 8 && record.delaysOfRepeats.last == [9, 8 * (120 - 9)])
+        #expect(record.repeats.count == 8 && record.allDelays.last == [9, 8 * (120 - 9)])
     }
 
     /// A gradient that the twin took from the wrong minibatch would change other weights than the run's.

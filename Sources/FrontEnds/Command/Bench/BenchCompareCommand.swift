@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandOptions
+import Experiments
 import Platform
 import Reporting
 
@@ -28,7 +29,7 @@ struct BenchCompareCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: [old, new])
         let threshold = given.threshold ?? BenchComparison.usualThreshold
         let comparison = try BenchComparison(
-            old: StoredRecord(readingFrom: old), new: StoredRecord(readingFrom: new), threshold: threshold)
+            old: StoredRecord(opening: old), new: StoredRecord(opening: new), threshold: threshold)
         output.note(comparison.differences.map { "the runs differ in their \($0)" })
         output.show(text(comparison, threshold: threshold, isDetailed: output.isDetailed))
         let record: JSONObject = [

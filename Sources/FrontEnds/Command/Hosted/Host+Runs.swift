@@ -43,11 +43,13 @@ extension Host {
 
     /// Groups the runs of a record file into series. The argument and the result are JSON.
     package static func series(in record: String) throws -> String {
-        try JSONOutput.text(of: NamedSeries.all(in: record))
+        try JSONOutput.text(of: NamedSeries.all(in: StoredRecord(json: record)))
     }
 
     /// The table and the text of the staleness study in a record file. The argument and the result are JSON.
-    package static func study(in record: String) throws -> String { try StudyReport.json(ofRecord: record) }
+    package static func study(in record: String) throws -> String {
+        try StudyReport.json(of: StoredRecord(json: record))
+    }
 
     /// Summarises a list of records. The argument and the result are JSON.
     package static func summary(of records: String) throws -> String {

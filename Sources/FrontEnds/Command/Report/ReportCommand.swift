@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandOptions
+import Experiments
 import Measurement
 import Platform
 import Reporting
@@ -67,10 +68,7 @@ struct ReportCommand: VerbCommand {
         let isMarkdown = out.lowercased().hasSuffix(".md")
         if !isMarkdown { try FigureFile.refuseOtherFormats(out) }
         given.noteIfNamedAsCompressed(out)
-        var figures = try ReportFigures(
-            try records.map { path throws(InputError) in
-                try StoredRecord(readingFrom: path).mappingIdentities(\.reparsed)
-            })
+        var figures = try ReportFigures(records.map { path throws(InputError) in try StoredRecord(opening: path) })
         figures.targetLoss = given.targetLoss
         if let file, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
             if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }

@@ -36,11 +36,3 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
         self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
     }
 }
-
-extension RunRecord {
-    /// The inputs of this run's defaults. Nil if a Swift program made the run.
-    package var defaults: ChosenDefaults? {
-        get { figures["defaults"] }
-        set { figures["defaults"] = newValue }
-    }
-}

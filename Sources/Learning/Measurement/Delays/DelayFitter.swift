@@ -12,8 +12,8 @@ extension StalenessSummary {
         /// The total variation distance between the histogram and the distribution, from 0 to 1. If no distribution
         /// fits, this is the distance of the best one that was tried.
         public var distance: Double
-        /// The estimated parameters, in the order in which `law` lists them. Nil for a constant delay, if nothing fits,
-        /// and in older records.
+        /// The estimated parameters, in the order in which `law` lists them. Nil for a constant delay, or if nothing
+        /// fits.
         public var estimates: [Estimate]?
 
         /// One parameter of a fitted distribution.

@@ -23,8 +23,10 @@ struct StoredDelays {
         try TextLines.requireMemory(TextLines.memoryPerByteOfJSON * bytes.count, toRead: name)
         let decoder = JSONDecoder()
         let data = Data(bytes)
-        let top = try? decoder.decode(Stored.self, from: data)
-        let runs = top.map { $0.runs ?? [$0] } ?? (try? decoder.decode([Stored].self, from: data)) ?? []
+        let top = try? decoder.decode(RunList.self, from: data)
+        let runs =
+            top?.runs ?? (try? [decoder.decode(StoredRun.self, from: data)])
+            ?? (try? decoder.decode([StoredRun].self, from: data)) ?? []
         var all = runs.compactMap(\.delays)
         for (index, line) in zip(all.indices, top?.tableLines ?? []) { all[index].line = line }
         guard !all.isEmpty, all.count == runs.count else {
@@ -82,14 +84,29 @@ struct StoredDelays {
     fileprivate static func label(_ algorithm: String, _ workers: String) -> String { "\(algorithm) N = \(workers)" }
 }
 
-/// The JSON keys that this reader needs. One type decodes all levels: the list of runs, a run, its settings and its
-/// staleness.
-private final class Stored: Decodable {
-    let runs: [Stored]?
-    let settings, staleness, layout: Stored?
-    let algorithm: String?
-    let workers, replicas, tableLine: Int?
+/// The top level of a file with several runs.
+private struct RunList: Decodable {
+    let runs: [StoredRun]?
     let tableLines: [Int]?
+}
+
+/// The histogram of one run; nil if its JSON has none.
+private struct StoredRun: Decodable {
+    let delays: StoredDelays?
+
+    init(from decoder: any Decoder) throws {
+        var delays = try Stored(from: decoder).delays
+        // A whole record says what its histogram counts only after its migration.
+        if (try? RunRecord(from: decoder))?.staleness.counts == .mergeDelay { delays?.histogram = [] }
+        self.delays = delays
+    }
+}
+
+/// The JSON keys that this reader needs. One type decodes all levels: a run, its settings and its staleness.
+private final class Stored: Decodable {
+    let settings, staleness: Stored?
+    let algorithm: String?
+    let workers, tableLine: Int?
     let varied: [String: String]?
     let seed: UInt64?
     let counts: StalenessSummary.Counted?
@@ -99,8 +116,7 @@ private final class Stored: Decodable {
         let run = settings ?? self
         let summary = staleness ?? self
         guard let histogram = summary.histogram, histogram.allSatisfy({ $0.count == 2 }) else { return nil }
-        // Older records lack `counts`. If they have several replicas, their histogram is of merge delay, not of tau.
-        let isTau = summary.counts != .mergeDelay && layout?.replicas ?? 1 == 1
+        let isTau = summary.counts != .mergeDelay
         let others = (varied ?? [:]).filter { !["workers", "algorithm"].contains($0.key) }.map { ", \($0) \($1)" }
         return StoredDelays(
             label: run.algorithm.map { StoredDelays.label($0, "\(run.workers ?? 1)") + others.sorted().joined() } ?? "",

@@ -25,7 +25,7 @@ package struct RaceTarget: Codable, Sendable, Hashable {
 
 /// The length of a complete run that ends at the target.
 package struct RowsToTarget: Codable, Sendable, Equatable {
-    /// One value, from the medians of the seeds. Up to version 0.7, there was one for each seed.
+    /// One value, from the medians of the seeds. Without `seeds`, there is one for each seed.
     package let rows: [Double]
     /// Whether the trials of this length missed the target.
     package let isLowerBound: Bool
@@ -33,10 +33,10 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
     package let isReplayed: Bool
     /// The first step size of these runs.
     package let stepSize: Double
-    /// The number of seeds, and the rows for each resample of them. Nil up to version 0.7.
+    /// The number of seeds, and the rows for each resample of them.
     package var seeds: Int?
     package var resampledRows: [Double]?
-    /// The relative error from interpolating between two lengths, which more seeds do not reduce. Nil up to version 0.8.
+    /// The relative error from interpolating between two lengths, which more seeds do not reduce.
     package var interpolationError: Double?
 
     package init(rows: [Double], isLowerBound: Bool, isReplayed: Bool, stepSize: Double) {
@@ -124,40 +124,11 @@ package struct RivalResult: Codable, Sendable, Equatable {
 }
 
 extension RunRecord {
-    /// Nil unless a study has searched for the rows that this run needs. It does so for the lowest seed of a series.
-    package var race: RaceResult? {
-        get { figures["race"] }
-        set { figures["race"] = newValue }
-    }
-
-    package var rival: RivalResult? {
-        get { figures["rival"] }
-        set { figures["rival"] = newValue }
-    }
-
-    /// The trials behind `race`, `rival` and the step size. If lines share a table, only the first run has it.
-    package var lossTables: [LossTable] {
-        get { figures["lossTables"] ?? [] }
-        set { figures["lossTables"] = newValue.isEmpty ? nil : newValue }
-    }
-
-    /// The share of the workers' cores that other programs took just before and after the run; nil if it was not probed.
-    package var loadOfOthers: Double? {
-        get { figures["loadOfOthers"] }
-        set { figures["loadOfOthers"] = newValue }
-    }
-
-    /// What the study of this run lacks; nil if it is complete.
-    package var unfinished: String? {
-        get { figures["unfinished"] }
-        set { figures["unfinished"] = newValue }
-    }
-
     /// The speed in rows that have reached the model. `samples` also counts the gradients that a host program's loop
     /// still had in flight at the end.
     package var appliedRowsPerSecond: Double {
         guard identity?["code"] != nil, let last = points.last, last.epoch > 0, last.updates == updates else {
-            return samplesPerSecond * (exchange?.appliedShare ?? 1)
+            return samplesPerSecond
         }
         return min(samplesPerSecond, last.epoch * Double(train.rows) / seconds)
     }

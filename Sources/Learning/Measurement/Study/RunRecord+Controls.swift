@@ -33,7 +33,7 @@ extension RunRecord {
             package let updatesPerSecond: Double
             /// The mean of `losses`.
             package let loss: Double?
-            /// For each trial, how many times as fast as one shared model it was. Nil in records of earlier versions.
+            /// For each trial, how many times as fast as one shared model it was.
             package let gains: [Double]?
             /// The final loss of each trial, on the same rows as the run's loss. Nil if a trial had no time for all
             /// epochs.
@@ -69,7 +69,7 @@ extension RunRecord {
         package let sharedSeconds: Double
         /// Seconds per update in the actual run.
         package let runSeconds: Double
-        /// Nil in records of earlier versions, which made one round.
+        /// Nil means one round.
         private let rounds: [Round]?
         /// The memory that N private models would have taken, if the controls with them were left out.
         package var omittedModelsBytes: Int?
@@ -122,12 +122,5 @@ extension RunRecord {
                     sharing: shared - measuring, unexplained: 1 - shared)
             }
         }
-    }
-
-    /// The timings of the control runs. `relaxed staleness` makes control runs only for its `hogwild` run with the most
-    /// workers. Nil for all other runs.
-    package var controls: Controls? {
-        get { figures["controls"] }
-        set { figures["controls"] = newValue }
     }
 }

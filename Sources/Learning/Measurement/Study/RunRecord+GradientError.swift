@@ -8,7 +8,7 @@ extension RunRecord {
         package let value: Double
         /// The number of sampled updates.
         package let samples: Int
-        /// The error of `value` that comes from sampling. Nil for a single sample, and in records of earlier versions.
+        /// The error of `value` that comes from sampling. Nil for a single sample.
         package let standardError: Double?
 
         package init(value: Double, samples: Int, standardError: Double? = nil) {
@@ -16,12 +16,5 @@ extension RunRecord {
             self.standardError = standardError
             self.samples = samples
         }
-    }
-
-    /// The error of stale gradients. `relaxed staleness` measures it only for the runs with the most workers. Nil for
-    /// all other runs.
-    package var gradientError: GradientError? {
-        get { figures["gradientError"] }
-        set { figures["gradientError"] = newValue }
     }
 }

@@ -30,8 +30,8 @@ extension RunRecord {
         /// The loss of a twin that has the rows in the order of one worker, and the speed of one worker that is no
         /// straggler. Nil if the run itself has one worker.
         package let oneWorker: Result?
-        /// One worker without delays, with the step sizes that one worker would get. Nil in records of earlier
-        /// versions, and if one worker could not train on equally many rows.
+        /// One worker without delays, with the step sizes that one worker would get. Nil if one worker could
+        /// not train on equally many rows.
         package let baseline: Result?
 
         package init(stale: Result, twin: Result?, oneWorker: Result?, baseline: Result?) {
@@ -43,27 +43,20 @@ extension RunRecord {
     }
 
     /// The repeats that `relaxed staleness` made for this run. The first has the run's own seed, unless a stop rule could
-    /// end the run. Records keep them under their released key, `pairs`.
+    /// end the run.
     package var repeats: [Repeat] {
-        get { figures["pairs"] ?? [] }
-        set { figures["pairs"] = newValue.isEmpty ? nil : newValue }
+        get { pairs }
+        set { pairs = newValue }
     }
 
     /// Pairs of a tau and its count, over the runs of all `repeats`. Without repeats, it is the run's own histogram.
-    package var delaysOfRepeats: [[UInt64]] { figures["delaysOfRepeats"] ?? staleness.all.histogram }
+    package var allDelays: [[UInt64]] { delaysOfRepeats ?? staleness.all.histogram }
 
     package mutating func addDelays(ofRepeats histograms: ArraySlice<[[UInt64]]>) {
-        let earlier: [[UInt64]] = figures["delaysOfRepeats"] ?? []
+        let earlier = delaysOfRepeats ?? []
         var counts: [UInt64: UInt64] = [:]
         for pair in earlier + histograms.joined() where pair.count == 2 { counts[pair[0], default: 0] &+= pair[1] }
-        figures["delaysOfRepeats"] =
-            counts.isEmpty ? nil : counts.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
-    }
-
-    /// For a single worker under `--straggler`: its speed in a control run without that option.
-    package var undisturbedRowsPerSecond: Double? {
-        get { figures["undisturbedRowsPerSecond"] }
-        set { figures["undisturbedRowsPerSecond"] = newValue }
+        delaysOfRepeats = counts.isEmpty ? nil : counts.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
     }
 
     /// Whether runs of these lengths have trained on about equally many rows. Whole minibatches and rounds rarely allow
@@ -84,7 +77,7 @@ extension [RunRecord.Repeat] {
 
     /// What the workers' order of the rows did to the loss, compared with the order of one worker.
     package var effectOfOrder: LossChange? {
-        // Earlier versions did not test the order in every repeat.
+        // A repeat has tested the order only if it has a result for one worker.
         let tested = filter { $0.oneWorker?.loss != nil || $0.oneWorker?.hasDiverged == true }
         return LossChange(tested.map { ($0.twin?.loss, $0.oneWorker?.loss) })
     }

@@ -24,8 +24,7 @@ struct BenchNoise {
     /// The minimum number of rows for estimating the scatter. With fewer rows, real changes would be mistaken for
     /// scatter.
     private static let leastRowsForScatter = 8
-    /// The memcpy time is ignored below this size. Older records of collectives time a single memcpy, and a short
-    /// one mostly measures the clock.
+    /// The memcpy time is ignored below this size, because a single short memcpy mostly measures the clock.
     private static let leastCopyBytes = 16 << 10
 
     /// How the machine itself changed, as new time / old time; nil if unknown, or if the runs used different CPUs.

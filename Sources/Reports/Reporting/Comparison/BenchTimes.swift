@@ -27,7 +27,7 @@ struct BenchTimes: Decodable, Sendable {
     let pingPongSeconds: Double?
     /// The settings on which times depend, by name. The first five describe the machine and its CPUs.
     let settings: [(name: String, value: String?)]
-    /// The given options, by name; nil in records of older versions.
+    /// The given options, by name; nil if the record has no such list.
     private let options: [String: String]?
 
     private struct Record: Decodable {
@@ -64,7 +64,7 @@ struct BenchTimes: Decodable, Sendable {
         func timing(_ operation: String?, _ times: Times?, rate: Double? = nil, rounds: [Double]?) -> Timing? {
             guard let seconds = times?.p50Seconds ?? rate.map({ Double(bytes) / $0 }), Self.isUsable(seconds)
             else { return nil }
-            // Older records have no worker count for codecs, which then ran on one worker.
+            // A codec runs on one worker by default, so that count is not part of its subject.
             let subject = BenchSubject(
                 algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
                 workers: operation != nil && workers == 1 ? nil : workers, distance: distance,

@@ -1,4 +1,4 @@
-// Names a run within an experiment, and reads runs back from a file.
+// Names a run within an experiment, and reads runs back from JSON.
 
 import FoundationEssentials
 package import Measurement
@@ -50,14 +50,5 @@ extension RunRecords {
             runs(value).allSatisfy({ $0.points.indices.contains($0.keptPoint) })
         else { throw InputError(at: "records", found: "other text", expected: "JSON with records of training runs") }
         return value
-    }
-
-    /// The runs in the record at `path`. Throws if it is not a record of runs.
-    package static func runs(in path: String) throws(InputError) -> [RunRecord] {
-        let runs = try StoredRecord(readingFrom: path).runs
-        guard !runs.isEmpty, runs.allSatisfy({ $0.points.indices.contains($0.keptPoint) }) else {
-            throw InputError(at: path, found: "a record without complete runs", expected: "a record of training runs")
-        }
-        return runs
     }
 }

@@ -267,8 +267,7 @@ extension StoredRecord.BenchRow {
 
     fileprivate var name: String { operation + (distance.map { ", " + $0 } ?? "") }
 
-    /// The bus bandwidth at the median time. It is recomputed here, because older records computed it from the mean
-    /// time, as all records do for a mailbox.
+    /// The bus bandwidth at the median time. A row's own rates may be those of the mean time.
     var medianBusBytesPerSecond: Double? {
         if mailbox != nil { return time.map { bytes / $0 } ?? bytesPerSecond }
         guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,

@@ -31,9 +31,8 @@ extension ReportFigures {
         _ name: String, title: String, label: String, caption: String, point: (StudiedLine) -> Figure.Point?
     ) -> Figure {
         var curves = groups.series(without: [Setting.workers.name]).compactMap { _, groups -> Figure.Curve? in
-            let singles = groups.filter { $0.workers == 1 }.flatMap(\.runs)
             let drawn = groups.filter { !$0.runs[0].workersTookTurns }.sorted { $0.workers < $1.workers }
-            let points = drawn.compactMap { point(StudiedLine($0.runs.map { $0.completingSpeedUp(over: singles) })) }
+            let points = drawn.compactMap { point(StudiedLine($0.runs)) }
             guard points.contains(where: { $0.x > 1 }) else { return nil }
             var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
             if drawn.contains(where: \.runs[0].hasSlowedBaseline) { curve.label += " (over one straggler)" }
@@ -89,17 +88,5 @@ extension ReportFigures {
 }
 
 extension RunRecord {
-    /// Whether an earlier version compared this run with a single worker that `--straggler` slowed, too.
-    var hasSlowedBaseline: Bool {
-        speedUp != nil && speedUp?.inRowsPerSecond == nil && identity?[.straggler] != nil
-    }
-
-    /// Adds the speed-up in rows per second to a run of an earlier version.
-    func completingSpeedUp(over singles: [RunRecord]) -> RunRecord {
-        guard speedUp != nil, speedUp?.inRowsPerSecond == nil else { return self }
-        var run = self
-        let single = singles.first { $0.settings.seed == settings.seed && $0.samplesPerSecond > 0 }
-        run.speedUp?.inRowsPerSecond = single.map { samplesPerSecond / $0.samplesPerSecond }
-        return run
-    }
+    fileprivate var hasSlowedBaseline: Bool { speedUp?.hasSlowedBaseline == true }
 }

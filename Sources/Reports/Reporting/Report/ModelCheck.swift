@@ -31,7 +31,7 @@ struct ModelCheck {
                     Self.ofClocks + ["tune", "tune-by", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch]
                         + [RunIdentity.methods])
                 identity?[.stepSize] = run.settings.stepSize
-                identity?[.collective] = run.exchange?.figures["collectiveOfSums"] ?? run.exchange?.collective
+                identity?[.collective] = run.exchange?.collectiveOfSums ?? run.exchange?.collective
                 identity?[.codec] = run.exchange?.codec ?? run.identity?[.codec]
                 identity?[.batchSize] = "\(run.settings.batchSize)"
                 return identity

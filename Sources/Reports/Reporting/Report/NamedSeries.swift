@@ -9,9 +9,8 @@ package struct NamedSeries: Encodable {
     /// The indices of the series' runs among all runs.
     let runs: [Int]
 
-    /// The series in the JSON of a record file.
-    package static func all(in json: String) throws -> [NamedSeries] {
-        let record = try RunRecords.decode(json) { (record: StoredRecord) in record.runs }
-        return RunGroup.all([record]).map { NamedSeries(name: $0.name.text(without: []), runs: $0.places) }
+    /// The series in a record.
+    package static func all(in record: StoredRecord) -> [NamedSeries] {
+        RunGroup.all([record]).map { NamedSeries(name: $0.name.text(without: []), runs: $0.places) }
     }
 }

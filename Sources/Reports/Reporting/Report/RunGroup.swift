@@ -35,8 +35,7 @@ enum ProgressAxis: String, CaseIterable {
         case .virtualSeconds: return isModelled ? point.seconds : nil
         case .bytes:
             let bytes = run.exchange?.bytesPerIteration ?? 0
-            // The oldest records have only the mean bytes per update, so the total is estimated from that.
-            return bytes > 0 ? (point.bytesSent.map(Double.init) ?? Double(point.updates) * bytes) / 1e6 : nil
+            return bytes > 0 ? point.bytesSent.map { Double($0) / 1e6 } : nil
         }
     }
 }
@@ -96,7 +95,8 @@ struct RunGroup {
             if repeated.contains(series[number]) { names[number].file = files[number] }
             let algorithm = names[number].text(without: [Setting.workers.name])
             let known = Series(run, settings[number])
-            var pool = Pool(series: known ?? Series(formerly: run, named: algorithm), file: names[number].file)
+            let named = Series(named: algorithm, workers: run.settings.workers)
+            var pool = Pool(series: known ?? named, file: names[number].file)
             while known != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
             let index = pools[pool] ?? pools.count
             pools[pool] = index
@@ -147,7 +147,7 @@ struct RunGroup {
     /// records a witness, which is a fingerprint of its first steps. If the witnesses within a series differ, they are
     /// added to the runs' identities.
     private static func separatingWitnesses(_ runs: [RunRecord]) -> [RunRecord] {
-        let witnesses = runs.map { run -> String? in run.figures["witness"] }
+        let witnesses = runs.map(\.witness)
         var separated = runs
         for seeds in Dictionary(grouping: runs.indices, by: { runs[$0].identity?.series }).values {
             guard Set(seeds.compactMap { witnesses[$0] }).count > 1 else { continue }

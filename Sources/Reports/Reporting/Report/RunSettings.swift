@@ -7,7 +7,7 @@ import Writers
 /// The settings of a run, by the names of their options. The algorithm, its codec, N, the seed and the network are not
 /// included.
 ///
-/// Some records have no canonical `RunIdentity`. For them, these settings also decide which runs are seeds of one
+/// Some records have no `RunIdentity`. For them, these settings also decide which runs are seeds of one
 /// series.
 struct RunSettings {
     /// The values that the run used. A flag has an empty value.
@@ -113,7 +113,7 @@ struct RunSettings {
     }
 
     /// Collects the settings from the record's own fields. These fields take precedence over the record's list of
-    /// options, because records of older versions and of other programs have no such list.
+    /// options, because the records of Swift programs have no such list.
     private mutating func note(_ record: RunRecord) {
         let settings = record.settings
         set(.stepSize, settings.stepSize)
@@ -132,7 +132,7 @@ struct RunSettings {
         guard let network = record.network else { return }
         set(.hidden, network.hidden.isEmpty ? nil : network.hidden.map { "\($0)" }.joined(separator: ","))
         set(.activation, network.activation)
-        set(.denseShare, (record.figures["denseShare"] as Double?).map { "\($0)" })
+        set(.denseShare, record.denseShare.map { "\($0)" })
         set(.standardise, network.standardise)
         set(.label, network.label)
     }

@@ -59,11 +59,7 @@ struct SeriesName {
         var names = bySettings(firsts.map { runs[$0] }, firsts.map { settings[$0] })
         // The budget of a study can give each N its own length.
         let lengths = runs.contains { $0.defaults?.shortening != nil } ? RunIdentity.settingsOfLength : []
-        let identities = runs.map { run in
-            run.identity.flatMap {
-                $0.isCanonical ? $0.series.without([.workers] + RunIdentity.followingWorkers + lengths) : nil
-            }
-        }
+        let identities = runs.map { $0.identity?.series.without([.workers] + RunIdentity.followingWorkers + lengths) }
         let alike = Dictionary(grouping: runs.indices) { names[$0].text(without: [Setting.workers.name]) }
         for members in alike.values {
             let differences = RunIdentity.differences(among: members.compactMap { identities[$0] })
@@ -138,16 +134,17 @@ struct Series: Hashable {
     private let workers: Int
     private let machine: [String?]
 
-    /// Returns nil unless the run has a canonical identity.
+    /// Returns nil unless the run has an identity.
     init?(_ run: RunRecord, _ settings: RunSettings) {
-        guard let identity = run.identity, identity.isCanonical else { return nil }
+        guard let identity = run.identity else { return nil }
         self.identity = identity.series
         workers = run.settings.workers
         machine = settings.machine
     }
 
-    init(_ identity: RunIdentity, workers: Int) {
-        self.identity = identity
+    /// The series of a run without an identity. Such runs belong to one series if their names and N are equal.
+    init(named name: String, workers: Int) {
+        identity = RunIdentity(values: ["name": name])
         self.workers = workers
         machine = []
     }

@@ -2,7 +2,7 @@
 
 import FoundationEssentials
 package import Measurement
-public import Platform
+package import Platform
 import Writers
 
 /// A record that `relaxed train`, `staleness`, `bench` or `simulate` wrote with `--json`.
@@ -48,7 +48,7 @@ public struct StoredRecord: Decodable, Sendable {
         let standing: String?
         let relativeTime, relativeTimeLow, relativeTimeHigh: Double?
 
-        /// The median time. A collective is done when its slowest rank is; older records have only the ranks' mean.
+        /// The median time. A collective is done when its slowest rank is, if the row has that time.
         var time: Double? { (doneSeconds ?? seconds)?.p50Seconds }
     }
 
@@ -100,7 +100,7 @@ public struct StoredRecord: Decodable, Sendable {
     /// The path of the file.
     public private(set) var path = ""
     let content: Content
-    private(set) var runs: [RunRecord]
+    package var runs: [RunRecord]
     /// The JSON of a survey, which its page embeds; empty for other records.
     private(set) var source: [UInt8] = []
     /// The times of a record of `bench`, and the rows of `bench compare`; nil for other records.
@@ -109,13 +109,6 @@ public struct StoredRecord: Decodable, Sendable {
 
     /// The version of the record format that this program writes and reads.
     private static let schema = 1
-
-    /// The record with `change` applied to the identity of each run.
-    package func mappingIdentities(_ change: (RunIdentity) -> RunIdentity) -> StoredRecord {
-        var record = self
-        for index in runs.indices { record.runs[index].identity = runs[index].identity.map(change) }
-        return record
-    }
 
     /// The record of a survey's study of the neural network, whose losses cannot be compared with those of `runs`.
     var ofNetwork: StoredRecord? {
@@ -126,12 +119,6 @@ public struct StoredRecord: Decodable, Sendable {
     }
 
     private enum CodingKeys: CodingKey { case schema, settings, runs, rows }
-
-    /// The number of model replicas in a run. Older records do not say whether their staleness is tau or merge delay;
-    /// with replicas it is merge delay.
-    public struct Layout: Decodable, Sendable { let replicas: Int? }
-
-    private struct Copies: Decodable { let layout: Layout? }
 
     public init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
@@ -149,14 +136,12 @@ public struct StoredRecord: Decodable, Sendable {
         }
         benchTimes = try? BenchTimes(from: decoder)
         ratios = try? container.decode([StoredRatio].self, forKey: .rows)
-        let copies = try content.runs == nil ? [Copies(from: decoder)] : container.decode([Copies].self, forKey: .runs)
-        for index in runs.indices {
-            if let matrix = runs[index].staleness.delayedBy, !matrix.allSatisfy({ $0.count == matrix.count }) {
+        for run in runs {
+            if let matrix = run.staleness.delayedBy, !matrix.allSatisfy({ $0.count == matrix.count }) {
                 throw Unusable(
                     found: "a matrix \"staleness.delayedBy\" that is not square",
                     expected: "a number for each pair of workers")
             }
-            if copies[index].layout?.replicas ?? 1 > 1 { runs[index].staleness.counts = .mergeDelay }
         }
     }
 
@@ -166,8 +151,9 @@ public struct StoredRecord: Decodable, Sendable {
         var expected: String?
     }
 
-    /// Reads the record at `path`, or that in a survey's page; `-` is standard input. Throws if it is not a record, or has another schema.
-    public init(readingFrom path: String) throws(InputError) {
+    /// Reads the record at `path`, or that in a survey's page; `-` is standard input. Throws if it is not a record, or
+    /// has another schema. Files of users go through `init(opening:)`, which also migrates them.
+    package init(readingFrom path: String) throws(InputError) {
         let (name, bytes) = try TextLines.contents(of: path, expected: Self.expected, atMost: Self.mostBytes)
         try TextLines.requireMemory(TextLines.memoryPerByteOfJSON * bytes.count, toRead: name)
         guard let json = EmbeddedRecord.isPage(bytes) ? EmbeddedRecord.record(in: bytes) : bytes else {

@@ -106,7 +106,7 @@ struct Arrival {
         // A bound must hold even if the baseline was lucky.
         if own.isLowerBound { return MeasuredRatio(rows.value / (single.resampledRows?.max() ?? alone.value)) }
         if own == single { return MeasuredRatio() }
-        // Up to version 0.7, each seed had its own rows, and there were no resamples.
+        // Without resamples, the spread of the seeds' own rows gives the error.
         guard own.seeds != nil || single.seeds != nil else { return MeasuredRatio(rows) / MeasuredRatio(alone) }
         let error = own.error(over: single)
         let total = error.map { hypot($0.relative, own.interpolationError(over: single)) }

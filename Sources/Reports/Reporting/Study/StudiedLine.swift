@@ -100,7 +100,7 @@ struct StudiedLine {
     /// Whether the study wanted this line's time to the target, and has none.
     var lacksArrival: Bool { workers > 1 && arrival?.sooner == nil && !wasOnlyTimed }
     /// Whether each worker keeps its own state of the optimizer, while the run of one worker has a single state.
-    var hasSeparateStates: Bool { runs.contains { $0.figures["optimizerState"] == "own" } }
+    var hasSeparateStates: Bool { runs.contains { $0.optimizerState == "own" } }
     static let meaningOfPrivateCopies =
         "With private copies, each worker updates its own weights, and merges them often."
     /// Lines with equal keys race to the same target.

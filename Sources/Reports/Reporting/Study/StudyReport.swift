@@ -22,9 +22,9 @@ package struct StudyReport {
     package var rows: [StudyRow] { lines.filter { !$0.isRival }.map(StudyRow.init) }
     package var rivals: [StudyRow] { lines.filter(\.isRival).map(StudyRow.init) }
 
-    /// The rows and the texts of the study in a record file's JSON. There are no rows if its runs are no study.
-    package static func json(ofRecord json: String) throws -> String {
-        let stored = try RunRecords.decode(json) { (record: StoredRecord) in record.runs }.runs
+    /// The rows and the texts of the study in a record. There are no rows if its runs are no study.
+    package static func json(of record: StoredRecord) throws -> String {
+        let stored = record.runs
         let report = StudyReport(stored.areOfStudy ? StalenessSpeedUps(stored).runs : [])
         let content: JSONObject = [
             "rows": report.rows, "rivals": report.rivals, "text": report.text, "details": StudyDetails(report).tables,

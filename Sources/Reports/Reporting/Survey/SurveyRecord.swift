@@ -36,7 +36,7 @@ package struct SurveyFacts: Codable, Sendable {
     package var seconds = 0.0
     /// The share of the cores' time that other programs took, sampled before each part.
     package var loadOfOthers = 0.0
-    /// The same for the most disturbed core; nil in older records.
+    /// The same for the most disturbed core; nil if it was not sampled.
     package var loadOfBusiestCore: Double?
     var parts: [Part] = []
     /// True if the record holds only allowed keys. Older records lack it, and may quote their data.

@@ -62,26 +62,19 @@ struct RunOutline {
 
     /// The optimizer and its warm-up, unless the run takes plain steps.
     private var optimizer: [String] {
-        let name: String? = record.figures["optimizer"]
-        let denseShare: Double? = record.figures["denseShare"]
-        let warmUpSteps: Int? = record.figures["warmUpSteps"]
-        return [
-            name.flatMap { $0 == record.settings.algorithmName ? nil : "optimizer \($0)" },
-            denseShare.map { "dense share \(Quantity.number($0, digits: 3))" },
-            warmUpSteps.map { "warm-up \(Quantity.plural($0, "step"))" },
+        [
+            record.optimizer.flatMap { $0 == record.settings.algorithmName ? nil : "optimizer \($0)" },
+            record.denseShare.map { "dense share \(Quantity.number($0, digits: 3))" },
+            record.warmUpSteps.map { "warm-up \(Quantity.plural($0, "step"))" },
         ].compactMap(\.self)
     }
 
     /// The momentum, the clipping and the optimizer's state of a run in shared memory.
     private var stepRuleInPlace: [String] {
-        let momentum: Double? = record.figures["momentum"]
-        let isNesterov: Bool? = record.figures["nesterov"]
-        let clipNorm: Double? = record.figures["clipNorm"]
-        let state: String? = record.figures["optimizerState"]
-        return [
-            momentum.map { "\(isNesterov == true ? "Nesterov " : "")momentum \(Quantity.plain($0))" },
-            state.map { "\($0) state" },
-            clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
+        [
+            record.momentum.map { "\(record.isNesterov ? "Nesterov " : "")momentum \(Quantity.plain($0))" },
+            record.optimizerState.map { "\($0) state" },
+            record.clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
         ].compactMap(\.self)
     }
 

@@ -69,7 +69,7 @@ public struct RunSummary: Codable, Sendable {
     let interruptedRuns: Int?
     /// Warnings about why the results could mislead; nil if there are none.
     public let warnings: [String]?
-    /// The metric of each column that the runs have, by the column's key. Nil in records of earlier versions.
+    /// The metric of each column that the runs have, by the column's key.
     let columns: [String: Figure]?
     /// The loss of the models that were kept, as in the records' `points`.
     public let loss: Figure

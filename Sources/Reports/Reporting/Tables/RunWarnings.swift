@@ -22,7 +22,7 @@ enum RunWarnings {
             diverged == 0 ? nil : divergence,
             poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
-            !takesTurns && runs.contains { $0.exchange?.figures["workersPerCPU"] ?? 0.0 > 1 }
+            !takesTurns && runs.contains { $0.exchange?.workersPerCPU ?? 0 > 1 }
                 ? "more workers than cores took turns: this is not the time of N cores" : nil,
             busyMachine(during: runs),
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }
@@ -43,7 +43,7 @@ enum RunWarnings {
         let silent = whole.count {
             $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
         }
-        let unread: String? = whole.first?.exchange?.figures["unreadOptions"]
+        let unread = whole.first?.exchange?.unreadOptions
         return [
             unread,
             few.map { "it made only \(Quantity.plural($0, "iteration"))" },
@@ -71,8 +71,7 @@ enum RunWarnings {
             let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
         // Only built-in models record the loss of a constant prediction.
-        let constant: Double? = run.figures["constantLoss"]
-        guard own - best > 0.1 * abs((constant ?? run.points[0].loss) - best) else { return nil }
+        guard own - best > 0.1 * abs((run.constantLoss ?? run.points[0].loss) - best) else { return nil }
         return "the tuned step size overfits: a smaller one has a lower test loss"
     }
 
@@ -122,7 +121,7 @@ enum RunWarnings {
     /// Says how many of the runs have ended above the loss of a model that ignores the features; nil if none has.
     private static func worseThanConstant(_ runs: [RunRecord]) -> String? {
         let constants = runs.compactMap { run -> Double? in
-            guard let constant: Double = run.figures["constantLoss"], run.status != .diverged,
+            guard let constant = run.constantLoss, run.status != .diverged,
                 run.status != .interrupted, !run.isSampled(run.kept)
             else { return nil }
             // The margin allows for rounding, in case the model equals the constant prediction.
@@ -167,25 +166,21 @@ extension RunRecord {
 
     /// Says that a sum did not fit into float16, and what to do; nil if all sums did.
     package var overflowWarning: String? {
-        guard exchange?.figures["fp16Overflowed"] == true else { return nil }
+        guard exchange?.hasOverflowedFP16 == true else { return nil }
         return "a sum overflowed fp16, whose largest number is 65,504; use bf16"
     }
 
     /// Says that most vectors were too small for float16, and what to do; nil if they were not.
     package var underflowWarning: String? {
-        guard let share: Double = exchange?.figures["fp16UnderflowShare"], share > 0.5 else { return nil }
+        guard let share = exchange?.fp16UnderflowShare, share > 0.5 else { return nil }
         return "most of the gradient underflows fp16, whose smallest number is 6e-08; use bf16"
     }
 
     /// Whether a search has found the step size.
     var isTuned: Bool { figures.all.contains { $0.name == "tuning" } }
 
-    /// Whether the loss of a point is that of a sample of the training rows. Older records say so only for the whole
-    /// run.
-    func isSampled(_ point: TrainingPoint) -> Bool {
-        guard test == nil, sampledRows != nil else { return false }
-        return point.sampledRows != nil || points.allSatisfy { $0.sampledRows == nil }
-    }
+    /// Whether the loss of a point is that of a sample of the training rows.
+    func isSampled(_ point: TrainingPoint) -> Bool { test == nil && point.sampledRows != nil }
 }
 
 extension StalenessSummary {

@@ -76,8 +76,7 @@ package enum StalenessRemarks {
 
     /// A line on the runs of a sweep whose automatic step size was lowered for their delay; empty if there are none.
     package static func stepSizes(of records: [RunRecord]) -> String {
-        struct Limit: Codable { let expectedStaleness: Double }
-        let limited = records.filter { ($0.figures["stepLimit"] as Limit?)?.expectedStaleness ?? 0 > 0 }
+        let limited = records.filter(\.hasStepLimitForStaleness)
         guard let last = limited.max(by: { $0.settings.workers < $1.settings.workers }) else { return "" }
         let counts = Set(limited.map(\.settings.workers)).sorted()
         let which = counts.count == 1 ? "N = \(counts[0])" : "N = \(counts[0]) to \(last.settings.workers)"
@@ -86,11 +85,6 @@ package enum StalenessRemarks {
 }
 
 extension RunRecord {
-    /// Whether the run had more workers than cores. Older records show it only in the CPUs of their workers.
-    package var workersTookTurns: Bool {
-        let cpus = settings.cpus.prefix(settings.workers).compactMap(\.self)
-        let races =
-            (staleness.method == .exact || staleness.method == .sampled) && exchange?.clock ?? "native" == "native"
-        return staleness.takesTurns ?? (races && Set(cpus).count < cpus.count)
-    }
+    /// Whether the run had more workers than cores.
+    package var workersTookTurns: Bool { staleness.takesTurns == true }
 }

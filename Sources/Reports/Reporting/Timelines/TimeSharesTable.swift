@@ -10,7 +10,7 @@ package enum TimeSharesTable {
 
     /// The table after an empty line; empty if the run has kept no timeline.
     package static func text(of record: RunRecord, isDetailed: Bool) -> String {
-        guard let shares: [TimeShares] = record.figures[TimeShares.key] else { return "" }
+        guard let shares = record.timeShares else { return "" }
         var shown = Array(shares.indices)
         var rest = ""
         if !isDetailed && shares.count > mostWorkers {
@@ -26,4 +26,9 @@ package enum TimeSharesTable {
         }
         return "\n" + table.rendered() + rest
     }
+}
+
+extension RunRecord {
+    /// How each worker spent its time; nil if the run has kept no timeline.
+    fileprivate var timeShares: [TimeShares]? { figures[TimeShares.key] }
 }

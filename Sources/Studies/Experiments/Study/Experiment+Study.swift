@@ -105,6 +105,6 @@ extension RunRecord {
         lossTables = other.lossTables
         repeats = other.repeats
         notes = other.notes
-        if !repeats.isEmpty { addDelays(ofRepeats: [other.delaysOfRepeats]) }
+        if !repeats.isEmpty { addDelays(ofRepeats: [other.allDelays]) }
     }
 }

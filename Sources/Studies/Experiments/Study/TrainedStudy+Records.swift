@@ -45,11 +45,11 @@ extension TrainedStudy {
         switch prepared(line).role {
         case .run:
             progress.stored = held?.race
-            progress.passOverRows = held?.exchange?.figures["passOverRows"] ?? 0
+            progress.passOverRows = held?.exchange?.passOverRows ?? 0
             if let held, held.status == .completed { progress.rowsPerSecond = held.appliedRowsPerSecond }
         case .single:
             progress.hasPlaceForResult = false
-            progress.passOverRows = held?.exchange?.figures["passOverRows"] ?? 0
+            progress.passOverRows = held?.exchange?.passOverRows ?? 0
         case .rival: progress.stored = held?.rival?.race
         }
         return progress

@@ -6,17 +6,6 @@ internal import Platform
 extension RunRecord {
     /// The copies of the model that the workers of `hogwild` updated.
     public struct Layout: Codable, Sendable, Equatable {
-        /// The speed of one layout in a trial. Only earlier versions of the program recorded it.
-        public struct Trial: Codable, Sendable, Equatable {
-            public var layout: String
-            public var rowsPerSecond: Double
-
-            public init(layout: String, rowsPerSecond: Double) {
-                self.layout = layout
-                self.rowsPerSecond = rowsPerSecond
-            }
-        }
-
         /// `shared`, `frequent`, `per-core`, `per-cache` or `per-node`.
         public var name: String
         /// The number of copies; 1 if all workers share the model.
@@ -27,10 +16,6 @@ extension RunRecord {
         public var reason: String?
         /// A text that says which updates the record's staleness counts. That depends on the number of replicas.
         public private(set) var tauCounts = Self.tauCounts(replicas: 1)
-        /// The median speed of each layout in a trial. Only records of earlier versions have one.
-        public var trial: [Trial]?
-        /// The duration of the trial of layouts. No other time in the record includes it.
-        public var trialSeconds: Double?
         /// The number of rows that a worker trained on between two merges at the end of the run; the median over the
         /// workers.
         public var rowsBetweenMerges: Int?

@@ -31,9 +31,8 @@ extension RunIdentity {
         if let checksum { self[Self.files] = self[Self.files].map { $0 + "," + checksum } ?? checksum }
     }
 
-    /// A stored identity as this version would write it.
-    package var reparsed: RunIdentity {
-        guard isCanonical else { return self }
+    /// A stored identity as this version would write it. `RecordMigration` needs that.
+    package var inTodaysNotation: RunIdentity {
         var new = self
         // Only the built-in algorithms are known here.
         if let algorithm = self[.algorithm].flatMap({ try? Algorithm(parsing: $0) }) {

@@ -4,6 +4,9 @@ public import Measurement
 internal import Platform
 
 extension RunRecord {
+    /// How the number of workers was chosen; nil if it was given.
+    package var workerChoice: WorkerChoice? { figures["workerChoice"] }
+
     /// How the number of workers was chosen.
     public struct WorkerChoice: Codable, Sendable, Equatable {
         /// The measured or estimated speed of one worker count.

@@ -1,0 +1,37 @@
+// Gives a type to each figure that the library's own parts add to a record, and that other code reads.
+
+extension RunRecord {
+    /// The optimizer with its settings; nil for plain SGD.
+    package var optimizer: String? { figures["optimizer"] }
+    /// `shared` or `own`: whose state the optimizer of several workers in shared memory uses.
+    package var optimizerState: String? { figures["optimizerState"] }
+    /// The share of the step size that the dense layers of a sparse neural network get.
+    package var denseShare: Double? { figures["denseShare"] }
+    package var warmUpSteps: Int? { figures["warmUpSteps"] }
+
+    /// The momentum and the clipping of a run in shared memory. Other runs have them in `exchange`.
+    package var momentum: Double? { figures["momentum"] }
+    package var isNesterov: Bool { figures["nesterov"] == true }
+    package var clipNorm: Double? { figures["clipNorm"] }
+
+    /// Whether the automatic step size was lowered for the expected staleness.
+    package var hasStepLimitForStaleness: Bool {
+        struct StepLimit: Codable { let expectedStaleness: Double }
+        let limit: StepLimit? = figures["stepLimit"]
+        return limit.map { $0.expectedStaleness > 0 } ?? false
+    }
+}
+
+extension RunRecord.Exchange {
+    /// The number of workers for each CPU, if the ranks are processes.
+    package var workersPerCPU: Double? { figures["workersPerCPU"] }
+    /// A sentence on the options that a host program's algorithm did not read.
+    package var unreadOptions: String? { figures["unreadOptions"] }
+    /// How much a step's passes over the whole model cost, relative to its sparse rows.
+    package var passOverRows: Double? { figures["passOverRows"] }
+    /// The AllReduce that summed the vectors, if `collective` names the whole exchange.
+    package var collectiveOfSums: String? { figures["collectiveOfSums"] }
+    package var hasOverflowedFP16: Bool { figures["fp16Overflowed"] == true }
+    /// The share of the gradient that was too small for float16.
+    package var fp16UnderflowShare: Double? { figures["fp16UnderflowShare"] }
+}
