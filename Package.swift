@@ -110,11 +110,6 @@ let package = Package(
         .library(name: "RelaxedSGD", targets: ["RelaxedSGD"]),
         .executable(name: "relaxed", targets: ["relaxed"]),
     ],
-    traits: [
-        .trait(name: "MPI", description: "Accepted for older commands. Every build has `--clock mpi`."),
-        // The DocC plugin turns on all traits. If other builds did not, each switch would compile everything again.
-        .default(enabledTraits: ["MPI"]),
-    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -242,8 +237,7 @@ let package = Package(
             name: "Planning",
             dependencies: [
                 "Experiments", "Preparation", "Theory", "Training", "Messaging", "SwitchModel", "Measurement",
-                "Datasets", "Reporting", "CommandOptions", "Platform",
-                "Benchmarks", "Collectives", "Compression", "MPILink",
+                "Datasets", "Reporting", "Platform", "Benchmarks", "Collectives", "Compression", "MPILink",
             ],
             swiftSettings: cold),
         .target(
@@ -334,7 +328,7 @@ let package = Package(
             dependencies: [
                 "TestSupport", "relaxed", "Command", "Training", "Measurement", "Objectives", "Datasets", "Platform",
                 "Benchmarks", "CommandOptions", "Compression", "Reporting", "SwitchModel", "Preparation", "Planning",
-                "Messaging", "Collectives", "Graphs", "Kernels",
+                "Messaging", "Collectives", "Graphs", "Kernels", "Experiments",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
         .testTarget(

@@ -5,7 +5,7 @@ import Testing
 /// Properties that every option must have.
 struct DeclarationTests {
     @Test func `every option has a name of its own and a help that ends as a sentence`() {
-        let names = Options.all.flatMap { [$0.facts.name] + $0.facts.otherNames }
+        let names = Options.all.map(\.facts.name)
         #expect(names.count > 100 && Set(names).count == names.count)
         for option in Options.all {
             #expect(option.facts.help.last == "." || option.facts.help.hasSuffix(": ."), "\(option.facts)")

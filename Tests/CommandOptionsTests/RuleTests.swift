@@ -40,10 +40,4 @@ struct RuleTests {
             for verb in option.verbs { _ = try GivenOptions(Self.valid(option, for: verb), for: verb) }
         }
     }
-
-    @Test func `an old name is read as the new one, and not beside it`() throws {
-        #expect(try GivenOptions(["lr": "0.1"], for: .train).stepSize == "0.1")
-        #expect(try GivenOptions(["threads": "3"], for: .train).workers == "3")
-        #expect(throws: InputError.self) { _ = try GivenOptions(["lr": "0.1", "step-size": "0.2"], for: .train) }
-    }
 }

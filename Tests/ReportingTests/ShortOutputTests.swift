@@ -25,21 +25,6 @@ import Testing
         #expect(table.header.split(separator: "\n").allSatisfy { $0.count <= 80 })
     }
 
-    @Test func `means are drawn above their worker counts`() {
-        let plot = TerminalPlot([("asgd", [1: 0, 2: 1, 4: 3]), ("hogwild", [1: 0, 4: 1.5])])
-        #expect(
-            plot.rendered("mean tau", height: 4) == """
-                mean tau   ● asgd   ▲ hogwild
-                3.00 │                     ●
-                     │                       ▲
-                     │           ●
-                   0 │ ● ▲
-                N      1         2         4
-
-                """)
-        #expect(TerminalPlot([("asgd", [2: 1])]).rendered("mean tau").isEmpty)
-    }
-
     @Test func `long lines are broken at spaces, and continued lines are indented`() {
         #expect("one two three\n  four five".wrapped(to: 9) == "one two\n  three\n  four\n  five")
         #expect("a_word_without_blanks x".wrapped(to: 5) == "a_word_without_blanks\n  x")

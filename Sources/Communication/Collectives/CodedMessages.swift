@@ -160,9 +160,6 @@ public class CodedMessages {
             capacity: (0..<sites.count).reduce(0) { max($0, sites.codec(of: $1).maximumEncodedBytes) })
     }
 
-    @available(*, deprecated, message: "a run counts these bytes when the messages are created")
-    public var memoryBytes: Int { 0 }
-
     /// The size of a site's message in bytes.
     ///
     /// If the size varies, this is the mean of all messages that this rank has sent and received. Before the first

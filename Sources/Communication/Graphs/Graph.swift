@@ -135,7 +135,6 @@ extension Graph {
 public struct GraphChoice: Sendable, CustomStringConvertible {
     public let type: any Graph.Type
     private let value: SettingValue
-    public var settings: String { String(description.dropFirst(facts.name.count + 1)) }
 
     /// The graphs of this library.
     public static let builtIn: [any Graph.Type] = [
@@ -170,7 +169,6 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
         self.value = value
     }
 
-    public var facts: GraphFacts { type.facts }
     public var description: String { value.text }
 
     /// Makes the graph for N workers.
@@ -253,12 +251,6 @@ public enum Connections {
             }
         }
         return ports[sending]
-    }
-
-    /// The neighbours of each rank in the order of their slots.
-    @available(*, deprecated, message: "use slots, which also says when a rank sends nothing")
-    public static func byColour(_ neighbours: [[Int]]) -> [[Int]] {
-        slots(neighbours).map { $0.compactMap(\.self) }
     }
 
     /// The indices of `sources`, in the order in which `rank` receives from them. `slots` returns a source's target in

@@ -106,7 +106,7 @@ extension DataPreparation {
                     ?? .dense(columns: model.columns, inFile: reading.table?.columns, label: model.labelName),
                 labels: LabelMap(
                     loss: network.loss == .softmax ? .softmax : .squared, classes: model.classNames, positive: positive,
-                    joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.formerlyJoined(positive)),
+                    joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.joinsLabels(positive)),
                 scales: Scales(
                     scaling: notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind, inputs: model.standardisation,
                     targets: model.targetStandardisation),
@@ -159,5 +159,14 @@ extension DataPreparation {
         model.notes[TrainingHistory.key] = history?.json
         model.notes[ReadingRules.key] = reading.json
         return model
+    }
+}
+
+extension DenseModel {
+    /// Whether the model merged several labels into one class, for a file that lacks the key `joins-labels`. The
+    /// positive labels show it, or a first class named "not X".
+    fileprivate func joinsLabels(_ positive: [String]?) -> Bool {
+        guard let positive, classNames.count == 2 else { return false }
+        return positive.count > 1 || classNames[0] == "not \(classNames[1])"
     }
 }

@@ -55,15 +55,10 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
     -> Job.Additions
 {
     let size = unsafe UnsafeRawPointer(try checked(pointer, "additions")).load(as: UInt.self)
-    // Programs that were compiled with an earlier header pass a shorter struct, which ends just before the field
-    // `details` or `model_folder`.
-    let layout = unsafe MemoryLayout<relaxed_additions>.self
-    let sizes = unsafe [layout.size, layout.offset(of: \.details)!, layout.offset(of: \.model_folder)!]
-    guard sizes.contains(where: { $0 == size }) else {
+    guard unsafe size == MemoryLayout<relaxed_additions>.size else {
         throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_additions)")
     }
-    var given = unsafe relaxed_additions()
-    unsafe withUnsafeMutableBytes(of: &given) { unsafe $0.baseAddress!.copyMemory(from: pointer, byteCount: Int(size)) }
+    let given = unsafe pointer.pointee
     if unsafe problem == nil && (given.owners != nil || given.drops_last != 0 || given.reports_points != 0) {
         throw InputError(at: "owners, drops_last and reports_points", "need a problem")
     }

@@ -7,10 +7,8 @@ public final class DataSection: OptionSection {
 
     /// Verbs that evaluate test rows. `theory` uses only the training rows.
     private static let tested: Set<Verb> = .problems.subtracting([.theory]).union([.survey])
-    private static let untested: [Verb: String] = [.theory: "does not use test rows"]
 
-    public let test = file(
-        .test, "Test rows, for measuring loss and accuracy.", tested, OptionTraits(refusals: untested))
+    public let test = file(.test, "Test rows, for measuring loss and accuracy.", tested)
 
     public let log = file(
         .log, "Train nothing, and read the updates or delays that another program has logged in this file.",
@@ -116,11 +114,11 @@ public final class DataSection: OptionSection {
     public let testLabel = text(
         .testLabel, "where", "Where the labels of the --test rows are. Default for CSV and NPZ: as in --label.",
         tested,
-        OptionTraits(rare: true, refusals: untested), example: "1")
+        OptionTraits(rare: true), example: "1")
 
     public let testArray = text(
         .testArray, "name", "The array of the --test file that has the rows. Default: as in --array.", tested,
-        OptionTraits(rare: true, refusals: untested), example: "x")
+        OptionTraits(rare: true), example: "x")
 
     public let standardise = choice(
         .standardise, "which", ["by-kind", "log", "all", "none"],
@@ -128,7 +126,7 @@ public final class DataSection: OptionSection {
         How to scale columns: by-kind (measurements to mean 0 and standard deviation 1, pixels to 0...1), log (heavy \
         tails get a logarithm first), all (categories, too) or none. Default: by-kind; log for sparse tables with \
         classes; for LIBSVM none, unless train chooses the algorithm and step size.
-        """, .problems, OptionTraits(rare: true, otherNames: ["standardize"], soughtAs: ["normalize", "scale"]))
+        """, .problems, OptionTraits(rare: true, soughtAs: ["standardize", "normalize", "scale"]))
 
     public var rules: [OptionRule] {
         [

@@ -31,13 +31,9 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
     let ownHelp: [Verb: String]
     /// The verbs that accept the option.
     public let verbs: Set<Verb>
-    /// Verbs that accepted the option in earlier versions and now refuse it, each with the reason.
-    public let refusals: [Verb: String]
     /// The verbs whose help shows the option only with `--help-hidden`.
     public let rareVerbs: Set<Verb>
-    /// Other accepted names, such as old ones. The help does not show them.
-    public let otherNames: [String]
-    /// Names of similar options in other programs. If a user types one, the error suggests this option.
+    /// Other names that users may try, such as those of other programs. If a user types one, the error suggests this option.
     public let soughtAs: [String]
     /// All accepted values; empty if the option does not have a fixed list of them.
     public let choices: [String]
@@ -55,8 +51,6 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
     public var setting: Setting { Setting(name) }
     public var isFlag: Bool { valueName == nil }
     public var description: String { name.count == 1 ? "-\(name)" : "--\(name)" }
-    /// Whether the verb accepts the option, or refuses it with a specific reason (see `refusals`).
-    public func isKnown(to verb: Verb) -> Bool { verbs.contains(verb) || refusals[verb] != nil }
 }
 
 /// Properties that most options leave at their defaults.
@@ -65,9 +59,7 @@ struct OptionTraits {
     var rare = false
     /// The verbs whose short help hides the option. Ignored if `rare` is true.
     var rareVerbs: Set<Verb> = []
-    var otherNames: [String] = []
     var soughtAs: [String] = []
-    var refusals: [Verb: String] = [:]
     var separator: String?
     /// Replacement help texts for verbs in which the option means something else or has another default.
     var help: [Verb: String] = [:]
@@ -81,9 +73,7 @@ private func declared<Value: Sendable>(
     DeclaredOption(
         facts: OptionFacts(
             name: name.name, valueName: valueName, help: help, ownHelp: traits.help, verbs: verbs,
-            refusals: traits.refusals,
-            rareVerbs: traits.rare ? verbs : traits.rareVerbs, otherNames: traits.otherNames, soughtAs: traits.soughtAs,
-            choices: choices,
+            rareVerbs: traits.rare ? verbs : traits.rareVerbs, soughtAs: traits.soughtAs, choices: choices,
             example: example, separator: traits.separator, takesHyphens: takesHyphens), read: read)
 }
 

@@ -42,14 +42,11 @@ public enum Options {
     public static let all: [AnyOption] = sections.flatMap(\.options)
     public static let rules: [OptionRule] = sections.flatMap(\.rules)
 
-    /// The option with this name, or with this name as one of `otherNames`.
+    /// The option with this name.
     public static func named(_ name: String) -> OptionFacts? { places[name].map { all[$0].facts } }
 
-    /// Maps each name of an option to the option's index in `all`.
-    fileprivate static let places = Dictionary(
-        all.enumerated().flatMap { place, option in ([option.facts.name] + option.facts.otherNames).map { ($0, place) }
-        }
-    ) { first, _ in first }
+    /// Maps the name of each option to its index in `all`.
+    fileprivate static let places = Dictionary(uniqueKeysWithValues: zip(all.map(\.facts.name), all.indices))
 }
 
 /// An option without the type of its value.
@@ -76,8 +73,8 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
     /// A command line without options.
     public init() {}
 
-    /// Parses the values of options. `texts` maps each option's name, or one of its `otherNames`, to the text of its
-    /// value. The text of a flag is empty.
+    /// Parses the values of options. `texts` maps each option's name to the text of its value. The text of a flag is
+    /// empty.
     ///
     /// Throws for an invalid value, and for options that cannot be combined.
     public init(_ texts: [String: String], for verb: Verb) throws(InputError) {
@@ -85,14 +82,9 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
         for place in Set(texts.keys.compactMap { Options.places[$0] }).sorted() {
             let option = Options.all[place]
             let facts = option.facts
-            let typed = ([facts.name] + facts.otherNames).filter { texts[$0] != nil }
-            guard let name = typed.first, let text = texts[name] else { continue }
-            if typed.count > 1 {
-                throw InputError(at: "--\(typed[1])", "is another name for \(facts), which is also given")
-            }
-            if let refusal = facts.refusals[verb] { throw InputError(at: "\(facts):", "\(verb.rawValue) \(refusal)") }
+            guard let text = texts[facts.name] else { continue }
             self.texts[facts.name] = text
-            values[facts.name] = try option.read(text, name.count == 1 ? "-\(name)" : "--\(name)")
+            values[facts.name] = try option.read(text, facts.description)
         }
         try Options.clock.refuseNetworkForHogwild(self, for: verb)
         for rule in Options.rules { try rule.check(self, for: verb) }

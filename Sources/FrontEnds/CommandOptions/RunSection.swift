@@ -54,7 +54,7 @@ public final class RunSection: OptionSection {
             .benchCodecs, .survey,
         ]),
         OptionTraits(
-            otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
+            soughtAs: ["threads", "jobs", "np", "num-workers", "processes", "cores"],
             help: [
                 .train: "N, the number of workers, or all for one per core. Default: chosen for the job.",
                 .machine: onePerCore, .survey: "The largest number of workers. Default: one per core.",
@@ -114,7 +114,7 @@ public final class RunSection: OptionSection {
         for train, otherwise auto.
         """, .training,
         OptionTraits(
-            otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"],
+            soughtAs: ["lr", "learning-rate", "gamma", "eta", "step"],
             help: [
                 .train: gamma + "pilot.",
                 .staleness: gamma + "the best for each algorithm and N, falling to 0.",
@@ -262,7 +262,7 @@ public final class RunSection: OptionSection {
 
     public let warmUp = number(
         .warmUp, "epochs", "Increase the step size linearly from 0 during this many epochs.", .training,
-        OptionTraits(rare: true, otherNames: ["warmup"]), expected: "a number of at least 0"
+        OptionTraits(rare: true, soughtAs: ["warmup"]), expected: "a number of at least 0"
     ) { $0 >= 0 }
 
     public let warmUpSteps = count(

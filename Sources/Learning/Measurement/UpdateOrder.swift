@@ -51,11 +51,6 @@ public final class UpdateOrder {
         steady = SteadyOrder(workers: workers)
     }
 
-    @available(*, deprecated, message: "runs count the memory that they lay out")
-    public static func memoryBytes(workers: Int, updates: Int) -> Int {
-        8 * workers * workers + 5 * min(updates, 4 * history + partLength)
-    }
-
     /// Row i, column j: updates by rank j between the reads and the updates of rank i.
     public var delayedBy: [[UInt64]] {
         var delays = delays

@@ -21,9 +21,6 @@ public import Platform
     @usableFromInline let cells: UnsafeMutablePointer<UInt64>
     @usableFromInline let capacity: UInt64
 
-    @available(*, deprecated, message: "runs count the memory that they lay out")
-    public static func memoryBytes(updates: Int) -> Int { PageBuffer<UInt64>.byteCount(of: updates + 1) }
-
     /// Room for `capacity` updates. Only used entries take memory.
     public init(capacity: Int) throws(InputError) {
         self.capacity = UInt64(capacity)

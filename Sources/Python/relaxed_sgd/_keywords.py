@@ -93,12 +93,11 @@ def keyword_of(name: str) -> str:
 
 @functools.cache
 def declared(verb: str) -> dict[str, Option]:
-    """The options of a verb, by each of their keywords."""
+    """The options of a verb, by their keywords."""
     return {
-        keyword_of(name): option
+        keyword_of(option["name"]): option
         for option in description()["options"]
         if verb in option["help"]
-        for name in [option["name"], *option["otherNames"]]
     }
 
 

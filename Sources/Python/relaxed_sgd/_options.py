@@ -24,17 +24,12 @@ class Text:
 def words(verb: str, values: Mapping[str, object]) -> list[str]:
     """The options for these keywords. None stands for the default."""
     result: list[str] = []
-    given: dict[str, str] = {}
     for keyword, value in values.items():
         option = declared(verb).get(keyword)
         if option is None:
             raise ValueError(unknown(keyword, verb))
         if value is None:
             continue
-        if given.setdefault(option["name"], keyword) != keyword:
-            raise ValueError(
-                f"{keyword} cannot be combined with {given[option['name']]}, its other name"
-            )
         result += _words_of(option, keyword, value)
     return result
 

@@ -221,7 +221,6 @@ def _run_study(
         repeated = {**given, "clock": options.get("clock")}
         if verb == "staleness":
             # A check must begin with the run itself, not with a run that it is compared with.
-            repeated.pop("pairs", None)
             repeated.update(repeats=0, budget=None)
         trials = Trials(problem, code, repeated, words)
         study.checker = Checker(trials, is_enabled=study.checks_code)

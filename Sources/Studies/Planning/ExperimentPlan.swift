@@ -250,8 +250,6 @@ extension PreparedRun {
     fileprivate func recording(_ options: [String: String], of request: VariantRequest) -> PreparedRun {
         var run = self
         var texts = options
-        // Records keep the name under which this option was released.
-        if let repeats = texts.removeValue(forKey: "repeats") { texts["pairs"] = repeats }
         if request.hasOtherVariants {
             // If the algorithm was chosen automatically, leave it out. Naming it would change the batch size.
             texts[Setting.algorithm.name] =

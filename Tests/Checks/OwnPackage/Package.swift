@@ -1,5 +1,5 @@
 // swift-tools-version: 6.3
-// Tests the Swift example and the released names as another package sees them. `Sources` is a link to the example.
+// Tests the Swift example as another package sees it. `Sources` is a link to the example.
 import PackageDescription
 
 let strict: [SwiftSetting] = [.treatAllWarnings(as: .error), .enableUpcomingFeature("MemberImportVisibility")]
@@ -11,8 +11,4 @@ let package = Package(
         .executableTarget(
             name: "Own", dependencies: [.product(name: "RelaxedSGD", package: "RelaxedSGD")], swiftSettings: strict),
         .testTarget(name: "OwnTests", dependencies: ["Own"], swiftSettings: strict),
-        // Uses deprecated names on purpose.
-        .testTarget(
-            name: "FormerTests", dependencies: [.product(name: "RelaxedSGD", package: "RelaxedSGD")],
-            swiftSettings: strict + [.treatWarning("DeprecatedDeclaration", as: .warning)]),
     ])

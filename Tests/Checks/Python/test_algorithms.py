@@ -84,7 +84,7 @@ def test_staleness_is_exact_in_virtual_time(data):
         workers=[1, 4, 128],
         epochs=8,
         step_size=0.001,
-        pairs=0,
+        repeats=0,
         latency=0,
         bandwidth="100000Gbps",
         **VIRTUAL,

@@ -81,7 +81,7 @@ def test_staleness_is_measured_on_a_table(own, tmp_path):
     rows = "".join(f"{k % 17};{3 * (k % 17) + k % 2 / 2}\n" for k in range(5000))
     (tmp_path / "my table.csv").write_text("area;sale price\n" + rows)
     words = ["my table.csv", "sale price"] if own else []
-    words += ["--epochs", "2", "--workers", "1,2", "--pairs", "0"]
+    words += ["--epochs", "2", "--workers", "1,2", "--repeats", "0"]
     subprocess.run([EXAMPLES / "staleness.sh", *words], cwd=tmp_path, check=True)
     runs = json.loads((tmp_path / "staleness.json").read_text())["runs"]
     alone = [run for run in runs if run["settings"]["workers"] == 1]

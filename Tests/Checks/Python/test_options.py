@@ -15,7 +15,7 @@ LOGISTIC = Logistic()
     ("keywords", "expected"),
     [
         ({"step_size": 0.1, "epochs": None}, ["--step-size=0.1"]),
-        ({"lr": np.float32(0.1)}, ["--step-size=0.1"]),
+        ({"step_size": np.float32(0.1)}, ["--step-size=0.1"]),
         ({"nesterov": True, "allow_bias": False}, ["--nesterov"]),
         ({"intercept": False}, ["--no-intercept"]),
         ({"header": False}, ["--header=no"]),
@@ -81,7 +81,7 @@ def test_tuning_finds_the_step_size_of_a_quadratic():
         ({"num_workers": 1}, r"^num_workers: .*did you mean workers\?"),
         ({"period": 4}, r'^period: .*algorithm="NAME:period=VALUE"'),
         ({"log": "file"}, "^log: .*it is for staleness"),
-        ({"lr": 1}, "^lr cannot be combined with step_size"),
+        ({"lr": 1}, "^lr: .*did you mean step_size"),
         ({"step_size": -1}, '^step_size: found "-1"'),
         ({"step_size": "--batch-size"}, '^step_size: found "--batch-size"'),
         ({"step_size": []}, "^step_size: found an empty list"),

@@ -136,7 +136,7 @@ import Testing
         let runs = try workspace.runs("train --epochs 3 @plan")
         #expect(runs.map { $0.text("settings.stepSize") } == ["0.1", "0.2"] && runs[0]["train.rows"] == 32)
         #expect(runs[0]["settings.epochs"] == 1 && runs[0]["exchange.errorFeedback"] == true)
-        let changed = try workspace.runs("train @plan data --lr 0.3 --codec ternary --sweep epochs=1,2")
+        let changed = try workspace.runs("train @plan data --step-size 0.3 --codec ternary --sweep epochs=1,2")
         #expect(changed.map { $0.text("settings.stepSize") } == ["0.3", "0.3"] && changed[1]["settings.epochs"] == 2)
         #expect(changed[0]["train.rows"] == 64 && changed[0].text("settings.options.codec") == "ternary")
     }

@@ -49,7 +49,8 @@ import Testing
     @Test func `options for one algorithm reach only that one, and a codec keeps its settings`() throws {
         let runs = try workspace.runs(
             "train \(virtual) --workers 2 --step-size 0.5 --algorithm "
-                + "model-aggregation:codec=sign,csgd:codec=qsgd:levels=4,bucket=8,lr=0.1,error-feedback=yes,dsgd")
+                + "model-aggregation:codec=sign,csgd:codec=qsgd:levels=4,bucket=8,step-size=0.1,error-feedback=yes,dsgd"
+        )
         #expect(runs.map { $0.text("settings.algorithm") } == ["model-aggregation", "csgd", "dsgd"])
         #expect(runs.map { $0.text("settings.stepSize") } == ["0.5", "0.1", "0.5"])
         #expect(runs.map { $0.text("exchange.codec").prefix(4) } == ["sign", "qsgd", "-"])
@@ -123,7 +124,7 @@ import Testing
         ("--sweep epochs=1,1", "1 twice"), ("--sweep epochs=1,,2", "separated by commas"),
         ("--sweep epochs=1,x", "--epochs: found \"x\""), ("--batch-size 1,024", "\"1,024\""),
         ("--sweep epochs=1,2 --epochs 3", "cannot be combined with --epochs"),
-        ("--sweep lr=1,2 --step-size 3,4", "is given twice"), ("--sweep seed=1,2", "--seeds takes a list"),
+        ("--sweep step-size=1,2 --step-size 3,4", "is given twice"), ("--sweep seed=1,2", "--seeds takes a list"),
         ("--algorithm sgd --batch-size 1,2", "changes no run"), ("--sweep no-intercept=yes,1", "yes or no"),
         ("--algorithm sgd:codec=sign,csgd", "--codec cannot be combined with --algorithm sgd"),
         ("--algorithm sgd:epochs=1,epochs=2", "each once"), ("--algorithm sgd:json=x", "setting json"),

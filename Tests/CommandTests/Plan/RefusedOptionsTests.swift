@@ -61,7 +61,7 @@ struct RefusedOptionsTests {
     @Test func `an option of another verb is refused with the verbs that have it`() {
         for verb in Verb.allCases {
             let words = verb.rawValue.split(separator: " ").map(String.init)
-            for option in Options.all.map(\.facts) where !option.isKnown(to: verb) {
+            for option in Options.all.map(\.facts) where !option.verbs.contains(verb) {
                 let line = UnknownOption("Unknown option '\(option)'", in: words)?.answer ?? ""
                 #expect(line.contains("'\(option)'"), "\(verb) \(option): \(line)")
             }

@@ -75,10 +75,6 @@ import Testing
         #expect(rows.count == 2 && rows.allSatisfy { $0 < 3_000 }, "\(rows)")
     }
 
-    @Test(arguments: ["--repeats", "--pairs"]) func `the repeats keep their former name`(option: String) throws {
-        #expect(try (workspace.runs("\(study) --epochs 1 \(option) 2")[1].json["pairs"] as? [Any])?.count == 2)
-    }
-
     @Test(arguments: [(4_000_000, true), (1_000, false)])
     func `a note gives the memory of control runs that need far more than training`(features: Int, isSaid: Bool) throws
     {

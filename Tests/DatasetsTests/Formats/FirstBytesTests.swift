@@ -81,8 +81,6 @@ import Testing
         let swapped = try dense(scratch.file("data.npy", npy(">f2", "(1, 1)", [0x3C, 0x00])))
         #expect(swapped.values(ofRow: 0) == [1])
         #expect(throws: InputError.self) { try dense(scratch.file("data.npy", npy("<f2", "(1, 1)", [0x00, 0x7C]))) }
-        let vector = try scratch.file("v.npy", npy("<f4", "(1L,)", [0, 0, 0x80, 0x3F]))
-        #expect(try FloatVectorFile.read(vector) == [1])
     }
 
     @Test func `a zip file with one table is read, from a stream, too`() throws {

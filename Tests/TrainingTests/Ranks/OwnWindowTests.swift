@@ -15,7 +15,7 @@ private struct CollectedGradients: MessageAlgorithm {
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) { plan = run }
 
-    var lead: UInt64? { nil }
+    var stopLatency: UInt64? { nil }
     var exchange: ExchangeShape {
         var shape = ExchangeShape()
         shape.isAsynchronous = true

@@ -23,7 +23,7 @@ private struct ThirdStep: MessageAlgorithm {
     }
 
     func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
-    var lead: UInt64? { 3 }
+    var stopLatency: UInt64? { 3 }
     var exchange: ExchangeShape {
         var shape = plan.shape(of: collective)
         shape.period = 3

@@ -48,7 +48,7 @@ const char *relaxed_last_error(void);
 int relaxed_command(int argc, const char *const *argv);
 
 /// Describes the library as JSON: `version`, and the `options` of train, staleness and report. Each option has `name`,
-/// `otherNames`, `soughtAs` (its names in other programs), `section`, `value` (a placeholder such as "file"; null for a
+/// `soughtAs` (its names in other programs), `section`, `value` (a placeholder such as "file"; null for a
 /// flag), `choices`, `repeats` (whether it may be given several times), `forOwnProblem` (whether a `relaxed_problem` can
 /// use it) and `help` (a text for each verb that accepts it). `algorithms` has the settings of each built-in algorithm,
 /// and `codecs` and `optimizers` have names.

@@ -66,7 +66,7 @@ struct ComparedDistances {
         if axes.contains(where: { $0.option?.name == placement.name }) {
             throw InputError(at: place, "cannot be combined with \(Options.run.sweep) \(placement.name)")
         }
-        var lists = texts.filter { workers.allNames.contains($0.key) }
+        var lists = texts.filter { $0.key == workers.name }
         if let axis = axes.first(where: { $0.option?.name == workers.name }) {
             lists = [workers.name: axis.values.joined(separator: ",")]
         }

@@ -103,7 +103,7 @@ struct OptionGrid {
 
     /// The number of runs per variant: the number of seeds, times the number of worker counts for `staleness`.
     private func repeats(_ texts: [String: String]) throws(InputError) -> Int {
-        let names = [Options.run.seed.facts, Options.run.seeds.facts, Options.run.workers.facts].flatMap(\.allNames)
+        let names = [Options.run.seed.facts, Options.run.seeds.facts, Options.run.workers.facts].map(\.name)
         let given = try GivenOptions(texts.filter { names.contains($0.key) }, for: verb)
         return try given.seedList().count * (verb == .staleness ? given.workerCounts()?.count ?? 1 : 1)
     }
@@ -115,7 +115,7 @@ struct OptionGrid {
         let name = Self.name(of: axis)
         let place = "\(Options.run.sweep) \(name)"
         if swept.count(where: { $0 == name }) > 1 { throw InputError(at: place, "is given twice") }
-        for case .option(let option) in targets where option.allNames.contains(where: { texts[$0] != nil }) {
+        for case .option(let option) in targets where texts[option.name] != nil {
             throw InputError(at: place, "cannot be combined with \(option)")
         }
         guard targets.isEmpty else { return }
@@ -180,7 +180,7 @@ struct OptionGrid {
     private static func set(_ option: OptionFacts, to value: String, in texts: inout [String: String])
         throws(InputError)
     {
-        for name in option.allNames { texts[name] = nil }
+        texts[option.name] = nil
         if !option.isFlag {
             texts[option.name] = value
         } else if value == "yes" {

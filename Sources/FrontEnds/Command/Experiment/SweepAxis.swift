@@ -55,29 +55,27 @@ struct SweepAxis {
             separator: "\n", omittingEmptySubsequences: false) ?? []
         {
             let axis = try SweepAxis(parsing: String(text))
-            if axis.option?.name == workers.name && workers.allNames.allSatisfy({ texts[$0] == nil }) {
+            if axis.option?.name == workers.name && texts[workers.name] == nil {
                 texts[workers.name] = axis.values.joined(separator: ",")
             } else {
                 axes.append(axis)
             }
         }
         for option in listed {
-            guard let name = option.allNames.first(where: { texts[$0] != nil }), var list = texts[name] else {
-                continue
-            }
+            guard var list = texts[option.name] else { continue }
             if option.name == workers.name {
                 // A list of worker counts is a sweep only for `train`. `staleness` iterates over the counts itself,
                 // because the defaults of its runs depend on the largest count.
                 guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else {
                     continue
                 }
-                let counts = try GivenOptions([name: list], for: verb).workerCounts() ?? []
+                let counts = try GivenOptions([option.name: list], for: verb).workerCounts() ?? []
                 list = counts.map { "\($0)" }.joined(separator: ",")
             } else if !list.contains(",") {
                 continue
             }
-            texts[name] = nil
-            axes.append(try SweepAxis("\(option)", list: list, at: "--\(name)"))
+            texts[option.name] = nil
+            axes.append(try SweepAxis("\(option)", list: list, at: "\(option)"))
         }
         return axes
     }
@@ -87,8 +85,6 @@ struct SweepAxis {
 }
 
 extension OptionFacts {
-    var allNames: [String] { [name] + otherNames }
-
     /// Whether the runs of one command may differ in this option.
     func canVary(in verb: Verb) -> Bool {
         let run = Options.run

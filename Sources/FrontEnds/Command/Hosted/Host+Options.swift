@@ -29,8 +29,7 @@ extension Host {
                 let help = verbs.filter(option.verbs.contains).map { ($0.rawValue, option.help(for: $0)) }
                 if help.isEmpty || forCommand.contains(where: { $0.name == option.name }) { return nil }
                 return [
-                    "name": option.name, "otherNames": option.otherNames, "soughtAs": option.soughtAs,
-                    "section": section.title,
+                    "name": option.name, "soughtAs": option.soughtAs, "section": section.title,
                     "value": .some(option.valueName), "choices": option.choices, "repeats": option.separator != nil,
                     "forOwnProblem": !forBuiltInModels.contains(option.name),
                     "help": Dictionary(uniqueKeysWithValues: help),

@@ -72,8 +72,7 @@ package final class Host: Console {
         ownParts = parts
     }
 
-    /// Whether the results include a run that was cancelled. Hosts that use the older interface, without parts, expect
-    /// only finished runs.
+    /// Whether the results include a run that was cancelled. Only `relaxed_job_start_with` promises that.
     var keepsAbandonedRun: Bool { ownParts != nil }
 
     var spansProcesses: Bool { Processes.isAsked(by: Array(commandLine.dropFirst())) }

@@ -60,7 +60,8 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
         let container = try decoder.container(keyedBy: StringKey.self)
         /// The text of each given option by its name; empty for flags.
         var texts: [String: String] = [:]
-        for (name, facts) in Self.names {
+        for facts in Self.options {
+            let name = facts.name
             let key = StringKey(stringValue: name)
             if facts.isFlag {
                 if try container.decode(Flag<Bool>.self, forKey: key).wrappedValue { texts[name] = "" }
@@ -88,35 +89,19 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
     }
 
     var customMirror: Mirror {
-        Mirror(
-            self,
-            children: Self.names.map { name, facts -> (label: String?, value: Any) in
-                (name, Self.argument(name, facts))
-            })
+        Mirror(self, children: Self.options.map { facts -> Mirror.Child in (facts.name, Self.argument(facts)) })
     }
 
-    /// The option names that are shown to ArgumentParser. The first attempt of `parsed` shows only the typed ones.
-    private static var names: [(name: String, facts: OptionFacts)] {
-        guard let typed = typedNames.get() else { return allNames }
-        return allNames.filter { typed.contains($0.name) }
+    /// The options that are shown to ArgumentParser. The first attempt of `parsed` shows only the typed ones.
+    private static var options: [OptionFacts] {
+        let typed = typedNames.get()
+        return Options.all.map(\.facts).filter { $0.verbs.contains(Command.verb) && typed?.contains($0.name) != false }
     }
 
-    /// All accepted names, each with its option.
-    private static var allNames: [(name: String, facts: OptionFacts)] {
-        acceptedNames.withLock { known in
-            if let names = known[Command.verb] { return names }
-            let names = Options.all.map(\.facts).filter { $0.isKnown(to: Command.verb) }.flatMap { facts in
-                ([facts.name] + facts.otherNames).map { (name: $0, facts: facts) }
-            }
-            known[Command.verb] = names
-            return names
-        }
-    }
-
-    private static func argument(_ name: String, _ facts: OptionFacts) -> Any {
-        let isShown = name == facts.name && facts.verbs.contains(Command.verb)
+    private static func argument(_ facts: OptionFacts) -> Any {
+        let name = facts.name
         let isRare = facts.rareVerbs.contains(Command.verb) && !writesCompletions
-        let visibility: ArgumentVisibility = if !isShown { .private } else if isRare { .hidden } else { .default }
+        let visibility: ArgumentVisibility = isRare ? .hidden : .default
         let help = ArgumentHelp(facts.help(for: Command.verb), valueName: facts.valueName, visibility: visibility)
         let names: NameSpecification =
             name.count == 1 ? .customShort(Character(name)) : .customLong(name)
@@ -146,8 +131,6 @@ private var writesCompletions: Bool {
     console.commandLine.dropFirst().first?.hasPrefix("--generate-completion") == true
 }
 
-/// The values of `VerbArguments.allNames`, stored because ArgumentParser asks for them dozens of times.
-private let acceptedNames = Locked<[Verb: [(name: String, facts: OptionFacts)]]>([:])
 
 extension OptionFacts {
     /// The completions for the option: the accepted values, file names, or names such as those of algorithms.

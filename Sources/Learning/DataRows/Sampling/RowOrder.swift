@@ -189,11 +189,6 @@ public struct Partition: Sendable, Equatable {
         unsafe startPointer = buffer.pointer
     }
 
-    @available(*, deprecated, message: "runs count the memory that they lay out")
-    public static func memoryBytes(_ order: RowOrder, rowCount: Int, workers: Int) -> Int {
-        4 * (rowCount / order.rowsPerBlock / workers + 1)
-    }
-
     /// The first row of each block, in the order of the epoch that was prepared last.
     @inlinable public var starts: UnsafePointer<UInt32> { unsafe UnsafePointer(startPointer) }
 

@@ -35,9 +35,6 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// later than necessary.
     var stopLatency: UInt64? { get }
 
-    /// The former name of `stopLatency`. The default of `stopLatency` calls it, so that older algorithms keep working.
-    var lead: UInt64? { get }
-
     /// Whether the server alone decides when the run ends. Default: false.
     ///
     /// This is for algorithms in which each worker waits for the server in every step, but the server does not wait for
@@ -68,9 +65,6 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
 
     /// Floats of server state next to the window of the parameters: see `Window.serverState`. Default: 0.
     var serverStateCount: Int { get }
-
-    /// The former name of `serverStateCount`, whose default calls it.
-    var floatsAside: Int { get }
 
     /// Extra windows that the run opens for the algorithm, filled with zeros. Default: none.
     ///
@@ -120,15 +114,13 @@ extension MessageAlgorithm {
     public func partitions(rank: Int, of ranks: Int, workers: Int) -> [Int] {
         rank < workers ? Array(stride(from: rank, to: workers, by: min(ranks, workers))) : []
     }
-    public var stopLatency: UInt64? { lead }
-    public var lead: UInt64? { 1 }
+    public var stopLatency: UInt64? { 1 }
     public var serverEnds: Bool { false }
     public var countsOwnSteps: Bool { false }
     public var exchange: ExchangeShape { ExchangeShape() }
     public func chunks(parameters: Int) -> [ModelChunk] { [ModelChunk(server: 0, range: 0..<parameters)] }
     public func memoryBytes(rank: Int) -> Int { 0 }
-    public var serverStateCount: Int { floatsAside }
-    public var floatsAside: Int { 0 }
+    public var serverStateCount: Int { 0 }
     public var ownWindows: [OwnWindow] { [] }
     public var gradientsPerUpdate: Int { 1 }
     public var largestStaleness: Int? { nil }

@@ -30,19 +30,15 @@ public protocol StatefulAlgorithm: MessageAlgorithm {
 }
 
 extension StatefulAlgorithm {
-    public func prepare(_ worker: RankWorker) throws(InputError) { try keepState(in: worker) }
-    public func run(_ worker: RankWorker, over link: Communicator) throws { try runKept(worker, over: link) }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reportedFigures(of: workers) }
-
-    func keepState(in worker: RankWorker) throws(InputError) {
+    public func prepare(_ worker: RankWorker) throws(InputError) {
         worker.keptState = KeptState(self, try makeState(for: worker))
     }
 
-    func runKept(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
         try run(worker, &worker.keptState(of: Self.self).state, over: communicator)
     }
 
-    func reportedFigures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
         figures(
             from: workers.compactMap { worker in
                 let bytes = worker.keptState?.report ?? worker.reported.state

@@ -37,8 +37,6 @@ public struct TrainingResult: Sendable {
     public let timeline: Timeline?
     /// The final state of the optimizer, if it was requested.
     package internal(set) var optimizerState: OptimizerState? = nil
-    /// See `FormerTrainers.swift`.
-    var linearModel: LinearModel? = nil
 }
 
 /// Thrown if the host program stops answering. `result` has the model at that time, with the status `interrupted`.
@@ -291,7 +289,7 @@ public final class TrainingRun {
         }
         // If each process has its own file, no process knows all labels, so there is no constant baseline.
         if options.attached.files == nil, let loss = plan.run.capabilities.constantLoss?(false), loss.isFinite {
-            record.add(AlgorithmFigure("constantLoss", loss))
+            record.constantLoss = loss
         }
         record.estimatedMemoryBytes = estimatedMemoryBytes
         return TrainingResult(

@@ -100,7 +100,7 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
         if isinstance(value, types.ModuleType) and self._is_copied(value.__name__):
             state = {k: v for k, v in vars(value).items() if k not in _OF_INTERPRETER}
             return _itself, (self._module_of(vars(value)),), state
-        if name := patches.former_name(value):
+        if name := patches.original_name(value):
             # `load` applies the patches last, so the name still leads to this value.
             self.packages.add(name.partition(":")[0].partition(".")[0])
             return pkgutil.resolve_name, (name,)

@@ -65,7 +65,7 @@ def _home(value: Any) -> object:
     return vars(value).get("__module__") if issubclass(type(value), type) else None
 
 
-def former_name(value: object) -> str | None:
+def original_name(value: object) -> str | None:
     """The name of an installed function or class that a patch has replaced, or None."""
     if not callable(value) or is_own_code(value) or is_own_code(type(value)):
         return None

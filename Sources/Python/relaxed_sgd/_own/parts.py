@@ -79,7 +79,7 @@ class Parts:
             "algorithm": self._algorithm,
             "codec": self._codec,
             **dict.fromkeys(("optimizer", "outer_optimizer", "outer"), self._optimizer),
-            **dict.fromkeys(("step_size", "lr", "learning_rate"), self._schedule),
+            "step_size": self._schedule,
         }
         make = makers.get(str(keyword).replace("-", "_"))
         if make is None or value is None or isinstance(value, str):

@@ -68,7 +68,7 @@ def test_a_study_that_is_stopped_says_so(good_calls, tmp_path):
     problem = LOGISTIC.problem(gradient=gradient)
     with pytest.raises(KeyboardInterrupt):
         rs.staleness(
-            problem, algorithm="asgd", step_size=0.1, json=path, pairs=0, **RUNS
+            problem, algorithm="asgd", step_size=0.1, json=path, repeats=0, **RUNS
         )
     runs = json.loads(path.read_text())["runs"]
     assert len(runs) == 1 and "asgd at N = 4" in runs[0]["unfinished"]

@@ -40,7 +40,7 @@ def network(*middle, **keywords):
 
 
 def test_what_a_study_has_not_measured_is_nan():
-    runs = study(pairs=0)
+    runs = study(repeats=0)
     for frame in (runs.to_pandas(), runs.to_pandas(study=True)):
         assert np.isnan(frame[["sooner", "stalenessCostPercent"]].to_numpy()).all()
 
@@ -162,10 +162,10 @@ def test_the_extra_runs_change_no_result_of_the_run(changes):
     problem = network(nn.BatchNorm1d(8), nn.Dropout(0.2), buffers="average")
     options = {"step_size": 0.1, "batch_size": 16, **changes}
     results = []
-    for pairs in (0, 2):
+    for repeats in (0, 2):
         points = []
-        runs = study(problem, pairs=pairs, callback=points.append, **options)
-        assert len(runs[-1].record.get("pairs") or ()) == pairs
+        runs = study(problem, repeats=repeats, callback=points.append, **options)
+        assert len(runs[-1].record.get("pairs") or ()) == repeats
         buffers = problem._model_at(runs[-1].parameters, runs[-1]._snapshot).buffers()
         losses = [point["loss"] for point in points]
         results.append([*runs[-1].parameters, *losses, *map(str, buffers)])

@@ -44,7 +44,7 @@ def test_a_high_first_loss_does_not_make_the_target_easy(mean):
         gradient=lambda x, i: 2 * (a[i] @ x - b[i]) @ a[i] / len(i),
         loss=lambda x: np.mean((a @ x - b) ** 2),
     )
-    runs = study(problem, workers=[1, 2], epochs=4, pairs=1, budget=ALL_TIME)
+    runs = study(problem, workers=[1, 2], epochs=4, repeats=1, budget=ALL_TIME)
     assert runs.to_pandas(study=True)["targetLoss"][0] < b.var() / 4
 
 
@@ -103,7 +103,7 @@ def test_a_run_evaluates_its_model_only_a_few_times(algorithm):
         return LOGISTIC.loss(x)
 
     problem = LOGISTIC.problem(loss=loss)
-    study(problem, algorithm=algorithm, workers=[1, 4], step_size=0.1, pairs=0)
+    study(problem, algorithm=algorithm, workers=[1, 4], step_size=0.1, repeats=0)
     assert 2 * 3 <= len(calls) <= 2 * 6
 
 

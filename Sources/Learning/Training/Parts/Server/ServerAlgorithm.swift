@@ -32,10 +32,9 @@ extension AlgorithmFacts {
 }
 
 extension ServerAlgorithm {
-
     public func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + 1 }
-    /// Nil, because workers do not wait for each other. The default `stopLatency` returns this value.
-    public var lead: UInt64? { nil }
+    /// Nil, because workers do not wait for each other.
+    public var stopLatency: UInt64? { nil }
     public var exchange: ExchangeShape { shape() }
 
     /// The exchange in which workers pull the model and push gradients. The switch model predicts its time from

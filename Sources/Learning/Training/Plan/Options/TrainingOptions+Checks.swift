@@ -26,7 +26,6 @@ extension TrainingOptions {
         ) throws(InputError) {
             if !condition { throw InputError(at: setting, found: "\(found)", expected: expected) }
         }
-        if let refusal = former.commandLine.refusal { throw refusal }
         // The total number of evaluations or of visited rows must fit an Int, too.
         try require((1...1_000_000_000).contains(epochs), .epochs, epochs, "1 to 1000000000")
         try require((1...1_000_000_000).contains(rounds ?? 1), .rounds, rounds ?? 1, "1 to 1000000000")

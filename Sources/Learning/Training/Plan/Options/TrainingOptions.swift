@@ -98,8 +98,6 @@ public struct TrainingOptions: Sendable {
     public var faults = Faults.none
     package var derived = DerivedDefaults()
     package var attached = RunAttachments()
-    /// Options of earlier releases. See the folder `Deprecated`.
-    var former = FormerOptions()
 
     public init() {}
 
