@@ -100,6 +100,8 @@ public struct Timeline: Sendable {
     /// The beginning of the run in seconds. For a list of messages it is the time of the first one; for simulated
     /// programs it is 0.
     public private(set) var begin = 0.0
+    /// The time in seconds from which all times of the timeline count.
+    package var origin = 0.0
     private let runsPrograms: Bool
     /// The time in seconds when the last message had arrived; zero without messages.
     public private(set) var lastEnd = 0.0

@@ -8,8 +8,19 @@ extension Timeline {
         for (index, passage) in passages.enumerated() {
             json += (index == 0 ? "" : ",") + "\n    {\"from\": \(passage.from), \"to\": \(passage.to)"
             json += ", \"megabytes\": " + NumberText.exact(passage.megabytes) + ", \"at\": "
-            json += NumberText.exact(passage.at) + ", \"start\": " + NumberText.exact(passage.start)
-            json += ", \"end\": " + NumberText.exact(passage.end) + "}"
+            json += text(of: passage.at) + ", \"start\": " + text(of: passage.start)
+            json += ", \"end\": " + text(of: passage.end) + "}"
         }
+    }
+
+    /// `origin` plus `seconds`, with up to 15 decimal places. That can be more digits than a `Double` has.
+    private func text(of seconds: Double) -> String {
+        guard origin > 0, seconds < 1e15 else { return NumberText.exact(origin + seconds) }
+        let unit = 1_000_000_000_000_000
+        func places(_ time: Double) -> Int { Int(((time - time.rounded(.down)) * Double(unit)).rounded()) }
+        let (carry, fraction) = (places(origin) + places(seconds)).quotientAndRemainder(dividingBy: unit)
+        var digits = String(unit + fraction).dropFirst()
+        while digits.count > 1 && digits.last == "0" { digits.removeLast() }
+        return "\(Int(origin) + Int(seconds) + carry).\(digits)"
     }
 }

@@ -159,11 +159,14 @@ struct SimulateCommand: VerbCommand {
     }
 
     private func simulate(events path: String, over cost: NetworkCost, _ output: OutputPlan) throws {
-        let postings = try EventFile.read(path).compressed(by: compression)
+        var postings = try EventFile.read(path).compressed(by: compression)
+        let origin = postings.origin
+        if origin > 0 { postings = postings.counted(from: origin) }
         try requireMemory(messages: postings.count)
         let ranks = postings.rankCount
-        let timeline = Timeline(of: postings, ranks: ranks, cost: cost)
-        let title = Quantity.plural(postings.count, "event")
+        var timeline = Timeline(of: postings, ranks: ranks, cost: cost)
+        timeline.origin = origin
+        let title = Quantity.plural(postings.count, "event") + (origin > 0 ? ", times since \(origin) s" : "")
         try drawMachines(of: timeline, title: title, workers: ranks)
         try write(timeline, [:], nil, output, title: title, isKept: true) { "rank \($0)" }
     }
