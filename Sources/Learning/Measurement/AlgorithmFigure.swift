@@ -1,5 +1,7 @@
 // Defines the named values that algorithms add to a run record.
 
+internal import Platform
+
 /// A named value that only one algorithm reports. Records and tables show it without knowing the algorithm.
 public struct AlgorithmFigure: Sendable {
     /// The JSON objects of a record in which such a value can be stored.
@@ -87,19 +89,19 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public init() {}
     package init(_ all: [AlgorithmFigure]) { self.all = all }
     public init(from decoder: any Decoder) throws {
-        try self.init(decoder.container(keyedBy: FigureKey.self), except: [])
+        try self.init(decoder.container(keyedBy: StringKey.self), except: [])
     }
 
     /// Only the algorithm knows the types of its figures, so they stay untyped until the subscript reads them.
-    init(_ object: KeyedDecodingContainer<FigureKey>, except known: Set<String>) throws {
+    init(_ object: KeyedDecodingContainer<StringKey>, except known: Set<String>) throws {
         all = try Set(object.allKeys.map(\.stringValue)).subtracting(known).sorted().map {
-            AlgorithmFigure($0, try object.decode(UntypedValue.self, forKey: FigureKey(stringValue: $0)))
+            AlgorithmFigure($0, try object.decode(UntypedValue.self, forKey: StringKey(stringValue: $0)))
         }
     }
 
     public func encode(to encoder: any Encoder) throws {
-        var object = encoder.container(keyedBy: FigureKey.self)
-        for figure in all { try object.encode(any: figure.value, forKey: FigureKey(stringValue: figure.name)) }
+        var object = encoder.container(keyedBy: StringKey.self)
+        for figure in all { try object.encode(any: figure.value, forKey: StringKey(stringValue: figure.name)) }
     }
 
     /// The value of the figure `name`; nil if there is none of this type.
@@ -127,13 +129,13 @@ public protocol RecordWithFigures: Codable {
 
 extension RecordWithFigures {
     public func encode(to encoder: any Encoder) throws {
-        var object = encoder.container(keyedBy: FigureKey.self)
+        var object = encoder.container(keyedBy: StringKey.self)
         for case (let name?, let value) in Mirror(reflecting: self).children where name != "figures" {
             let mirror = Mirror(reflecting: value)
             // Nil and empty lists have no key.
             if [.optional, .collection].contains(mirror.displayStyle) && mirror.children.isEmpty { continue }
             guard let value = value as? any Encodable else { preconditionFailure("\(name) cannot be encoded") }
-            try object.encode(any: value, forKey: FigureKey(stringValue: name))
+            try object.encode(any: value, forKey: StringKey(stringValue: name))
         }
         try figures.encode(to: encoder)
     }
@@ -143,11 +145,4 @@ extension KeyedEncodingContainer {
     fileprivate mutating func encode(any value: some Encodable, forKey key: Key) throws {
         try encode(value, forKey: key)
     }
-}
-
-struct FigureKey: CodingKey {
-    let stringValue: String
-    var intValue: Int? { nil }
-    init(stringValue: String) { self.stringValue = stringValue }
-    init?(intValue: Int) { nil }
 }

@@ -115,28 +115,28 @@ extension RunRecord.Faults {
 
 /// Reads the keys of one object, and remembers which ones it has read.
 private struct RecordReader {
-    private let object: KeyedDecodingContainer<FigureKey>
+    private let object: KeyedDecodingContainer<StringKey>
     /// The keys that do not belong to an algorithm. The initial ones describe the process that wrote the file.
     private var known: Set = [
         "schema", "commandLine", "seed", "machine", "toolchain", "version", "startedAt", "processSeconds",
         "processorSeconds", "stageSeconds",
     ]
 
-    init(_ decoder: any Decoder) throws { object = try decoder.container(keyedBy: FigureKey.self) }
+    init(_ decoder: any Decoder) throws { object = try decoder.container(keyedBy: StringKey.self) }
 
     mutating func required<Value: Decodable>(_ name: String) throws -> Value {
         known.insert(name)
-        return try object.decode(Value.self, forKey: FigureKey(stringValue: name))
+        return try object.decode(Value.self, forKey: StringKey(stringValue: name))
     }
 
     mutating func optional<Value: Decodable>(_ name: String) throws -> Value? {
         known.insert(name)
-        return try object.decodeIfPresent(Value.self, forKey: FigureKey(stringValue: name))
+        return try object.decodeIfPresent(Value.self, forKey: StringKey(stringValue: name))
     }
 
     /// The value of a key that a user's algorithm may use, too. A value of another type stays among the figures.
     mutating func fitting<Value: Decodable>(_ name: String) -> Value? {
-        let value = try? object.decodeIfPresent(Value.self, forKey: FigureKey(stringValue: name))
+        let value = try? object.decodeIfPresent(Value.self, forKey: StringKey(stringValue: name))
         if value != nil { known.insert(name) }
         return value
     }
