@@ -83,9 +83,21 @@ struct SummedExchangeConcurrencyTests {
         #expect(found[0] == [8 + 0x1p-7])
     }
 
-    @Test(arguments: [Float(7e4), 1e6]) func `a mean beyond float16 is an error`(value: Float) throws {
-        #expect(throws: CodecError.self) {
-            try results("fp16", by: .summed(.tree), workers: 2, length: 3) { _, _ in value }
+    /// Ranks have different exponents, and rank 1 has only zeros.
+    @Test(arguments: routes, [Float(1e-30), 1e-9, 2e-3, 2e4, 1e20])
+    func `a mean outside the range of float16 keeps its digits`(route: ExchangeRoute, size: Float) throws {
+        let value: @Sendable (Int, Int) -> Float = {
+            $0 == 1 ? 0 : size * Float(1 << ($0 * 3 % 7)) * Self.value($0, $1)
+        }
+        for codec in ["fp16", "fp16:rounding=stochastic"] {
+            for (workers, length) in [(2, 3), (5, 3), (7, 100), (8, 40)] {
+                let found = try results(codec, by: route, workers: workers, length: length, value: value)
+                let errors = (0..<length).map { i in
+                    abs(found[0][i] * Float(workers) / (0..<workers).reduce(0) { $0 + value($1, i) } - 1)
+                }
+                #expect(found.allSatisfy { $0 == found[0] }, "\(codec), N = \(workers)")
+                #expect(errors.allSatisfy { $0 <= 0x1p-10 * Float(workers) }, "\(codec), N = \(workers)")
+            }
         }
     }
 }

@@ -15,6 +15,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     /// The seconds that the virtual clock charges for encoding or decoding a megabyte of floats; nil unless the codec is
     /// built in.
     package internal(set) var declaredSecondsPerMegabyte: Double?
+    let distortions = Distortion.Cache()
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
 

@@ -13,7 +13,8 @@ public import Platform
 ///
 /// The residual stays bounded if Q is a contraction, that is if E|Q(v) - v|^2 <= alpha |v|^2 with alpha below 1, as for
 /// top-k and sign. With a larger alpha, as for stochastic quantization to few bits in large buckets, it may grow
-/// without bound. Unbiased codecs need no feedback.
+/// without bound. Unbiased codecs need no feedback. This class uses the codec as it is; training shrinks the vectors of
+/// such a codec first.
 public final class ErrorFeedback {
     /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes
     /// the messages.

@@ -23,11 +23,21 @@ package final class HalfAdder {
         halves = HalfFloats(codec.format, count: Self.block, instructions: .best)
     }
 
-    /// The 16-bit floats of a message. Throws `tooLarge` if the codec had to scale them, because the messages of other
-    /// workers may have other scales.
-    package func terms(of message: UnsafeMutableRawBufferPointer) throws(CodecError) -> UnsafeMutableRawBufferPointer {
-        for byte in CodecHeader.byteCount..<headerBytes where unsafe message[byte] != 0 { throw .tooLarge }
-        return unsafe UnsafeMutableRawBufferPointer(rebasing: message[headerBytes...])
+    /// The bytes of the exponent that scales the floats; 0 if the format has none.
+    package var exponentBytes: Int { headerBytes - CodecHeader.byteCount }
+
+    /// The part of a message after its `CodecHeader`: `exponentBytes`, and then the 16-bit floats.
+    package func body(of message: UnsafeMutableRawBufferPointer) -> UnsafeMutableRawBufferPointer {
+        unsafe UnsafeMutableRawBufferPointer(rebasing: message[CodecHeader.byteCount...])
+    }
+
+    /// The exponent at the start of a body.
+    package func exponent(of body: UnsafeRawPointer) -> Int {
+        exponentBytes == 0 ? 0 : unsafe Int(Int16(littleEndian: body.loadUnaligned(as: Int16.self)))
+    }
+
+    package func setExponent(_ exponent: Int, of body: UnsafeMutableRawPointer) {
+        if exponentBytes > 0 { unsafe body.storeBytes(of: Int16(exponent).littleEndian, as: Int16.self) }
     }
 
     /// Sets the random numbers of the following additions. Only a stochastic codec evaluates `draw`.
@@ -35,16 +45,26 @@ package final class HalfAdder {
         self.draw = rounding == .stochastic ? draw() : nil
     }
 
-    /// Adds `count` floats of `source` to those of `target`. Returns false if a sum exceeds the format.
-    package func add(_ source: UnsafeRawPointer, to target: UnsafeMutableRawPointer, count: Int) -> Bool {
+    /// Replaces `count` floats of `target` by 2^`shift` times themselves, plus 2^`sourceShift` times those of `source`
+    /// if it is given. Returns false if a result exceeds the format.
+    package func add(
+        _ source: UnsafeRawPointer?, shiftedBy sourceShift: Int, to target: UnsafeMutableRawPointer,
+        shiftedBy shift: Int, count: Int
+    ) -> Bool {
         let sums = unsafe sums.pointer
         for start in stride(from: 0, to: count, by: Self.block) {
             halves.count = min(Self.block, count - start)
             let own = unsafe target + 2 * start
-            guard unsafe halves.decode(own, exponent: 0, adding: false, scale: 1, into: sums) == nil,
-                unsafe halves.decode(source + 2 * start, exponent: 0, adding: true, scale: 1, into: sums) == nil,
-                unsafe halves.encode(sums, draws: draw?.bits, into: own) == 0
-            else { return false }
+            guard unsafe halves.decode(own, exponent: shift, adding: false, scale: 1, into: sums) == nil else {
+                return false
+            }
+            if let source = unsafe source,
+                unsafe halves.decode(source + 2 * start, exponent: sourceShift, adding: true, scale: 1, into: sums)
+                    != nil
+            {
+                return false
+            }
+            guard unsafe halves.encodeUnscaled(sums, draws: draw?.bits, into: own) else { return false }
             draw?.rank &+= 1
         }
         return true

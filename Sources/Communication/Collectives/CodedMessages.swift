@@ -134,8 +134,8 @@ public class CodedMessages {
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
 
-    /// Nil unless vectors are sent in `fp16`.
-    package internal(set) var halfRange: HalfRange?
+    /// Whether this rank has sent messages to neighbours, and all of them decoded to zeros.
+    package var sentNothing: Bool { false }
 
     let seed: UInt64
     let sites: CompressionSites

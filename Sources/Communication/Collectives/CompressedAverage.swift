@@ -83,6 +83,11 @@ public final class CompressedAverage: CodedMessages {
                 places, length: elements, codec: configuration, hasFeedback: hasFeedback, rank: rank, workers: workers,
                 seed: seed)
         }
+        func sums(_ codec: any SummedCodec, over sum: SumCollective) throws(InputError) -> Scheme {
+            let shrink = exchange.hasFeedback ? try configuration.shrink(count: elements) : 1
+            return .sums(
+                try SummedAverage(codec, over: sum, hasFeedback: hasFeedback, shrink: shrink, workers: workers))
+        }
         let share = 1 / Double(workers)
         let found: CompressionSites
         var slots: Int?
@@ -102,8 +107,9 @@ public final class CompressedAverage: CodedMessages {
                 scheme = .halves(try HalfAdder(for: halves), sum)
                 // The site gets the vector after its division by N.
                 found = try sites(.whole(weight: 1))
+                (found.codec(of: 0).codec as? HalfCodec)?.leaveRoom(forTerms: workers)
             } else if let sum = exchange.sum, case .sums(let linear) = codec.aggregation {
-                scheme = .sums(try SummedAverage(linear, over: sum, hasFeedback: hasFeedback, workers: workers))
+                scheme = try sums(linear, over: sum)
                 found = try sites(.chunks(of: 0, sendsBack: false))
             } else {
                 throw InputError(
@@ -116,7 +122,7 @@ public final class CompressedAverage: CodedMessages {
         case .coded(.natural), .allGather:
             switch exchange.route == .allGather ? .gathered : try configuration.makeCodec(count: elements).aggregation {
             case .sums(let codec):
-                scheme = .sums(try SummedAverage(codec, over: .flat(.ring), hasFeedback: hasFeedback, workers: workers))
+                scheme = try sums(codec, over: .flat(.ring))
                 found = try sites(.chunks(of: 0, sendsBack: false))
             case .gathered:
                 scheme = .gathered
@@ -134,7 +140,6 @@ public final class CompressedAverage: CodedMessages {
         try super.init(
             sites: found, slots: slots, elements: elements, rank: rank, workers: workers, hasFeedback: hasFeedback,
             seed: seed, codecTime: codecTime)
-        halfRange = HalfRange(of: configuration)
     }
 
     /// The largest possible size of one worker's encoded vector: all its messages together.
@@ -226,10 +231,6 @@ public final class CompressedAverage: CodedMessages {
         precondition(
             communicator.rank == rank && communicator.count == rankCount,
             "rank \(communicator.rank) of \(communicator.count), not \(rank) with \(workers) workers")
-        if halfRange != nil && rank < workers {
-            let scale: Float = if case .halves = scheme { share } else { 1 }
-            unsafe halfRange?.observe(vector, scale: scale)
-        }
         try exchange(over: communicator, body)
     }
 

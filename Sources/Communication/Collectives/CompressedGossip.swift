@@ -7,6 +7,10 @@ public import Platform
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
 @_documentation(visibility: internal)
 public final class CompressedGossip: CodedMessages {
+    private var hasSentValues = false
+
+    package override var sentNothing: Bool { uncompressedBytes > 0 && !hasSentValues }
+
     /// Creates rank `rank`'s part, for vectors of `elements` floats and N `workers`. With error feedback, each message
     /// also carries the compression error of the previous one.
     ///
@@ -21,7 +25,6 @@ public final class CompressedGossip: CodedMessages {
         try super.init(
             sites: sites, elements: elements, rank: rank, workers: workers, hasFeedback: hasFeedback, seed: seed,
             codecTime: codecTime)
-        halfRange = HalfRange(of: configuration)
     }
 
     /// The size of a message in bytes. If the size varies, this is the mean so far. Before the first message it is the
@@ -43,7 +46,6 @@ public final class CompressedGossip: CodedMessages {
         _ decode: (_ place: Int?, _ message: CodedMessage) throws(CodecError) -> Void
     ) throws {
         precondition(vector.count == elements, "\(vector.count) floats, not \(elements)")
-        unsafe halfRange?.observe(vector.floats)
         sites.begin(Iteration(step: step, stepSize: 1))
         let codec = sites.codec(of: 0)
         try exchange(over: communicator) {
@@ -81,6 +83,16 @@ public final class CompressedGossip: CodedMessages {
             }
             try coding.charge((1 + round.sources.count) * elements, sum, communicator)
         }
+        if !hasSentValues { communicator.unpriced { hasSentValues = ownMessageHasValues() } }
+    }
+
+    /// Whether this rank's last message decodes to anything but zeros. Usually the first one does.
+    private func ownMessageHasValues() -> Bool {
+        var values = [Float](repeating: 0, count: elements)
+        unsafe values.withUnsafeMutableBufferPointer { floats in
+            _ = try? unsafe sites.codec(of: 0).decode(messages[0], scale: nil, into: floats)
+        }
+        return values.contains { $0 != 0 }
     }
 }
 

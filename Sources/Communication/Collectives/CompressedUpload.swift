@@ -13,12 +13,12 @@ package final class CompressedUpload: CodedMessages {
         seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
         let sites = try CompressionSites(
-            .whole(weight: 1), length: elements, codec: configuration, hasFeedback: false, rank: number,
+            .whole(weight: 1), length: elements, codec: hasFeedback ? configuration.contracting : configuration,
+            hasFeedback: false, rank: number,
             workers: number + 1, seed: seed)
         try super.init(
             sites: sites, slots: slots, elements: elements, rank: number, workers: number + 1,
             hasFeedback: hasFeedback, seed: seed, codecTime: codecTime)
-        halfRange = HalfRange(of: configuration)
     }
 
     /// Encodes `vector` into a slot. With a `residual`, it uses error feedback: it first adds the residual to `vector`,
@@ -26,7 +26,6 @@ package final class CompressedUpload: CodedMessages {
     package func encode(
         _ vector: Vector, residual: Vector?, into slot: Int, draw: UInt64, over communicator: Communicator
     ) throws {
-        unsafe halfRange?.observe(vector.floats)
         try code(elements, communicator) { () throws(CodecError) in
             if let residual { vector.add(times: residual) }
             try unsafe encode(vector.floats, at: 0, step: draw, into: slot)

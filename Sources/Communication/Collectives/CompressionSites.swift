@@ -52,6 +52,7 @@ final class CompressionSites {
             }
         let lengths = (0..<count).map { Self.range($0, elements, length: length, rank: rank).count }
         shortest = lengths.min() ?? 0
+        let configuration = hasFeedback ? configuration.contracting : configuration
         var codecs: [SiteCodec] = []
         func codec(_ length: Int) throws(InputError) -> SiteCodec {
             // Counts a few hundred bytes for the codec object and its settings. They add up if each site has its own

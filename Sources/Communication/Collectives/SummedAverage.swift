@@ -16,11 +16,16 @@ final class SummedAverage {
     /// The range of each round's floats in `memory`.
     let rounds: [Range<Int>]
     private let share: Float
+    /// The factor for what is recovered: see `Distortion.shrink`.
+    private let shrink: Float
     private let memory: PageBuffer<Float>
 
-    init(_ codec: any SummedCodec, over collective: SumCollective, hasFeedback: Bool, workers: Int) throws(InputError) {
+    init(_ codec: any SummedCodec, over collective: SumCollective, hasFeedback: Bool, shrink: Float, workers: Int)
+        throws(InputError)
+    {
         self.collective = collective
         self.codec = codec
+        self.shrink = shrink
         share = 1 / Float(workers)
         residual = hasFeedback ? try VectorResidual(count: codec.count) : nil
         rounds = codec.roundCounts.reduce(into: []) { rounds, count in
@@ -58,7 +63,7 @@ final class SummedAverage {
     private func recover(into vector: FloatVector, share: Float, _ draw: CodecDraw) throws(CodecError) {
         var floats = unsafe MutableSpan(_unsafeStart: memory.pointer, count: memory.count)
         var target = unsafe MutableSpan(_unsafeElements: vector)
-        try codec.recover(from: &floats, share: share, draw: draw, into: &target)
+        try codec.recover(from: &floats, share: shrink * share, draw: draw, into: &target)
     }
 }
 

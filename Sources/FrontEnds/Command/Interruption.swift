@@ -88,25 +88,17 @@ enum Interruption {
         }
         let diverged = records.filter { $0.status == .diverged }
         var line: String
-        if let record = diverged.first(where: { $0.overflowWarning != nil }), let warning = record.overflowWarning {
-            line = "\(record.settings.algorithm): \(warning)"
-            // Before the first update, the step size cannot be the cause.
-            if record.updates > 0 { line += ", or a \(Options.run.stepSize) below \(record.settings.stepSize)" }
-        } else if !diverged.isEmpty {
+        if !diverged.isEmpty {
             line = "\(distinct(diverged, \.algorithm).joined(separator: ", ")): diverged with \(Options.run.stepSize) "
             line += "\(distinct(diverged, \.stepSize).joined(separator: " and ")); try a smaller one"
-            // Error feedback adds the codec's error to the next vector. The sum grows without bound if the error is
-            // larger than the vector.
-            if diverged.contains(where: { $0.exchange?.errorFeedback == true }) {
-                line +=
-                    ", or, with error feedback, a \(Options.exchange.codec) that loses less (random-k needs scale=none)"
-            }
             if let advice = diverged.lazy.flatMap(\.allFigures).compactMap(\.advice).first {
                 line += ", but \(advice) first"
             }
-        } else if let record = records.first(where: { $0.status == .unchanged }), let warning = record.underflowWarning
+        } else if let record = records.first(where: { $0.status == .unchanged }),
+            record.exchange?.sentNothing == true
         {
-            line = "\(record.settings.algorithm): no update changed the model, because \(warning)"
+            line = "\(record.settings.algorithm): all messages were empty, so the workers trained alone; "
+            line += "try a \(Options.exchange.codec) that loses less"
         } else if let record = records.first(where: { $0.status == .unchanged }) {
             line = "\(record.settings.algorithm): no update changed the model with "
             line += "\(Options.run.stepSize) \(record.settings.stepSize); try a larger one"

@@ -31,7 +31,6 @@ extension RunRecord.Exchange {
     package var passOverRows: Double? { figures["passOverRows"] }
     /// The AllReduce that summed the vectors, if `collective` names the whole exchange.
     package var collectiveOfSums: String? { figures["collectiveOfSums"] }
-    package var hasOverflowedFP16: Bool { figures["fp16Overflowed"] == true }
-    /// The share of the gradient that was too small for float16.
-    package var fp16UnderflowShare: Double? { figures["fp16UnderflowShare"] }
+    /// Whether all messages between neighbours decoded to zeros.
+    package var sentNothing: Bool { figures["sentNothing"] == true }
 }

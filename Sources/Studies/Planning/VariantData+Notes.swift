@@ -19,7 +19,7 @@ extension VariantData {
             notes += cost.notes(workers: run.workers, servers: servers.max() ?? 0)
         }
         notes +=
-            partitionNotes(on: runs) + runs.compactMap(feedbackNote)
+            partitionNotes(on: runs)
             + [fewRowsNote(runs), guessNote(runs), pilotedContinuation?.note].compactMap(\.self)
         if runs.contains(where: { $0.options.order == .blocks }), rows.problem.isSortedByLabel {
             notes.append(
@@ -27,13 +27,6 @@ extension VariantData {
             )
         }
         return notes
-    }
-
-    /// A note if the run's error feedback can amplify the error of its codec; nil otherwise.
-    private func feedbackNote(_ run: PreparedRun) -> String? {
-        guard let coding = run.needs.coding, coding.overwhelmsFeedback else { return nil }
-        return "\(run.options.algorithm.name) can diverge with \(coding.name), whose error is about as large as the "
-            + "vector or larger; error feedback needs a codec with a smaller error, such as top-k"
     }
 
     /// A note if some workers cannot have a row of their own; nil otherwise.

@@ -58,11 +58,10 @@ import Training
             text.contains("--codec-time none") && text.contains("stored as \(codec)") && !text.contains("as fast as"))
     }
 
-    @Test func `a sum that overflows fp16 is refused with that limit`() throws {
+    @Test func `a sum beyond the largest float16 is scaled to fit`() throws {
         try workspace.write("g", safetensors([("w", "F32", [100], rawBytes([Float](repeating: 1e5, count: 100)))]))
         let line = "bench collectives --input g --workers 2 \(exact) --codec"
-        let outcome = try workspace.relaxed("\(line) fp16")
-        #expect(outcome.code == 2 && outcome.errors.contains("a sum in fp16 must stay within 65,504"))
+        #expect(try workspace.relaxed("\(line) fp16").code == 0)
         #expect(try workspace.relaxed("\(line) fp16 --algorithm multi-server").code == 0)
     }
 

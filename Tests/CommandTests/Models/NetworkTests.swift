@@ -163,11 +163,4 @@ struct NetworkTests {
     func `an option that cannot work is refused`(options: String, fragment: String) throws {
         try expectRefusal("\(train) \(options)", in: workspace, [fragment])
     }
-
-    @Test(arguments: [
-        ("", true), ("--collective multi-server", true), ("--collective parameter-server", false),
-    ]) func `the output says if top-k chooses within chunks`(collective: String, hasChunks: Bool) throws {
-        let outcome = try workspace.relaxed("\(train) ec-sgd --workers 4 --codec top-k:fraction=0.5 \(collective)")
-        #expect(outcome.code == 0 && outcome.output.contains("choosesWithinChunks") == hasChunks)
-    }
 }

@@ -1,73 +1,82 @@
 import Foundation
 import Testing
 
-/// What a run says if its codec overflows, underflows, or sends more than no codec.
+/// Codecs on gradients that are very large, very small or very sparse.
 struct CodecHarmTests {
     private let workspace = try! Workspace()
+    private static let virtual = "--clock virtual --compute 1ms --evaluations-per-epoch 0"
 
-    /// Trains on rows whose gradients are about as large as `target`. Returns the exit code, and all text in one line.
-    private func train(target: Double, _ options: String) throws -> (code: Int32, text: String) {
+    /// The last loss of a run, as a share of its first.
+    private func lossLeft(_ run: StoredRun) throws -> Double {
+        let points: [[String: Any]] = try #require(run["points"])
+        return try #require(run.lastPoint["loss"] as? Double) / #require(points[0]["loss"] as? Double)
+    }
+
+    @Test(
+        arguments: [1e-9, 1e6],
+        [
+            "csgd --allow-bias --collective halving-doubling", "ec-sgd --collective tree-allreduce", "ec-sgd",
+            "choco-sgd", "deep-squeeze", "fedavg", "fedbuff",
+        ])
+    func `fp16 learns what bf16 learns, whatever the size of the gradients`(target: Double, algorithm: String) throws {
         try workspace.write("rows", (0..<64).map { "\(target * (1 + Double($0) / 100)) 1:1 2:0.\($0 + 1)\n" }.joined())
-        let outcome = try workspace.relaxed(
-            "train rows --no-intercept --objective squared --workers 4 --batch-size 4 --clock virtual --compute 1ms \(options)"
-        )
-        return (
-            outcome.code, (outcome.output + outcome.errors).split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        )
+        let job = "train rows --no-intercept --objective squared --standardise none --workers 4 --batch-size 4"
+        let runs = try workspace.runs(
+            "\(job) \(Self.virtual) --epochs 10 --step-size 0.1 --algorithm \(algorithm) --codec fp16;bf16")
+        let left = try runs.map(lossLeft)
+        #expect(left[1] < 0.1 && left[0] < 1.1 * left[1], "\(left)")
     }
 
-    /// The first target overflows only in the sum, and the second already in the terms.
-    @Test(arguments: [1e5, 1e6], ["csgd --codec fp16:rounding=stochastic", "ec-sgd --codec fp16"])
-    func `an overflow names the format, and not the step size`(target: Double, algorithm: String) throws {
-        let job = "--step-size 1e-9 --collective halving-doubling --algorithm \(algorithm)"
-        let found = try train(target: target, job)
-        #expect(
-            found.code == 1 && found.text.hasSuffix("a sum overflowed fp16, whose largest number is 65,504; use bf16"))
-        #expect(try train(target: target, job.replacing("fp16", with: "bf16")).code == 0)
+    private func sparseJob(workers: Int = 8, batchSize: Int = 4, steps: Int = 5) throws -> String {
+        _ = try workspace.relaxed("data generate sparse --rows 500 --features 50000 --nonzeros 8 --out rows")
+        return "train rows --workers \(workers) --batch-size \(batchSize) --steps \(steps) \(Self.virtual) "
+            + "--step-size auto --algorithm "
     }
 
-    @Test func `a later overflow may also come from the step size`() throws {
-        let found = try train(target: 1, "--step-size 100 --collective tree-allreduce --algorithm ec-sgd --codec fp16")
-        #expect(found.code == 1 && found.text.hasSuffix("use bf16, or a --step-size below 100.0"), "\(found.text)")
+    @Test(arguments: [(2, 1), (4, 16), (7, 8)], ["csgd", "ec-sgd", "csgd --error-feedback"])
+    func `on very sparse rows, a default codec sends no more than no codec, and learns as much`(
+        size: (workers: Int, batchSize: Int), algorithm: String
+    ) throws {
+        let job = try sparseJob(workers: size.workers, batchSize: size.batchSize, steps: 30)
+        let runs = try ["gradient-aggregation --collective ring-allreduce", algorithm].map {
+            try workspace.runs(job + $0)[0]
+        }
+        let bytes: [Double] = try runs.map { try #require($0["exchange.bytesPerIteration"]) }
+        let gains = try runs.map { try 1 - lossLeft($0) }
+        #expect(bytes[1] <= 1.01 * bytes[0], "\(bytes)")
+        #expect(gains[0] > 0 && gains[1] > 0.8 * gains[0], "\(gains)")
     }
 
-    @Test(arguments: ["halving-doubling", "multi-server"]) func `an underflow names the format`(collective: String)
+    @Test(arguments: [("csgd", "quantize:bits=4"), ("ec-sgd", "sign")], [2, 16])
+    func `rows with few features keep the dense default`(usual: (algorithm: String, codec: String), workers: Int)
         throws
     {
-        let job = "--step-size 0.01 --algorithm csgd --allow-bias --collective \(collective) --codec "
-        let lost = try train(target: 1e-9, job + "fp16")
-        #expect(lost.code == 1 && lost.text.contains("changed the model, because most of the gradient underflows fp16"))
-        let noisy = try train(target: 1e-8, job + "fp16:rounding=stochastic")
-        #expect(noisy.code == 0 && noisy.text.contains("most of the gradient underflows fp16"), "\(noisy.text)")
-        #expect(try !train(target: 1e-9, job + "bf16").text.contains("underflow"))
-        #expect(try !train(target: 1e-5, job + "fp16").text.contains("underflow"))
+        try workspace.write("rows", sampleRows(500))
+        let job = "train rows --workers \(workers) --steps 2 --step-size 0.1 \(Self.virtual) --algorithm "
+        let run = try workspace.runs(job + usual.algorithm)[0]
+        #expect(run["exchange.codec"] == usual.codec)
     }
 
-    @Test(arguments: ["choco-sgd", "deep-squeeze", "fedavg", "fedbuff"])
-    func `so does an underflow in gossip or in a client's upload`(algorithm: String) throws {
-        let job = "--step-size 0.01 --algorithm \(algorithm) --codec "
-        let lost = try train(target: 1e-9, job + "fp16").text
-        #expect(lost.contains("most of the gradient underflows fp16"), "\(lost)")
-        #expect(try !train(target: 1e-9, job + "bf16").text.contains("underflow"))
-        #expect(try !train(target: 1, job + "fp16").text.contains("underflow"))
-    }
-
-    @Test(arguments: ["csgd", "ec-sgd --codec sign", "adam --codec fp16"])
-    func `a codec that sends more than lists of nonzeros names their algorithm`(algorithm: String) throws {
-        _ = try workspace.relaxed("data generate sparse --rows 500 --features 50000 --nonzeros 8 --out rows")
-        let job = "train rows --workers 8 --batch-size 4 --steps 5 --clock virtual --compute 1ms --algorithm "
-        let lists = try #require(
-            workspace.runs(job + "gradient-aggregation")[0]["exchange.bytesPerIteration", as: Double.self])
+    @Test(arguments: ["csgd --codec natural", "ec-sgd --codec sign", "adam --codec fp16"])
+    func `a chosen codec that sends more than lists of nonzeros says how much more`(algorithm: String) throws {
+        let job = try sparseJob()
+        let plain = try workspace.runs(job + "gradient-aggregation --collective ring-allreduce")[0]
+        let lists = try #require(plain["exchange.bytesPerIteration", as: Double.self])
         let estimate = try #require(
             workspace.runs(job + algorithm)[0]["exchange.listBytesPerIteration", as: Double.self])
         #expect(abs(estimate / lists - 1) < 0.15, "\(estimate) for \(lists)")
         let text = try workspace.relaxed(job + algorithm).output.split(whereSeparator: \.isWhitespace).joined(
             separator: " ")
         #expect(text.contains("plain lists of nonzeros, which gradient-aggregation sends"))
+    }
 
-        try workspace.write("rows", sampleRows(500))
-        #expect(
-            try workspace.runs(job + "csgd --batch-size 60 --workers 2")[0][
-                "exchange.listBytesPerIteration", as: Double.self] == nil)
+    @Test(arguments: ["choco-sgd", "deep-squeeze", "dcd-psgd --allow-bias", "ecd-psgd --allow-bias"])
+    func `gossip fails if all its messages were empty`(algorithm: String) throws {
+        try workspace.write("rows", sampleRows(256))
+        let job = "train rows --workers 4 --epochs 3 --step-size 0.5 \(Self.virtual) --algorithm \(algorithm) --codec "
+        let silent = try workspace.relaxed(job + "threshold:value=1000 --json -")
+        #expect(silent.code == 1 && silent.errors.contains("all messages were empty"), "\(silent.errors)")
+        #expect(try StoredRun.all(in: silent.output)[0].text("status") == "unchanged")
+        #expect(try workspace.runs(job + "threshold:value=0.001")[0].text("status") == "completed")
     }
 }

@@ -30,35 +30,6 @@ struct StatedFactsTests {
         #expect(RunTrait.allCases.filter(record.has) == traits)
     }
 
-    private func notes(_ algorithm: String, _ codec: String) throws -> String {
-        let outcome = try workspace.relaxed(
-            "train data --steps 2 \(Self.ranks) --algorithm \(algorithm) --codec \(codec)")
-        try #require(outcome.code != 2, "\(outcome.errors)")
-        return outcome.errors
-    }
-
-    @Test(arguments: [
-        ("ec-sgd", "quantize:bits=1"), ("csgd --error-feedback", "random-k:fraction=0.1"),
-        ("ef21", "sparsify:probability=0.5"), ("ec-sgd --workers 1", "random-k:fraction=0.5"),
-    ])
-    func `error feedback warns of a codec whose error it amplifies`(algorithm: String, codec: String) throws {
-        #expect(try notes(algorithm, codec).contains("can diverge with \(codec), whose error"))
-    }
-
-    @Test func `the longest chunk decides`() throws {
-        // The three parameters make chunks of one and of two. The codec keeps one element of each.
-        try workspace.write("data", String(repeating: "1 1:1\n-1 2:1\n", count: 8))
-        #expect(try notes("ec-sgd", "random-k").contains("can diverge"))
-    }
-
-    @Test(arguments: [
-        ("csgd", "random-k:fraction=0.1"), ("ec-sgd", "random-k:fraction=0.1,scale=none"), ("ec-sgd", "sign"),
-        ("ec-sgd", "quantize:bits=3"),
-    ])
-    func `other codecs and algorithms get no such warning`(algorithm: String, codec: String) throws {
-        #expect(try !notes(algorithm, codec).contains("can diverge"))
-    }
-
     @Test func `a generous limit does not recommend such a codec for error feedback`() throws {
         let line = "bench codecs -b 4K -e 4K -n 1 --draws 2 --codec random-k:fraction=0.1 --max-error 20 --json r.json"
         // The codec is so fast that only its error can rule it out.

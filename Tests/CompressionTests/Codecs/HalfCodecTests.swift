@@ -24,6 +24,23 @@ import Testing
         #expect(
             try HalfCodec(.fp16, count: 3).encoded([0x1p20, 32, -65_504])
                 == header(1) + [5, 0] + [0x00, 0x78, 0x00, 0x3C, 0xFF, 0xE7])
+        // 2^-30 gets the exponent -29, which makes it 1/2.
+        #expect(
+            try HalfCodec(.fp16, count: 3).encoded([0x1p-30, 0, -0x1p-31])
+                == header(1) + [0xE3, 0xFF] + [0x00, 0x38, 0x00, 0x00, 0x00, 0xB4])
+    }
+
+    @Test(arguments: [Float(3e-3), 1e-8, 1e-20, 1e-36], [Rounding.nearest, .stochastic])
+    func `small floats share an exponent, and keep their digits`(largest: Float, rounding: Rounding) throws {
+        let input = (0..<600).map { $0 == 599 ? -largest : largest / Float(600 - $0) }
+        let codec = HalfCodec(.fp16, count: input.count, rounding: rounding)
+        let decoded = try codec.decoded(codec.encoded(input))
+        #expect(zip(input, decoded).allSatisfy { abs($1 / $0 - 1) <= 0x1p-10 })
+    }
+
+    @Test func `a stored message with small floats and the exponent 0 decodes as it did`() throws {
+        let stored: [UInt8] = [1, 1, 0, 0, 2, 0, 0, 0] + [0, 0] + [0x01, 0x00, 0x00, 0x84]
+        #expect(try HalfCodec(.fp16, count: 2).decoded(stored) == [0x1p-24, -0x1p-14])
     }
 
     @Test func `rounding goes to the nearest value, and ties go to even`() throws { try checkNearest(.baseline) }

@@ -12,8 +12,16 @@ public import Platform
 /// Encodes vectors of one length as 16-bit floats, little-endian. Each vector has a common power of two as its scale.
 @_documentation(visibility: internal)
 @safe public struct HalfFloats: ~Copyable {
+    /// The smallest exponent of a float16 vector. This power of two and its inverse are normal float32 numbers.
+    package static let smallestExponent = -126
+    /// A float16 vector is scaled up if all its magnitudes are below this. Otherwise float16 resolves at least 2^-16 of
+    /// the largest one.
+    private static let smallestUnscaled: Float = 0x1p-8
+
     public let format: HalfFormat
     public var count: Int
+    /// The scale leaves room for this many times the largest float, so that sums of messages fit the format.
+    package var headroom: Float = 1
     private let instructions: InstructionSet
     private let draw: UnsafeMutablePointer<UInt64>
 
@@ -26,23 +34,55 @@ public import Platform
 
     deinit { unsafe draw.deallocate() }
 
-    /// Rounds `count` floats to 16-bit floats times 2^exponent and returns the exponent. It is 0 unless float16 would
-    /// overflow. Returns nil if a float is not finite.
+    /// Rounds `count` floats to 16-bit floats times 2^exponent and returns the exponent. It is 0 unless the floats are
+    /// too large or too small for float16. Returns nil if a float is not finite.
     ///
     /// Floats beyond the format's largest number become that number. For bfloat16 it is within 1/128 of the largest
     /// float32.
     ///
     /// - `draws`: random bits for unbiased rounding, or nil to round to nearest, ties to even.
     public func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Int? {
-        if let draws { unsafe draws.store(to: draw) }
-        let random = unsafe draws == nil ? nil : UnsafePointer(draw)
-        if unsafe run(x, random, exponent: 0, clamped: false, out) { return 0 }
+        let random = unsafe stored(draws)
+        let usual = unsafe magnitudeIfSmall(x).map { self.exponent(forMagnitude: $0) } ?? 0
+        if unsafe run(x, random, exponent: usual, clamped: false, out) { return usual }
         guard unsafe firstNonFinite(x, count: count) == count else { return nil }
-        let exponent = unsafe format.exponent(forMagnitude: largestMagnitude(x, count: count))
+        let exponent = unsafe self.exponent(forMagnitude: largestMagnitude(x, count: count))
         if unsafe !run(x, random, exponent: exponent, clamped: false, out) {
             _ = unsafe run(x, random, exponent: exponent, clamped: true, out)
         }
         return exponent
+    }
+
+    /// Like `encode`, with the exponent 0. Returns whether all floats were in range.
+    package func encodeUnscaled(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Bool
+    {
+        unsafe run(x, stored(draws), exponent: 0, clamped: false, out)
+    }
+
+    /// The exponent for a vector whose largest magnitude is `x`. A small one is scaled to at least 1/2 and below 1.
+    package func exponent(forMagnitude x: Float) -> Int {
+        guard format == .fp16 && x < Self.smallestUnscaled else {
+            return format.exponent(forMagnitude: min(x * headroom, .greatestFiniteMagnitude))
+        }
+        return x == 0 ? Self.smallestExponent : max(Self.smallestExponent, Int(x.exponent) + 1)
+    }
+
+    private func stored(_ draws: DrawBits?) -> UnsafePointer<UInt64>? {
+        guard let draws else { return nil }
+        unsafe draws.store(to: draw)
+        return unsafe UnsafePointer(draw)
+    }
+
+    /// The largest magnitude, if the vector must be scaled up. For other vectors the search usually ends at once.
+    private func magnitudeIfSmall(_ x: UnsafePointer<Float>) -> Float? {
+        guard format == .fp16 else { return nil }
+        var largest: Float = 0
+        for start in stride(from: 0, to: count, by: 256) {
+            let found = unsafe largestMagnitude(x + start, count: min(256, count - start))
+            guard found < Self.smallestUnscaled else { return nil }
+            largest = max(largest, found)
+        }
+        return largest
     }
 
     /// Encodes the vector with the given exponent. Returns whether all floats were in range.
@@ -51,10 +91,10 @@ public import Platform
         _ out: UnsafeMutableRawPointer
     ) -> Bool {
         let power = Float(sign: .plus, exponent: exponent, significand: 1)
-        let largest = format.largest * power
+        let largest = format.largest * power / (clamped ? 1 : headroom)
         // With nearest rounding, numbers up to half a step above the format's largest number still round down to it.
         let ulp: Float = format == .fp16 ? 32 : 0x1p120
-        let limit = unsafe draw == nil ? (largest + ulp / 2 * power).nextDown : largest
+        let limit = unsafe draw == nil && headroom == 1 ? (largest + ulp / 2 * power).nextDown : largest
         let whole = clamped ? 0 : count / 32 * 32
         var fits = true
         if whole > 0 { fits = unsafe write(x, whole / 32, 1 / power, limit.bitPattern, draw, 0, out) }

@@ -7,10 +7,10 @@ public import Platform
 
 /// IEEE float16 (`fp16`) or bfloat16 (`bf16`), 2 bytes per float.
 ///
-/// Encoded form: `CodecHeader` (setting 0); for `fp16` an exponent e as UInt16, 0 ... 112; then d 16-bit floats, where
-/// h represents h * 2^e. The exponent is 0 unless a magnitude exceeds 65504, the largest float16. Then it is the
-/// smallest exponent that makes all floats fit, so that large floats are not clipped. The message does not say how
-/// floats were rounded.
+/// Encoded form: `CodecHeader` (setting 0); for `fp16` an exponent e as Int16, -126 ... 112; then d 16-bit floats, where
+/// h represents h * 2^e. If a magnitude exceeds 65504, the largest float16, e is the smallest exponent that makes all
+/// floats fit. If all magnitudes are below 2^-8, e scales the largest one to between 1/2 and 1. Otherwise e is 0. The
+/// message does not say how floats were rounded.
 ///
 /// Stochastic rounding is unbiased with two exceptions. With `fp16`, magnitudes below 2^(e-14) have a bias of at most
 /// 2^-14 of a step. A float beyond the largest number of the format times 2^e becomes that number; only floats within
@@ -23,7 +23,7 @@ public final class HalfCodec: ResizableCodec {
             format == .fp16 ? ("fp16", 1, "2 + 2 d") : ("bf16", 2, "2 d")
         return CodecFacts(
             name: name, number: number,
-            summary: format == .fp16 ? "IEEE float16, scaled if floats are large" : "bfloat16",
+            summary: format == .fp16 ? "IEEE float16, scaled to fit the floats" : "bfloat16",
             section: "3.1.1", settings: [SettingFacts("rounding", default: "nearest", "`nearest` or `stochastic`")],
             forms: [
                 .init("rounding=nearest", bytes: bytes, isUnbiased: false, alpha: "1"),
@@ -53,6 +53,12 @@ public final class HalfCodec: ResizableCodec {
         header = header.resized(to: count)
     }
 
+    /// Makes the scale of later messages leave room for a sum of this many of them.
+    package func leaveRoom(forTerms terms: Int) {
+        // The factor 2 covers the rounding errors of the partial sums.
+        if format == .fp16 { halves.headroom = Float(2 * terms) }
+    }
+
     /// Reads the setting `rounding`: `nearest` or `stochastic`.
     convenience init(_ format: HalfFormat, _ settings: inout NamedSettings, count: Int) throws(InputError) {
         self.init(format, count: count, rounding: try settings.choice("rounding", default: .nearest))
@@ -73,7 +79,7 @@ public final class HalfCodec: ResizableCodec {
     /// The expected squared error for this vector, plus a margin of about 0.1%.
     public func errorBound(for vector: Span<Float>) -> Double? {
         let magnitude = vector.indices.reduce(Float(0)) { max($0, abs(vector[$1])) }
-        let power = Double(sign: .plus, exponent: format.exponent(forMagnitude: magnitude), significand: 1)
+        let power = Double(sign: .plus, exponent: halves.exponent(forMagnitude: magnitude), significand: 1)
         let largest = Double(format.largest) * power
         var sum = 0.0
         for i in vector.indices where vector[i] != 0 {
@@ -108,7 +114,7 @@ public final class HalfCodec: ResizableCodec {
         }
         guard let exponent else { throw .notFinite(in: vector) }
         if format == .fp16 {
-            bytes.storeBytes(of: UInt16(exponent).littleEndian, toByteOffset: CodecHeader.byteCount, as: UInt16.self)
+            bytes.storeBytes(of: Int16(exponent).littleEndian, toByteOffset: CodecHeader.byteCount, as: Int16.self)
         }
         return maximumEncodedBytes
     }
@@ -128,10 +134,11 @@ public final class HalfCodec: ResizableCodec {
         try header.check(bytes, length: maximumEncodedBytes)
         var exponent = 0
         if format == .fp16 {
-            exponent = Int(bytes.littleEndian(at: CodecHeader.byteCount, as: UInt16.self))
-            guard exponent <= format.largestExponent else {
+            exponent = Int(Int16(bitPattern: bytes.littleEndian(at: CodecHeader.byteCount, as: UInt16.self)))
+            let least = HalfFloats.smallestExponent
+            guard (least...format.largestExponent).contains(exponent) else {
                 throw .corrupt(
-                    byte: 8, found: "the exponent \(exponent)", expected: "at most \(format.largestExponent)")
+                    byte: 8, found: "the exponent \(exponent)", expected: "\(least) to \(format.largestExponent)")
             }
         }
         let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in

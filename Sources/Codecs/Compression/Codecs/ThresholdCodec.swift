@@ -7,7 +7,8 @@ public import Platform
 /// Keeps the elements of at least a given magnitude, unchanged. The codec is biased, and the length of messages varies.
 ///
 /// The threshold is a number, or a multiple of the root mean square. Zeros are never kept. With a threshold of c times
-/// the root mean square, |Q(y) - y|^2 <= c^2 |y|^2; it is always <= |y|^2.
+/// the root mean square, |Q(y) - y|^2 <= c^2 |y|^2; it is always <= |y|^2. If no element reaches such a multiple,
+/// the largest ones are kept, because error feedback would never send anything of an evenly spread vector.
 ///
 /// Encoded form, 8 + 4 b + 6 k bytes for k elements kept and b = ceil(d/65536) blocks: the same as for `top-k`.
 @_documentation(visibility: internal)
@@ -111,6 +112,9 @@ public final class ThresholdCodec: PlaceListSparsifier {
     func select(_ x: UnsafePointer<Float>, draw: CodecDraw, places bytes: UnsafeMutableRawPointer) -> Int? {
         guard count > 0 else { return 0 }
         unsafe selector.choose(atLeast: limit(for: x), of: x)
+        if selector.selection.kept == 0, case .rootMeanSquares = threshold {
+            unsafe selector.choose(atLeast: max(largestMagnitude(x, count: count), .leastNonzeroMagnitude), of: x)
+        }
         unsafe selector.selection.writePlaces(to: bytes)
         return selector.selection.kept
     }

@@ -17,7 +17,7 @@ package final class ArrayCoder {
     private var decoder: (name: String, codec: any Codec)?
 
     package init(_ configuration: CodecConfiguration, hasFeedback: Bool) {
-        self.configuration = configuration
+        self.configuration = hasFeedback ? configuration.contracting : configuration
         self.hasFeedback = hasFeedback
     }
 

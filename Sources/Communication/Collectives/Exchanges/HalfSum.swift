@@ -3,6 +3,10 @@
 // A rank divides its vector by N, so that the sum cannot overflow unless a term does, and encodes it once. The AllReduce
 // then works within that message, and the rank decodes the result. Messages have no header. As in a plain AllReduce, a
 // modelled clock does not charge the additions.
+//
+// With `fp16`, each rank's floats have a scale of their own, so a message begins with its sender's exponent. The receiver
+// adopts the larger of the two exponents. Every complete sum therefore has the largest exponent of all ranks. A modelled
+// clock treats these two bytes like the length of the message, and does not charge them.
 
 internal import Compression
 internal import Kernels
@@ -14,7 +18,8 @@ internal import Messaging
 
     let communicator: Communicator
     private(set) var hasOverflowed = false
-    private let halves: UnsafeMutableRawBufferPointer
+    /// The exponent, if the format has one, and then the floats.
+    private let body: UnsafeMutableRawBufferPointer
     private let adder: HalfAdder
     private let seed, step: UInt64
 
@@ -22,10 +27,10 @@ internal import Messaging
     private static let sites = (own: 1, alike: 2)
 
     init(
-        _ halves: UnsafeMutableRawBufferPointer, _ adder: HalfAdder, seed: UInt64, step: UInt64,
+        _ body: UnsafeMutableRawBufferPointer, _ adder: HalfAdder, seed: UInt64, step: UInt64,
         _ communicator: Communicator
     ) {
-        unsafe self.halves = halves
+        unsafe self.body = body
         self.adder = adder
         self.seed = seed
         self.step = step
@@ -33,7 +38,7 @@ internal import Messaging
         adder.round(with: CompressedAverage.draw(seed: seed, rank: communicator.rank, site: Self.sites.own, step: step))
     }
 
-    var elements: Int { unsafe halves.count / 2 }
+    var elements: Int { (unsafe body.count - adder.exponentBytes) / 2 }
 
     func pack(_ chunk: Chunk) {}
     func unpack(_ chunk: Chunk, as arrival: Arrival) {}
@@ -48,19 +53,33 @@ internal import Messaging
     }
 
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
-        try unsafe communicator.send(byteCount: 2 * (head.count + tail.count), to: peer) { message in
-            guard let target = message.baseAddress else { return }
+        let bytes = 2 * (head.count + tail.count)
+        try unsafe communicator.send(byteCount: adder.exponentBytes + bytes, pricedAs: bytes, to: peer) { message in
+            guard let first = message.baseAddress else { return }
+            unsafe first.copyMemory(from: body.baseAddress!, byteCount: adder.exponentBytes)
+            let target = unsafe first + adder.exponentBytes
             unsafe target.copyMemory(from: start(of: head), byteCount: 2 * head.count)
             unsafe (target + 2 * head.count).copyMemory(from: start(of: tail), byteCount: 2 * tail.count)
         }
     }
 
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
-        try unsafe communicator.receive(byteCount: 2 * (head.count + tail.count), from: peer) { message in
-            guard let source = message.baseAddress else { return }
-            unsafe take(source, into: head, adding: adding)
-            unsafe take(source + 2 * head.count, into: tail, adding: adding)
+        let bytes = 2 * (head.count + tail.count)
+        try unsafe communicator.receive(byteCount: adder.exponentBytes + bytes, from: peer) { message in
+            guard let first = message.baseAddress else { return }
+            let own = unsafe adder.exponent(of: body.baseAddress!)
+            let theirs = unsafe adder.exponent(of: first)
+            let common = max(own, theirs)
+            let shifts = (own: own - common, source: theirs - common)
+            let source = unsafe first + adder.exponentBytes
+            unsafe take(source, into: head, shifts, adding: adding)
+            unsafe take(source + 2 * head.count, into: tail, shifts, adding: adding)
+            // A tail begins at element 0, so these are all other elements.
+            rescale(tail.count..<head.lowerBound, by: shifts.own)
+            rescale(head.upperBound..<elements, by: shifts.own)
+            unsafe adder.setExponent(common, of: body.baseAddress!)
         }
+        communicator.countReceived(adder.exponentBytes + bytes, as: bytes)
     }
 
     func addAlike(from peer: Int, number: Int) throws(FabricError) {
@@ -69,12 +88,26 @@ internal import Messaging
     }
 
     private func start(of range: Range<Int>) -> UnsafeMutableRawPointer {
-        unsafe halves.baseAddress! + 2 * range.lowerBound
+        unsafe body.baseAddress! + adder.exponentBytes + 2 * range.lowerBound
     }
 
-    private func take(_ source: UnsafeRawPointer, into range: Range<Int>, adding: Bool) {
-        guard adding else { return unsafe start(of: range).copyMemory(from: source, byteCount: 2 * range.count) }
-        if unsafe !adder.add(source, to: start(of: range), count: range.count) { hasOverflowed = true }
+    private func take(
+        _ source: UnsafeRawPointer, into range: Range<Int>, _ shifts: (own: Int, source: Int), adding: Bool
+    ) {
+        let target = unsafe start(of: range)
+        guard adding else {
+            unsafe target.copyMemory(from: source, byteCount: 2 * range.count)
+            return rescale(range, by: shifts.source)
+        }
+        let fits = unsafe adder.add(
+            source, shiftedBy: shifts.source, to: target, shiftedBy: shifts.own, count: range.count)
+        if !fits { hasOverflowed = true }
+    }
+
+    /// Multiplies elements by 2^`shift`, which is at most 1.
+    private func rescale(_ range: Range<Int>, by shift: Int) {
+        guard shift < 0 else { return }
+        _ = unsafe adder.add(nil, shiftedBy: 0, to: start(of: range), shiftedBy: shift, count: range.count)
     }
 }
 
@@ -89,6 +122,8 @@ extension CompressedAverage {
             }
         }
         try code(elements, communicator) { () throws(CodecError) in
+            // What a dedicated server's vector held before must not decide the scale.
+            if rank >= workers { unsafe vector.update(repeating: 0) }
             if let floats = vector.baseAddress { unsafe scale(floats, by: share, count: elements) }
             try unsafe encode(vector, at: 0, step: iteration.step)
         }
@@ -97,14 +132,10 @@ extension CompressedAverage {
             try decode()
             return try unsafe sum.sum(vector, over: communicator)
         }
-        func overflow() -> CodecError {
-            halfRange?.hasOverflowed = true
-            return .tooLarge
-        }
-        guard let terms = try? unsafe adder.terms(of: messages.space(0)) else { throw overflow() }
-        let payload = unsafe HalfPayload(terms, adder, seed: seed, step: iteration.step, communicator)
+        let body = unsafe adder.body(of: messages.space(0))
+        let payload = unsafe HalfPayload(body, adder, seed: seed, step: iteration.step, communicator)
         try sum.run(payload)
-        if payload.hasOverflowed { throw overflow() }
+        if payload.hasOverflowed { throw CodecError.tooLarge }
         try decode()
     }
 }

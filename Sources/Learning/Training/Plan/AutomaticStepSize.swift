@@ -87,6 +87,7 @@ extension RunPlan {
                 reason = lower.1
             }
         }
+        size *= try codecStepFactor(of: algorithm, isNormalised: own != nil)
         return ResolvedStepSize(
             size: try options.stepSize.resolved(automatic: size, for: problem.summary.train.name), limit: reason)
     }

@@ -51,13 +51,12 @@ enum RunWarnings {
         ].compactMap(\.self) + onSteps(of: runs)
     }
 
-    /// The warnings about the step sizes that a search has chosen, and about gradients that did not fit their format.
+    /// The warnings about the step sizes that a search has chosen.
     static func onSteps(of runs: [RunRecord]) -> [String] {
         runs.flatMap { run -> [String?] in
             // A study's own search stops at the best step size of one worker on purpose.
             let isOfStudy = run.speedUp != nil && run.settings.options?["tune"] == nil
             return [isOfStudy ? nil : run.tuning?.warning, overfitting(run)]
-                + [run.overflowWarning, run.underflowWarning]
         }.compactMap(\.self).distinct
     }
 
@@ -163,18 +162,6 @@ enum RunWarnings {
 extension RunRecord {
     /// The warnings on this run alone, for its record.
     package var warnings: [Note] { RunWarnings.on(seeds: [self]).map(Note.init(warning:)) }
-
-    /// Says that a sum did not fit into float16, and what to do; nil if all sums did.
-    package var overflowWarning: String? {
-        guard exchange?.hasOverflowedFP16 == true else { return nil }
-        return "a sum overflowed fp16, whose largest number is 65,504; use bf16"
-    }
-
-    /// Says that most vectors were too small for float16, and what to do; nil if they were not.
-    package var underflowWarning: String? {
-        guard let share = exchange?.fp16UnderflowShare, share > 0.5 else { return nil }
-        return "most of the gradient underflows fp16, whose smallest number is 6e-08; use bf16"
-    }
 
     /// Whether a search has found the step size.
     var isTuned: Bool { figures.all.contains { $0.name == "tuning" } }

@@ -94,7 +94,7 @@ extension CollectivePlan: PlannedBenchmark {
         } catch CodecError.tooLarge where gradient.numbers.recordedCount != nil {
             throw InputError(
                 at: gradient.numbers.name, found: "numbers whose sum overflows",
-                expected: "numbers that all codecs can encode; a sum in fp16 must stay within 65,504")
+                expected: "numbers that all codecs can encode")
         } catch let error as CodecError where gradient.numbers.recordedCount != nil {
             throw InputError(
                 at: gradient.numbers.name, found: "\(error)", expected: "numbers that all codecs can encode")

@@ -28,7 +28,7 @@ public struct ChocoSGD: StatefulAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(&settings, for: run, codec: "top-k:fraction=0.01")
-        consensusStep = try ConsensusStep(&settings, for: compressed, canScale: true)
+        consensusStep = try ConsensusStep(&settings, for: compressed)
     }
 
     public var stopLatency: UInt64? { compressed.stopLatency }

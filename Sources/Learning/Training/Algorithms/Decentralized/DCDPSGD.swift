@@ -2,6 +2,7 @@
 // code.
 
 internal import Collectives
+internal import Compression
 public import Messaging
 public import Platform
 
@@ -10,7 +11,8 @@ public import Platform
 /// z_n = sum_j W_nj x_j - gamma g_n(x_n) - x_n; x_n = x_n + Q(z_n) (DCD-PSGD, Tang et al. 2018a, Algorithm 1).
 ///
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's
-/// errors stay in the models, so it should be unbiased and lose little.
+/// errors stay in the models, so it should be unbiased and lose little. If its error is near |z|^2 or above, a
+/// worker moves only a part of the way to its neighbours, because mixing would amplify the error.
 @_documentation(visibility: internal)
 public struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
@@ -21,10 +23,13 @@ public struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     ).with(rule: "x_n += Q(sum_j W_nj x_j - gamma g_n(x_n) - x_n)")
 
     private let compressed: CompressedNeighbours
+    /// The part of the way: see `Distortion.shrink`.
+    private let shrink: Float
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(
             &settings, for: run, codec: "quantize:bits=8", needsUnbiased: Self.facts.name)
+        shrink = try compressed.codec.shrink(count: compressed.elements)
     }
 
     public var stopLatency: UInt64? { compressed.stopLatency }
@@ -46,7 +51,7 @@ public struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
         let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            replicas.mix(into: worker.x)
+            replicas.mix(into: worker.x, shrink)
             worker.descend(step.size)
             change.copy(from: worker.x)
             change.add(-1, times: replicas.own)

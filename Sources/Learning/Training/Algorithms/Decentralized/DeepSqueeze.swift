@@ -28,7 +28,7 @@ public struct DeepSqueeze: StatefulAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(&settings, for: run, codec: "quantize:bits=4", hasFeedback: true)
-        consensusStep = try ConsensusStep(&settings, for: compressed, canScale: false)
+        consensusStep = try ConsensusStep(&settings, for: compressed)
     }
 
     public var stopLatency: UInt64? { compressed.stopLatency }

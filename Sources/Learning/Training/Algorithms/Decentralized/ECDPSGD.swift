@@ -2,6 +2,7 @@
 // this code.
 
 internal import Collectives
+internal import Compression
 public import Messaging
 public import Platform
 
@@ -28,6 +29,12 @@ public struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(
             &settings, for: run, codec: "quantize:bits=8", needsUnbiased: Self.facts.name)
+        // No step size helps, and shrinking z would pull the models to 0.
+        if try compressed.codec.shrink(count: compressed.elements) < 1 {
+            throw InputError(
+                at: .codec, found: "\(compressed.codec), whose error is as large as the model, for \(Self.facts.name)",
+                expected: "one that loses less, such as quantize:bits=8, or choco-sgd")
+        }
     }
 
     public var stopLatency: UInt64? { compressed.stopLatency }

@@ -21,8 +21,8 @@ public struct CSGD: StatefulAlgorithm {
     private let reducer: CompressedMean
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let codec = try run.codec(default: "quantize:bits=4")
         let options = run.options.exchange
+        let codec = try run.gradientCodec(usually: "quantize:bits=4", hasFeedback: options.hasErrorFeedback)
         reducer = try run.compressedMean(codec, hasFeedback: options.hasErrorFeedback)
         if options.hasErrorFeedback || options.allowsBias { return }
         if try !codec.makeCodec(count: run.problem.parameterCount).isUnbiased {

@@ -7,8 +7,8 @@ public import Platform
 
 /// Compressed SGD with error feedback. Every worker or server that compresses a vector first adds the error of its
 /// previous message, delta_(t-1), and keeps the new error (equations 3.8 to 3.12 of the book). The iterates therefore
-/// follow SGD without compression (Lemma 3.4.1), even if the codec is biased. But its relative squared error must be
-/// below 1, or the kept error can grow without bound.
+/// follow SGD without compression (Lemma 3.4.1), even if the codec is biased. If its relative squared error is near 1
+/// or above, senders shrink their vectors first, because the kept error would grow without bound.
 @_documentation(visibility: internal)
 public struct ECSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
@@ -21,7 +21,7 @@ public struct ECSGD: StatefulAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.compressedMean(
-            run.codec(default: "sign"), by: [.multiServer, .parameterServer, .natural],
+            run.gradientCodec(usually: "sign", hasFeedback: true), by: [.multiServer, .parameterServer, .natural],
             insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports more collectives", hasFeedback: true)
     }
 

@@ -28,6 +28,8 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
 
     private let beta: Float
     private let compressed: CompressedMean
+    /// The factor for the changes: see `Distortion.shrink`.
+    private let shrink: Float
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         beta = try settings.share("beta") ?? 0.9
@@ -37,6 +39,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
                 at: .codec, found: "\(codec) for ef21",
                 expected: "a codec whose messages go to all workers, such as top-k or threshold")
         }
+        shrink = try codec.shrink(count: run.problem.parameterCount)
         // Ignore `--collective`, which is meant for the other algorithms of a comparison. Any other collective would
         // compress the sum a second time.
         compressed = try CompressedMean(codec, by: .coded(.natural), hasFeedback: false, for: run)
@@ -46,6 +49,8 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
     public var exchange: ExchangeShape {
         var shape = compressed.exchange
         shape.coding?.hasFeedback = true
+        // The moving average is the first stage.
+        shape.coding?.hasTwoStages = true
         return shape
     }
 
@@ -73,6 +78,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
             momentum.add(1 - beta, times: g)
             g.copy(from: momentum)
             g.add(-1, times: own)
+            if shrink != 1 { g.scale(by: shrink) }
             try unsafe average.average(g.floats, step: step.t, over: communicator)
             try unsafe average.addOwnMessage(to: own.floats)
             mean.add(times: g)

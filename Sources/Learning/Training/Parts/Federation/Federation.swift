@@ -61,6 +61,7 @@ public final class Federation: @unchecked Sendable {
         var shape = uplink.exchange
         shape.note = plan.options.exchange.robustNote
         shape.weighsModels = true
+        shape.coding?.localSteps = local.steps(of: max(1, plan.rowCount / plan.workers))
         return shape
     }
 

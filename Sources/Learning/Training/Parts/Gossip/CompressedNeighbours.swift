@@ -15,6 +15,8 @@ public struct CompressedNeighbours: Sendable {
     public let codec: CodecConfiguration
     private let plan: RunPlan
     private let hasFeedback: Bool
+    /// An algorithm needs an unbiased codec because the errors stay in its models.
+    private let keepsErrors: Bool
 
     /// Takes the settings of the graph, and the codec from the run's options. Default codec: `standard`.
     ///
@@ -31,6 +33,7 @@ public struct CompressedNeighbours: Sendable {
         codec = try run.layered(named) ?? named
         plan = run
         self.hasFeedback = hasFeedback
+        keepsErrors = algorithm != nil
         let made = try codec.makeCodec(count: run.problem.parameterCount)
         if let algorithm, !made.isUnbiased, !run.options.exchange.allowsBias {
             throw InputError(
@@ -69,6 +72,7 @@ public struct CompressedNeighbours: Sendable {
         shape.bytes = (try? messages(rank: 0).messageBytes) ?? 4 * elements
         shape.varies = true
         shape.coding = MessageCoding(codec: codec, length: elements, hasFeedback: hasFeedback)
+        shape.coding?.movesMeanModel = keepsErrors
         shape.programs = { worker, coding in
             guard let messages = worker.map(messages(of:)) ?? (try? messages(rank: 0)) else { return [] }
             return messages.programs(

@@ -14,8 +14,6 @@ struct CompressedMean: Reducer {
     var collective: CompressedCollective { way.route.collective }
     var codec: CodecConfiguration { way.codec }
     private var hasFeedback: Bool { way.hasFeedback }
-    /// Whether the codec compresses a whole model layer by layer, using the shapes of its tensors.
-    private let usesLayers: Bool
     /// See `PlainSum.isChosen`.
     private let isChosen: Bool
     private let plan: RunPlan
@@ -26,9 +24,7 @@ struct CompressedMean: Reducer {
         _ codec: CodecConfiguration, by route: ExchangeRoute, in hierarchy: Hierarchy? = nil, hasFeedback: Bool,
         isChosen: Bool = false, for plan: RunPlan
     ) throws(InputError) {
-        let layered = try plan.layered(codec)
-        way = CompressedExchange(layered ?? codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
-        usesLayers = layered != nil
+        way = CompressedExchange(try plan.layered(codec) ?? codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
         elements = plan.problem.parameterCount
         self.isChosen = isChosen
         self.plan = plan
@@ -65,29 +61,9 @@ struct CompressedMean: Reducer {
         return average
     }
 
-    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        omega(of: workers) + [remarkOnChunks].compactMap(\.self)
-    }
-
-    /// What a codec loses because it sees the vector chunk by chunk; nil if that makes no difference.
-    private var remarkOnChunks: AlgorithmFigure? {
-        guard plan.workers > 1, collective == .multiServer || collective == .ring else { return nil }
-        if usesLayers {
-            let text: FigureText =
-                "\(collective.rawValue) gives the codec chunks that cut across layers; natural keeps the layers"
-            return AlgorithmFigure("cutsLayers", true, in: .exchange, text: text, isRemark: true)
-        }
-        guard codec.description.contains("top-k") else { return nil }
-        let text: FigureText = """
-            top-k chooses within each of \(.count(plan.workers)) chunks, so the order of the parameters matters; \
-            with \("\(Setting.collective)") parameter-server, it chooses among all
-            """
-        return AlgorithmFigure("choosesWithinChunks", true, in: .exchange, text: text, isRemark: true)
-    }
-
     /// Reports the squared norm of Omega, the error that error feedback has not sent by the end of the run (Lemma 3.4.1
     /// of the book). The model x differs by gamma Omega from a sequence of iterates that follows plain SGD.
-    private func omega(of workers: [RankWorker]) -> [AlgorithmFigure] {
+    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
         guard hasFeedback else { return [] }
         var omega = [Double](repeating: 0, count: plan.problem.parameterCount)
         for worker in workers { worker.average?.addResiduals(to: &omega) }
@@ -113,6 +89,7 @@ struct CompressedMean: Reducer {
         shape.varies = true
         let chunks = collective.pattern?.chunks(workers: plan.workers) ?? 1
         shape.coding = MessageCoding(codec: codec, length: (elements + chunks - 1) / chunks, hasFeedback: hasFeedback)
+        shape.coding?.hasTwoStages = collective != .natural
         shape.programs = { worker, coding in
             guard let average = worker?.average ?? (try? average(rank: 0)) else { return rest }
             let programs = average.programs(

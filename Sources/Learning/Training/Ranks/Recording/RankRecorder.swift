@@ -54,8 +54,7 @@ final class RankRecorder {
         result.figures = plan.algorithm.figures(of: workers)
         let evaluation = monotonicNanoseconds()
         let sent = state.updates == 0 ? 0 : Double(exchange.traffic.bytes) / Double(state.updates)
-        result.figures +=
-            CodecHarm(plan: plan, coding: workers.compactMap(group.coding), bytesPerIteration: sent).figures
+        result.figures += CodecHarm(group).figures(bytesPerIteration: sent)
         if status != .diverged, status != .interrupted, let passes = ModelPasses(plan, workers).figure {
             result.figures.append(passes)
         }

@@ -67,7 +67,7 @@ struct CodingTotals {
     let encodedBytes: Int
     let codecSeconds: Double
     let codedFloats: Int
-    let halfRange: HalfRange
+    let sentNothing: Bool
 
     /// Nil if the rank uses no codec.
     init?(of worker: RankWorker) {
@@ -78,6 +78,6 @@ struct CodingTotals {
         encodedBytes = all.reduce(0) { $0 + $1.encodedBytes }
         codecSeconds = all.reduce(0) { $0 + $1.codecSeconds }
         codedFloats = all.reduce(0) { $0 + $1.codedFloats }
-        halfRange = HalfRange(sumOf: all.compactMap(\.halfRange))
+        sentNothing = coded.sentNothing
     }
 }

@@ -135,7 +135,9 @@ final class RankRunner: Runner {
     private var parameters: [Float] { modelSource.parameters(own) }
     func keep() { kept = parameters }
 
+    /// Gossip with empty messages counts as no change, although each worker has moved its own model.
     var hasChanged: Bool {
+        if CodecHarm(group).sentNothing { return false }
         let parameters = parameters
         let start = start
         guard parameters.count == start.count else { return true }

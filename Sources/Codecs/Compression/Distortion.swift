@@ -1,0 +1,115 @@
+// Measures how much of a typical vector a codec loses. Any thread may use this code.
+
+internal import Kernels
+package import Platform
+internal import Synchronization
+
+/// A codec's error on vectors of standard normal elements. The seed is fixed, so the result depends only on the codec
+/// and the length.
+///
+/// Bounds are too loose for this purpose: `quantize:bits=4` has the bound 1.1, but its error is 0.03.
+package struct Distortion: Sendable {
+    /// The longest vector that is measured. It is limited because runs measure before they check their memory.
+    private static let longestVector = 1 << 20
+    /// An unbiased codec with a larger error is shrunk. Feedback amplifies an error of 1, and comes close before that.
+    fileprivate static let largestPlainError = 0.75
+
+    /// The relative squared error |v - Q(v)|^2 / |v|^2.
+    package let error: Double
+    /// The factor for v that makes the codec a contraction, as error feedback requires; 1 if it is one already.
+    ///
+    /// It minimises the error. For an unbiased codec it is 1 / (1 + `error`) (Koloskova et al. 2019, section 3.5).
+    package let shrink: Double
+    /// The share of |v|^2 that a message removes from the error, if v is multiplied by `shrink`.
+    package let kept: Double
+
+    fileprivate init(of configuration: CodecConfiguration, count: Int) throws(InputError) {
+        let whole = try LossyCopy(configuration, count: count)
+        // Some codecs accept only the full length.
+        let short = count > Self.longestVector ? try? LossyCopy(configuration, count: Self.longestVector) : nil
+        var sample = Sample(short ?? whole)
+        sample.add(floats: 4_096, inAtMost: 64)
+        // A large error comes from rare, large elements, so it needs a larger sample.
+        if sample.error > 1.5 { sample.add(floats: 32_768, inAtMost: 1_024) }
+        var error = sample.error
+        if whole.codec.isUnbiased {
+            // With a setting such as `k`, the error grows with the length as its bound does.
+            if let bound = whole.codec.relativeErrorBound, let part = short?.codec.relativeErrorBound, part > 0 {
+                error *= bound / part
+            }
+            shrink = error > Self.largestPlainError && error.isFinite ? 1 / (1 + error) : 1
+            kept = shrink < 1 ? shrink : 1 - error
+        } else if error > 1 && sample.gain > 0 {
+            let power = error + 2 * sample.gain - 1
+            shrink = sample.gain / power
+            kept = shrink * sample.gain
+        } else {
+            shrink = 1
+            kept = 1 - error
+        }
+        self.error = error
+    }
+
+    /// Sums over the vectors that were encoded so far.
+    private struct Sample {
+        private let copy: LossyCopy
+        private var stream = RandomStream(seed: 0, for: .theory)
+        private var vectors = 0
+        private var squares = 0.0
+        private var lostSquares = 0.0
+        private var lostAlongVector = 0.0
+
+        init(_ copy: LossyCopy) { self.copy = copy }
+
+        var error: Double { squares > 0 ? lostSquares / squares : 0 }
+        /// The component of Q(v) along v, as a multiple of v.
+        var gain: Double { squares > 0 ? 1 - lostAlongVector / squares : 1 }
+
+        /// Encodes vectors until the sample has about this many floats.
+        mutating func add(floats: Int, inAtMost mostVectors: Int) {
+            let count = copy.codec.count
+            while vectors < max(1, min(mostVectors, floats / max(1, count))) {
+                let vector = (0..<count).map { _ in Float(stream.nextNormal()) }
+                let lost = copy.loss(of: vector, seed: 0, step: vectors)
+                for i in 0..<count {
+                    squares += Double(vector[i] * vector[i])
+                    lostSquares += Double(lost[i] * lost[i])
+                    lostAlongVector += Double(lost[i] * vector[i])
+                }
+                vectors += 1
+            }
+        }
+    }
+
+    /// The results of one configuration by length. Thousands of ranks may ask for the same one.
+    final class Cache: Sendable {
+        fileprivate let byCount = Mutex<[Int: Distortion]>([:])
+    }
+}
+
+extension CodecConfiguration {
+    /// The codec's error on vectors of `count` floats. Throws if the settings do not suit that length.
+    package func distortion(count: Int) throws(InputError) -> Distortion {
+        if let known = distortions.byCount.withLock({ $0[count] }) { return known }
+        let measured = try Distortion(of: self, count: count)
+        distortions.byCount.withLock { $0[count] = measured }
+        return measured
+    }
+
+    /// Like `distortion`, but nil without a measurement if a bound shows that the codec needs no shrinking.
+    ///
+    /// It is also nil for a host's codec, which may keep state that a measurement would change.
+    package func distortionIfLarge(count: Int) throws(InputError) -> Distortion? {
+        if let known = distortions.byCount.withLock({ $0[count] }) { return known.shrink < 1 ? known : nil }
+        let codec = try makeCodec(count: count)
+        let harmless = codec.isUnbiased ? Distortion.largestPlainError : 1
+        if codec is any DelegatingCodec || codec.relativeErrorBound ?? .infinity <= harmless { return nil }
+        let measured = try distortion(count: count)
+        return measured.shrink < 1 ? measured : nil
+    }
+
+    /// The factor for vectors of `count` floats, with which later messages can correct the errors of earlier ones.
+    package func shrink(count: Int) throws(InputError) -> Float {
+        Float(try distortionIfLarge(count: count)?.shrink ?? 1)
+    }
+}

@@ -1,0 +1,60 @@
+// Lowers the step size `auto` for the error of a codec. The coordinator's thread uses this code.
+
+internal import Collectives
+internal import Compression
+internal import Platform
+
+extension RunPlan {
+    /// The variance that `auto` tolerates, as a multiple of the gradient's squared norm.
+    private static let toleratedNoise = 16.0
+
+    /// The factor for `auto`. It is 1 unless a codec's error is at least as large as what the codec keeps.
+    ///
+    /// `isNormalised` says that the optimizer divides by the size of the gradients, and so by that of their noise.
+    func codecStepFactor(of algorithm: (any TrainingAlgorithm)?, isNormalised: Bool) throws(InputError) -> Double {
+        guard let exchange = (algorithm as? any MessageAlgorithm)?.exchange, let coding = exchange.coding,
+            coding.movesMeanModel, !(coding.codec.specimen is any DelegatingCodec)
+        else { return 1 }
+        // The steps between two exchanges act like one long step.
+        let steps = Double(max(exchange.period, coding.localSteps))
+        if coding.hasFeedback {
+            let delay = try delay(of: coding)
+            guard delay > 1 else { return 1 }
+            // Two stages overshoot as stale gradients do. One stage acts like momentum, which tolerates more.
+            return 1 / (steps * (coding.hasTwoStages ? delay : delay.squareRoot()))
+        }
+        let noise = isNormalised ? 0 : try noise(of: coding)
+        guard noise > 1 else { return 1 }
+        // The noise spreads over all parameters, so a tiny model tolerates less of it.
+        return min(1, min(Self.toleratedNoise, Double(problem.parameterCount)) / (steps * noise))
+    }
+
+    /// The variance that an unbiased codec adds to the mean gradient, as a multiple of its squared norm.
+    private func noise(of coding: MessageCoding) throws(InputError) -> Double {
+        guard coding.codec.specimen?.isUnbiased == true, !coding.omitsZeros else { return 0 }
+        let error = try coding.codec.distortion(count: coding.length).error
+        guard error.isFinite else { return 0 }
+        // The workers' errors average out, but that of a server does not.
+        return (1 + error / Double(workers)) * (coding.hasTwoStages ? 1 + error : 1) - 1
+    }
+
+    /// The mean number of exchanges for which error feedback holds a part of the gradient back; 0 if that is harmless.
+    private func delay(of coding: MessageCoding) throws(InputError) -> Double {
+        let codec = coding.codec
+        var kept = 1.0
+        if let large = try codec.distortionIfLarge(count: coding.length) {
+            kept = large.kept
+        } else if codec.dropsCoordinates && codec.specimen?.checksEveryElement == false {
+            kept = try codec.distortion(count: coding.length).kept
+        } else if codec.dropsCoordinates, try hasUnboundedGradients() {
+            // A codec that picks the largest elements corrects an overshoot first, and spends nothing on zeros.
+            kept = try codec.distortion(count: coding.length).kept / (GradientNonzeros(of: self)?.density ?? 1)
+        }
+        // Normal numbers say nothing about a codec that keeps none of them, such as one with a fixed threshold.
+        return kept > 0 ? max(0, 1 / kept - 1) : 0
+    }
+
+    private func hasUnboundedGradients() throws(InputError) -> Bool {
+        try capabilities.networkCurvature != nil || (capabilities.steepestRow?() ?? 0) > 0
+    }
+}

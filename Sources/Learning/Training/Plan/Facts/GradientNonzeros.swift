@@ -1,0 +1,103 @@
+// Counts the nonzeros of sparse gradients, and chooses default codecs for them. The coordinator's thread uses this code.
+
+internal import Compression
+internal import Platform
+
+/// The number of nonzeros in the gradients of a run on sparse rows. Without a codec, only these are sent.
+struct GradientNonzeros {
+    private let workers: Int
+    private let parameters: Int
+    /// The nonzeros of one worker's gradient, and of the sums over half of the workers and over all.
+    private let ofOne, ofHalf, ofAll: Int
+
+    /// Nil unless several workers exchange sparse gradients.
+    init?(of run: RunPlan) {
+        let problem = run.problem
+        guard run.workers > 1, problem.hasSparseGradients, let rows = run.capabilities.sparseRows else { return nil }
+        workers = run.workers
+        parameters = problem.parameterCount
+        let batch = run.options.batchSize
+        func count(ofRows count: Int) -> Int {
+            guard run.options.attached.files != nil else {
+                return rows.parameters(inRows: min(count, problem.rowCount), of: problem.rowCount)
+            }
+            // Processes with different files must get the same result, so they can only use the files' sizes. The
+            // square root allows for features that rows share.
+            let all = run.trainingRows
+            let density = Double(all.nonzeros) / Double(max(1, all.rows)) / Double(max(1, all.features))
+            let distinctRows = (Double(count) * Double(batch)).squareRoot()
+            return Int(min(1, density * distinctRows) * Double(problem.parameterCount))
+        }
+        let allRows = run.workers.multiplied(by: batch)
+        ofOne = count(ofRows: batch)
+        ofHalf = count(ofRows: allRows / 2)
+        ofAll = count(ofRows: allRows)
+    }
+
+    /// The share of the parameters that the sum of all gradients touches.
+    var density: Double { Double(max(1, ofAll)) / Double(parameters) }
+
+    private var chunk: Int { (parameters + workers - 1) / workers }
+
+    private func inChunk(_ nonzeros: Int) -> Int { (nonzeros + workers - 1) / workers }
+
+    private func listBytes(_ nonzeros: Int) -> Int {
+        NonzerosCodec.encodedBytes(count: chunk, nonzeros: inChunk(nonzeros))
+    }
+
+    /// The bytes in one iteration of a ring that sends lists.
+    ///
+    /// The lists grow during the first half of the ring, so they hold the rows of half the workers on average. In the
+    /// second half, they hold the rows of all.
+    var bytesOfRing: Double { Double(workers * (workers - 1)) * Double(listBytes(ofHalf) + listBytes(ofAll)) }
+
+    /// A codec that sends fewer bytes than lists do; nil if `usual` is one, or if the gradients are too dense for lists.
+    ///
+    /// The measure is a chunk's way to its server and back, because no AllReduce sends less.
+    func codec(insteadOf usual: CodecConfiguration, hasFeedback: Bool) throws(InputError) -> CodecConfiguration? {
+        let plain = listBytes(ofOne) + listBytes(ofAll)
+        guard listBytes(ofAll) < listBytes(parameters),
+            try 2 * usual.makeCodec(count: chunk).maximumEncodedBytes > plain
+        else { return nil }
+        // With fewer elements in a message, the headers would outweigh what a codec saves.
+        guard inChunk(ofOne) + inChunk(ofAll) >= 24 else { return try CodecConfiguration(parsing: "nonzeros") }
+        guard hasFeedback else { return try CodecConfiguration(parsing: "nonzeros+\(usual)") }
+        // A residual fills the lists, so their length must be fixed. This length takes at most half of the bytes.
+        let fraction = Double(ofOne + ofAll) / 4 / Double(parameters)
+        return try CodecConfiguration(parsing: "top-k:fraction=\(Self.firstDigit(of: fraction))")
+    }
+
+    /// A number below 1, rounded down to one significant digit.
+    private static func firstDigit(of number: Double) -> Double {
+        var power = 10.0
+        while number * power < 1 { power *= 10 }
+        return (number * power).rounded(.down) / power
+    }
+}
+
+extension RunPlan {
+    /// The codec for gradients in the options. Default: `usual`, unless that would send more than no codec.
+    func gradientCodec(usually usual: String, hasFeedback: Bool) throws(InputError) -> CodecConfiguration {
+        let codec = try codec(default: usual)
+        guard options.exchange.codec == nil else { return codec }
+        return try GradientNonzeros(of: self)?.codec(insteadOf: codec, hasFeedback: hasFeedback) ?? codec
+    }
+}
+
+extension SparseRowProblem {
+    /// The number of different parameters that `count` evenly spaced rows touch.
+    fileprivate func parameters(inRows count: Int, of rowCount: Int) -> Int {
+        let runs = UnsafeMutablePointer<ParameterRun>.allocate(capacity: largestRow.runs)
+        defer { unsafe runs.deallocate() }
+        var firsts: Set<Int> = []
+        var parameters = 0
+        for k in 0..<count {
+            let found = unsafe findParameters(of: k * rowCount / count, runs)
+            for index in 0..<found {
+                let run = unsafe runs[index]
+                if firsts.insert(run.first).inserted { parameters += run.count }
+            }
+        }
+        return parameters
+    }
+}
