@@ -1,7 +1,7 @@
 // Says which data to read, how to prepare them, and which model to train on them. One thread uses it before a run.
 
 public import Datasets
-package import Measurement
+internal import Measurement
 package import Messaging
 public import Objectives
 package import Platform

@@ -1,10 +1,10 @@
 // Measures the speed of a codec for the advice.
 
 internal import Collectives
-public import Compression
+package import Compression
 internal import Kernels
 internal import Measurement
-public import Platform
+package import Platform
 
 /// The measured speed of a codec on this machine, with its standard error.
 @_documentation(visibility: internal)

@@ -1,7 +1,7 @@
 // Turns numbers into digits.
 
 import Glibc
-package import Platform
+internal import Platform
 
 /// Implements the number formats of `Quantity`. They are documented there.
 package enum NumberText {

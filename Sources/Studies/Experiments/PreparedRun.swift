@@ -201,7 +201,7 @@ public struct PreparedRun: Sendable {
     }
 
     /// The problem on which the tuner's trials train, with a part of the training rows as test rows.
-    private func heldOutProblem(for request: RunRequest) throws(InputError) -> any MinibatchProblem {
+    private func heldOutProblem(for request: RunRequest) throws -> any MinibatchProblem {
         let place = "\(Setting("tune")) with by=held-out"
         if options.partition?.groupColumn != nil {
             throw InputError(at: place, "cannot be combined with \(Setting.partition) by:COLUMN")

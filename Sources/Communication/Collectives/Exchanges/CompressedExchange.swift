@@ -61,9 +61,14 @@ extension CodecConfiguration {
     /// Whether a message leaves out most coordinates, or gives them all the same magnitude. Adam and its relatives lose
     /// much of a step's gain with such a codec, however small its error is.
     package var hampersAdam: Bool {
+        dropsCoordinates || tree.map { ([$0] + $0.joined).contains { $0.name == SignCodec.facts.name } } == true
+    }
+
+    /// Whether a message leaves out most coordinates.
+    package var dropsCoordinates: Bool {
         guard let tree else { return false }
         let dropping = [TopKCodec.facts, ThresholdCodec.facts, RandomKCodec.facts, SparsifyCodec.facts].map(\.name)
-        return ([tree] + tree.joined).contains { dropping.contains($0.name) || $0.name == SignCodec.facts.name }
+        return ([tree] + tree.joined).contains { dropping.contains($0.name) }
             || (specimen as? CountSketchCodec)?.recovery == .topK
     }
 

@@ -23,7 +23,7 @@ internal import Platform
         let output = try PageBuffer<UInt8>(count: 64 << 10)
         // For iconv, an empty name means the locale's encoding, and a slash begins options such as //IGNORE.
         guard !encoding.isEmpty, !encoding.contains("/"), let converter = unsafe iconv_open("UTF-8", encoding),
-            unsafe Int(bitPattern: converter) != -1
+            Int(bitPattern: converter) != -1
         else {
             throw InputError(
                 at: .encoding, found: TextLines.shown(encoding),

@@ -23,8 +23,8 @@ internal import Synchronization
     var areTruthValues: Bool { Spellings.areTruthValues((0..<count).lazy.map { names[$0] }) }
 
     /// The names of the categories, with different spellings of the same string merged.
-    var codes: NameTable {
-        let composes = hasDecomposedAccents
+    func codes(composingAccents: Bool = true) -> NameTable {
+        let composes = composingAccents && hasDecomposedAccents
         guard composes || hasOtherSpellings else { return names }
         return NameTable(Spellings.distinct((0..<count).map { composes ? Spellings.composed(names[$0]) : names[$0] }))
     }

@@ -14,7 +14,7 @@ extension [String: String] {
             texts[Setting.stepSize.name] = nil
         }
         // Each of these replaces the others.
-        let alternatives: [[Setting]] = [[.epochs, .steps, .rounds], [.seed, .seeds]]
+        let alternatives: [[Setting]] = [[.epochs, "steps", "rounds"], [.seed, .seeds]]
         let given = texts
         for (setting, value) in order.openSettings {
             let names = alternatives.first { $0.contains(setting) } ?? [setting]

@@ -23,7 +23,7 @@ struct DelayColumns {
     /// A note on a column that was read as counts without being called so, or that may hold counts and was not used.
     private(set) var note: String?
 
-    private let table: LogTable
+    private var table: LogTable
     private var header: [String] = []
     /// The number of fields in a row; nil until the header or the first row has been read.
     private var width: Int?

@@ -55,6 +55,8 @@ extension RunPlan {
     }
 
     private func hasUnboundedGradients() throws(InputError) -> Bool {
-        try capabilities.networkCurvature != nil || (capabilities.steepestRow?() ?? 0) > 0
+        if capabilities.networkCurvature != nil { return true }
+        let steepest = try capabilities.steepestRow?()
+        return steepest ?? 0 > 0
     }
 }

@@ -82,11 +82,7 @@ extension ReportFigures {
     }
 
     private func bestWorkers(_ lines: [StudiedLine]) -> Finding? {
-        let own = lines.filter { $0.record.isOfTrain && !$0.record.workersTookTurns }
-        let singles = own.filter { $0.workers == 1 }.flatMap(\.runs)
-        let parallel = own.filter { $0.workers > 1 }.map { one in
-            StudiedLine(one.runs.map { $0.completingSpeedUp(over: singles) })
-        }
+        let parallel = lines.filter { $0.record.isOfTrain && !$0.record.workersTookTurns && $0.workers > 1 }
         guard let first = parallel.first else { return nil }
         let gains = parallel.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUp) } }
             .compactMap { line in line.speedUp.map { (line: line, gain: $0) } }

@@ -1,7 +1,7 @@
 // Lets an experiment make its runs as a study. The main thread uses this code.
 
 import Losses
-package import Measurement
+internal import Measurement
 import Messaging
 import Platform
 import Reporting

@@ -42,7 +42,7 @@ extension TableFields {
             // A column without any value becomes categorical with no categories, so that later files may have anything
             // in it.
             let table = texts(ofFeature: k)?.table ?? CategoryTable()
-            let codes = hasNumbers(feature: k) ? nil : TableEncoding.Codes(table.codes)
+            let codes = hasNumbers(feature: k) ? nil : TableEncoding.Codes(table.codes())
             // With hashing, later files may have integer categories even if this file has none.
             let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(

@@ -1,5 +1,6 @@
 // Keeps the state of a `CoordinateRule`. One thread at a time uses an instance, but instances may share their state.
 
+internal import DataRows
 internal import Kernels
 internal import Losses
 internal import Messaging

@@ -1,6 +1,7 @@
 // Counts the nonzeros of sparse gradients, and chooses default codecs for them. The coordinator's thread uses this code.
 
 internal import Compression
+internal import Measurement
 internal import Platform
 
 /// The number of nonzeros in the gradients of a run on sparse rows. Without a codec, only these are sent.
