@@ -31,7 +31,7 @@ import Training
 
     @Test func `a note gives the remedy if the limit keeps rare features out of the sample`() throws {
         let (rare, frequent) = (try result(ids: 5_500), try result(ids: 50))
-        #expect(rare.note?.text.contains("step-size:by=held-out") == true)
+        #expect(rare.note?.text.contains("--tune step-size") == true)
         #expect(!frequent.trials.isEmpty && frequent.note == nil)
     }
 }

@@ -209,7 +209,7 @@ package struct VariantData {
     private func useScheduleOfPilot(_ options: inout TrainingOptions, usualEpochs: Int) {
         let facts = options.algorithm.facts
         // A pilot picks large steps. They must decay, or they leave noise in the final model.
-        if options.stepSize == StepSize(nil), facts.isDataParallel, facts.batchSize > 1 {
+        if options.stepSize == StepSize(nil), facts.options.contains(.clock), facts.batchSize > 1 {
             options.stepSize.annealing = .linear()
         }
         // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
@@ -250,7 +250,7 @@ package struct VariantData {
         if request.algorithms.purpose == .training {
             guard hasPilot, request.problem == nil, request.parts.isEmpty else { return usual }
             // Named algorithms train as long as the default training would with their kind of steps.
-            let hasMinibatches = request.algorithms.compared(on: kind).contains(where: \.facts.isDataParallel)
+            let hasMinibatches = request.algorithms.compared(on: kind).contains { $0.facts.batchSize > 1 }
             let defaults =
                 automatic ?? AutomaticDefaults(rows.problem, rows: rowsOfAllProcesses, hasGlobalBatch: hasMinibatches)
             return defaults.epochs(usual: usual)

@@ -96,7 +96,7 @@ import Testing
         let line = "train rows --objective squared --standardise none --workers 1 --epochs 1"
         let output = try workspace.relaxed(line + " --json run").output
         let run = try StoredRun.all(in: workspace.text("run"))[0]
-        #expect(output.contains("lowered after a run") && run["pilot.wasDiscarded"] == true)
+        #expect(output.contains("choice failed") && run["pilot.wasDiscarded"] == true)
         #expect(try gain(run) == gain(workspace.runs(line + " --step-size auto*0.3^epoch")[0]))
     }
 
@@ -123,7 +123,8 @@ import Testing
 
     @Test func `the search goes on where auto is too small to learn anything`() throws {
         try workspace.write("rows", Self.rareFeatures(0..<1_000))
-        let run = try workspace.runs("train rows --standardise none --batch-size 128 --no-intercept --workers 1")[0]
+        let run = try workspace.runs(
+            "train rows --standardise none --batch-size 512 --no-intercept --workers 1 --optimizer adam")[0]
         let trials: [[String: Any]] = run["pilot.trials"] ?? []
         let losses = trials.compactMap { $0["heldOutLoss"] as? Double }
         #expect(losses[1] > 0.99 * losses[0] && gain(run) > 0.8, "\(losses)")

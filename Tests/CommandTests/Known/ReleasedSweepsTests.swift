@@ -41,7 +41,7 @@ struct ReleasedSweepsTests {
         ),
         (
             "41dffe74/continued.json", "train binary.libsvm --model-in logistic.model --workers 1 --seeds 3",
-            "--step-size"
+            "--epochs"
         ),
         ("41dffe74/decay.json", "train binary.libsvm --weight-decay 0.001 --workers 1 --seeds 3", "--algorithm"),
     ])

@@ -26,8 +26,9 @@ struct LawOfDefaultsTests {
         }
     }
 
-    @Test(arguments: Algorithm.builtIn.map { $0.facts })
-    func `every algorithm gets most of the gain that it gets when tuned`(facts: AlgorithmFacts) throws {
+    @Test(arguments: Algorithm.builtIn.map { $0.facts.name })
+    func `every algorithm gets most of the gain that it gets when tuned`(name: String) throws {
+        let facts = try Algorithm(parsing: name).facts
         try workspace.write("rows", sampleRows(1_024))
         let isSimulated = facts.options.contains(.clock) && facts.name != "hogwild"
         for workers in isSimulated && !facts.isSerial ? [3, 8] : [1] {
@@ -77,11 +78,12 @@ struct LawOfDefaultsTests {
         #expect(try auto("\(algorithm) --batch-size 64") == auto("gd"))
     }
 
-    @Test func `a comparison with pilots needs no warning, and ranks as tuning does`() throws {
+    @Test func `a comparison with pilots is close to a tuned one, and names no winner by a hair`() throws {
         try workspace.write("rows", sampleRows(6_000))
         let line = "rows --algorithm slow-momentum,gradient-aggregation,dsgd --epochs 5 \(Self.clock)"
-        #expect(try !workspace.relaxed("train \(line)").output.contains("can change the ranking"))
+        let output = try workspace.relaxed("train \(line) --seeds 2").output
+        #expect(!output.contains("can change the ranking") && !output.contains("it wins"), "\(output)")
         let shortfalls = try zip(gains("\(line) --tune step-size"), gains(line)).map(-)
-        #expect(shortfalls.allSatisfy { $0 < 0.004 }, "\(shortfalls)")
+        #expect(shortfalls.allSatisfy { $0 < 0.007 }, "\(shortfalls)")
     }
 }

@@ -102,11 +102,22 @@ package struct RunVerdict: Encodable, Sendable {
             text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
         } else if case let close = scores.filter({ !Self.leads(best.values, $0.least) }), !close.isEmpty {
             text = result + "; " + Self.doubt(about: best, against: close) + remark
+        } else if !isByTime, let rival = scores.first, rival.mean - best.mean < Self.errorOfPilots(in: runs) {
+            text =
+                result + "; undecided against \(rival.label), within the precision of the default step sizes, so try "
+                + "\(Setting("tune")) step-size" + remark
         } else {
             let reason = scores.isEmpty ? "as the only one to get there" : "by more than the noise of the seeds"
             text = result + "; it wins " + reason + remark
             winner = best.label
         }
+    }
+
+    /// The loss that a pilot may give up for safety, if pilots have chosen the step sizes of different algorithms;
+    /// otherwise 0. It is 1% of the first loss.
+    private static func errorOfPilots(in runs: [RunRecord]) -> Double {
+        let comparesAlgorithms = runs.contains { $0.algorithmLabel != runs[0].algorithmLabel }
+        return comparesAlgorithms && runs.contains { $0.pilot != nil } ? 0.01 * abs(runs[0].points[0].loss) : 0
     }
 
     /// Names the rivals that `best` does not clearly lead. A test that finds no lead has not shown a tie, so that word is

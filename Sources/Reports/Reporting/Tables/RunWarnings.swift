@@ -150,7 +150,9 @@ enum RunWarnings {
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in
-            let isSearched = run.isTuned || run.pilot?.trials.isEmpty == false
+            // A pilot judges the final loss, and not the time to a target.
+            let hasTarget = run.settings.targetLoss != nil || run.targetAccuracy != nil
+            let isSearched = run.isTuned || run.pilot?.trials.isEmpty == false && !hasTarget
             let isOpen = run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
             return isOpen && !isSearched && run.theory == nil
         }

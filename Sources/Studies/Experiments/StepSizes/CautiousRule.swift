@@ -6,7 +6,7 @@ internal import Theory
 internal import Training
 
 /// Doubles the step size as long as each doubling clearly lowers the loss on held-out rows. Then chooses half of the
-/// best step size, as a safety margin. If the trials are almost the run itself, it takes the best step size instead.
+/// best step size, as a safety margin. If the trials are almost the run itself, it gives up no sure gain for that margin.
 struct CautiousRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
@@ -18,8 +18,10 @@ struct CautiousRule: PilotRule {
     private static let stepsPerEpoch = 32.0
     /// The usual number of trials of one climb.
     private static let usualTrials = 7
-    /// Trials on at least this many rows, and on half of all rows, need no safety margin.
+    /// A sample of this size shows even small gains.
     private static let preciseRows = 4_000.0
+    /// A smaller sample shows a gain of this share beyond doubt.
+    private static let largeGain = 0.025
 
     let problem: any SampledProblem
     /// The number of updates, if the run ends within its first epoch; nil otherwise.
@@ -37,9 +39,8 @@ struct CautiousRule: PilotRule {
             let affordable = setup.budget.rows(ofEach: trials) / Double(setup.rowsPerStep)
             setup.request.options.steps = max(1, Int(max(min(Double(steps), 20, affordable), share * Double(steps))))
         }
-        let isLikeRun =
-            share >= 0.5 && share * Double(problem.rowCount) >= Self.preciseRows
-            && setup.request.options.epochs == epochs
+        let isLikeRun = share >= 0.5 && setup.request.options.epochs == epochs
+        let isPrecise = isLikeRun && share * Double(problem.rowCount) >= Self.preciseRows
         guard let sample = try problem.sample(share: share) else { return PilotResult() }
         var result = PilotResult()
         var lossToBeat = Double.infinity
@@ -48,18 +49,26 @@ struct CautiousRule: PilotRule {
             let found = try Self.climb(ladder, hasAllRows: share == 1)
             if found.loss <= lossToBeat {
                 var rung = found.rung
-                if isLikeRun {
-                    rung = try ladder.lastGain(from: rung, by: 1)
-                    if rung == 0 { rung = try ladder.lastGain(from: 0, by: -1) }
-                } else if rung == 0 && setup.request.workers > 1 {
+                if isLikeRun { rung = try ladder.lastGain(from: rung, by: 1, margin: Self.largeGain) }
+                if isPrecise { rung = try Self.lastSafeGain(on: ladder, from: rung) }
+                if rung == 0 && setup.request.workers > 1 {
                     // `auto` is meant for plain SGD, and an exchange can add so much noise that it is too large.
-                    rung = try ladder.lastGain(from: 0, by: -1, margin: Self.margin)
+                    rung = try ladder.lastGain(from: 0, by: -1, margin: isPrecise ? StepLadder.leastGain : Self.margin)
                 }
                 result = try ladder.result(choosing: rung)
                 lossToBeat = found.lossToBeat
             }
         }
         return result
+    }
+
+    /// The best rung above `rung`, or the one before it if the next is much worse. A small gain is not worth a run at the
+    /// edge of stability.
+    private static func lastSafeGain(on ladder: StepLadder, from rung: Int) throws -> Int {
+        let best = try ladder.lastGain(from: rung, by: 1)
+        guard best > rung, let least = try ladder.loss(at: best) else { return best }
+        let next = try ladder.loss(at: best + 1) ?? .infinity
+        return next > least + 2 * largeGain * ladder.constantLoss ? best - 1 : best
     }
 
     /// Doubles the step size until the loss stops improving. Returns the chosen rung (the number of doublings), the
