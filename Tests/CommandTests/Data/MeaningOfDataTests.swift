@@ -4,7 +4,7 @@ import Testing
 /// Held-out rows do not train the model, and the fields of a libffm file stay apart.
 @Suite struct MeaningOfDataTests {
     private let workspace = try! Workspace()
-    private let fixed = "--algorithm sgd --step-size 0.02 --epochs 2"
+    private let fixed = "--algorithm hogwild --workers 1 --step-size 0.02 --epochs 2"
 
     private func run(_ line: String) throws -> String {
         let outcome = try workspace.relaxed(line)

@@ -33,7 +33,7 @@ import Testing
 
     @Test func `encoded and decoded tensors are as private as their model`() throws {
         let encode =
-            "relaxed train data --hidden 4 --algorithm sgd --step-size 0.1 --epochs 1 --model-out m && chmod 600 m && "
+            "relaxed train data --hidden 4 --algorithm hogwild --workers 1 --step-size 0.1 --epochs 1 --model-out m && chmod 600 m && "
             + "relaxed codecs bf16 --encode-file m --out encoded"
         #expect(try mode(of: "encoded", after: encode) == "600")
         #expect(

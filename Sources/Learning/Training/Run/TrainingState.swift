@@ -104,7 +104,8 @@ struct TrainingState {
         let finite = finite && isModelFinite()
         let figures = try timed(figures(isEnd: isLast && options.patience == nil), ofKept: false, evaluate)
         points.append(point(figures))
-        let status = status(finite: finite && !hasDiverged(figures), isLast: isLast, stop: stop, keep: keep)
+        let isSound = finite ? try !hasDiverged(figures, evaluate) : false
+        let status = status(finite: isSound, isLast: isLast, stop: stop, keep: keep)
         if status != nil || isLast { try complete(evaluate) }
         return status
     }
@@ -156,8 +157,13 @@ struct TrainingState {
     }
 
     /// Whether the loss is not finite, or so far above the initial one that the run will not recover.
-    private func hasDiverged(_ figures: ModelFigures) -> Bool {
-        Self.hasDiverged(to: value(figures), from: valueAtStart)
+    private mutating func hasDiverged(_ figures: ModelFigures, _ evaluate: Evaluate) throws(InputError) -> Bool {
+        let loss = value(figures)
+        guard Self.hasDiverged(to: loss, from: valueAtStart) else { return false }
+        guard hasHeldOutRows, loss.isFinite else { return true }
+        // One outlier among the test rows can cause such a loss. It must not end a run that fits its training rows.
+        let trainLoss = try timed(.training, ofKept: false, evaluate).train?.loss ?? .nan
+        return !(trainLoss + figures.penalty <= valueAtStart)
     }
 
     static func hasDiverged(to loss: Double, from start: Double) -> Bool {

@@ -41,7 +41,8 @@ enum ShareableRun {
     /// `data` is a checksum of all rows. It tells `report` whether two surveys have trained on the same ones.
     private static let keysOfIdentity: Set = [
         "activation", "algorithm", "batch-size", "clock", "collective", "data", "epoch-parts", "epochs",
-        "evaluations-per-epoch", "factors", "hidden", "keeps-schedule", "l2", "max-seconds", "momentum",
+        "evaluations-per-epoch", "factors", "hidden", "hold-out", "keeps-schedule", "l2", "max-seconds", "methods",
+        "momentum",
         "needs-staleness", "no-intercept", "objective", "optimizer", "order", "placement", "seed",
         "share-of-usual-batch", "sparse", "staleness", "step-size", "steps", "tune", "version", "workers",
     ]
