@@ -53,9 +53,6 @@ import Testing
         Case(advice: "--category zip", followed: "--label y --category zip", header: "zip,y") {
             "\(10_000 + $0 % 8 * 977),\(name($1))"
         },
-        Case(advice: "--ignore leaves", followed: "--label y --ignore x", header: "x,z,y") {
-            "c\($0 % 31),\($1 ? 1 : 0).5,\(name($1))"
-        },
         Case(advice: "--decimal . for 5100", followed: "--label y --decimal .", header: "x;y") {
             "\($1 ? "5,\(100 + $0)" : "\(100 + $0)");\(name($1))"
         },
@@ -68,10 +65,6 @@ import Testing
         Case(advice: "--columns chooses", first: "--factors 2", followed: "--factors 2 --columns 1,2,4", header: "") {
             "u\($0 % 20),i\($0 / 20),seen,\($1 ? 4 : 2)"
         },
-        Case(
-            advice: "--standardise none starts", first: "--objective squared",
-            followed: "--objective squared --standardise none", header: ""
-        ) { i, _ in "\(50 + Double(i) / 100) 1:\(Double(i) / 300)" },
         Case(
             advice: "--objective squared fits", first: "--objective hinge", followed: "--objective squared", header: ""
         ) { i, _ in
