@@ -51,10 +51,11 @@ import Testing
         let lines = text.split(separator: "\n").map(String.init)
         let first = try #require(lines.prefix(3).firstIndex { $0.hasSuffix("per iteration, not convergence.") })
         #expect(
-            lines.dropFirst(first + 2).prefix(4) == [
+            lines.dropFirst(first + 2).prefix(5) == [
                 "exact gradients: gradient-aggregation with ring-allreduce, 48.1 s",
                 "compressed: ec-sgd with top-k:fraction=0.01, 821 ms, speed-up 58.6",
-                "compressed, for Adam and its relatives: ec-sgd with sign, 1.69 s, speed-up 28.4",
+                "compressed, for Adam and its relatives: csgd with quantize:bits=4, 6.29 s,",
+                "  speed-up 7.65",
                 "local steps: diloco:period=128,fragments=8,delay=4 with quantize:bits=4, 123 ms,",
             ], "\(text)")
     }

@@ -2,6 +2,7 @@ import Collectives
 import Compression
 import Experiments
 import Foundation
+import Measurement
 import Messaging
 import SwitchModel
 import TestSupport
@@ -126,13 +127,15 @@ import Training
     // MARK: Networks
 
     @Test(arguments: [
-        ("--latency 0 --bandwidth 1Mbps,100Gbps", ["bandwidth 1.00 Mbps", "bandwidth 100 Gbps"], ["ec-sgd", "dsgd"]),
-        ("--bandwidth 1Mbps --latency 1us,10s", ["latency 1.00 us", "latency 10.0 s"], ["ec-sgd", "dsgd"]),
+        ("--latency 1ms --bandwidth 1Mbps,100Gbps", ["bandwidth 1.00 Mbps", "bandwidth 100 Gbps"]),
+        ("--bandwidth 1Mbps --latency 1us,10s", ["latency 1 us", "latency 10 s"]),
     ])
-    func `each network has its own winner`(options: String, networks: [String], winners: [String]) throws {
+    func `each network has its own winner`(options: String, networks: [String]) throws {
+        // Lists of nonzeros take fewer bytes, and gossip takes fewer latencies.
+        let winners = ["gradient-aggregation", "dsgd"]
         let line =
-            "train wide --algorithm ec-sgd,dsgd --workers 4 --batch-size 64 --step-size 20 --epochs 4 --seeds 3 "
-            + "--target-loss 0.69 --clock virtual --compute 1ms \(options)"
+            "train wide --algorithm gradient-aggregation,dsgd --workers 8 --batch-size 32 --step-size 20 --epochs 20 "
+            + "--seeds 3 --target-loss 0.6 --clock virtual --compute 1ms \(options)"
         let verdict = try record(line)
         let each = try #require(verdict["verdict.networks", as: [[String: String]].self])
         #expect(each.map { $0["network"] } == networks && each.map { $0["winner"] } == winners, "\(each)")
@@ -163,14 +166,18 @@ import Training
         #expect(times.allSatisfy { abs($0 / times[0] - 1) < 1e-9 }, "\(times)")
     }
 
-    @Test(arguments: ["gossip:topology=ring", "broadcast"]) func `no codec is an AllReduce`(other: String) throws {
+    @Test(arguments: ["gossip:topology=ring", "gossip:topology=hypercube"]) func `no codec is an AllReduce`(
+        other: String
+    ) throws {
         let line =
             "\(Self.bench) --algorithm ring-allreduce,\(other) --codec sign --codec-time none --bandwidth 1Gbps,10Gbps"
         try #require(try workspace.relaxed(line + " --json b.json").code == 0)
         #expect(try workspace.relaxed("report b.json --figure bench-network --out b.csv").code == 0)
         let rows = try #require(try StoredRun.all(in: workspace.text("b.json"))[0]["rows", as: [[String: Any]].self])
-        let fastest = rows.map(StoredRun.init).filter { $0.text("algorithm") == "recursive-doubling" }
-            .compactMap { $0["doneSeconds.p50Seconds", as: Double.self] }
+        let fastest = rows.map(StoredRun.init).filter {
+            $0.text("algorithm") == "recursive-doubling" && $0.text("codec") == "-"
+        }
+        .compactMap { $0["doneSeconds.p50Seconds", as: Double.self] }
         let lines = try workspace.text("b.csv").split(separator: "\n").map { $0.split(separator: ",") }
         let y = try #require(lines[0].firstIndex(of: "y"))
         let drawn = lines.filter { $0.contains("no codec") }.compactMap { Double($0[y]) }

@@ -53,7 +53,7 @@ struct NetworkTests {
 
     @Test func `overlap saves what the closed form says, and changes no bit`() throws {
         let network = "--workers 2 --latency 1ms --bandwidth 10kB/s --compute 40ms"
-        let line = "\(train) gradient-aggregation --hidden 4,4 --clock virtual \(network)"
+        let line = "\(train) gradient-aggregation --collective ring-allreduce --hidden 4,4 --clock virtual \(network)"
         let overlapped: Run = try record("\(line) --overlap --model-out a")
         let layerwise: Run = try record("\(line) --layerwise --model-out b")
         let whole: Run = try record("\(line) --model-out c")
@@ -120,8 +120,8 @@ struct NetworkTests {
 
     @Test(arguments: [
         ("minibatch-sgd", ["update own model"], [4.0]),
-        ("gradient-aggregation --workers 2", ["sum gradients", "update own model"], [2, 4]),
-        ("model-aggregation --workers 2", ["update own model", "average models"], [4, 2]),
+        ("gradient-aggregation --workers 2", ["sum gradients", "update own model"], [1, 4]),
+        ("model-aggregation --workers 2", ["update own model", "average models"], [4, 1]),
         ("global-replica --workers 2", ["push gradients", "update global model", "pull model"], [1, 2, 1]),
     ])
     func `a timeline has the stages of its algorithm`(algorithm: String, names: [String], times: [Double]) throws {

@@ -78,6 +78,11 @@ struct WithDenseSteps: MinibatchProblem {
     @discardableResult private func compare(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions)
         throws -> [[Float]]
     {
+        // With dense steps, only some collectives leave out zeros, so the two runs could choose different ones.
+        var options = options
+        if options.clock.kind.isVirtual {
+            options.exchange.collective = options.exchange.collective ?? "ring-allreduce"
+        }
         let runs = try [problem, WithDenseSteps(problem)].map { try trainingRun($0, workers: workers, options) }
         let results = try runs.map { try $0.run() }
         let note: Comment = "\(options.algorithm), N = \(workers)"

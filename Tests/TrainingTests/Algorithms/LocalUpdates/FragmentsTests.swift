@@ -69,6 +69,7 @@ import Testing
         let network = try NetworkCost(latencySeconds: 0.5, secondsPerMegabyte: 0)
         let (result, _) = try run("diloco:period=8,delay=\(delay)", workers: 2, steps: 24) {
             ($0.clock.kind, $0.clock.computeSeconds) = (.virtual(network), 0.25)
+            $0.exchange.collective = "ring-allreduce"
         }
         #expect(abs(result.record.seconds - seconds) < 1e-9)
     }

@@ -29,22 +29,24 @@ extension RunPlan {
         // Steps overlap only on unequal links.
         let computing = cost.links == nil ? nil : clock.givenComputeSeconds ?? 0
         let sample = nonzeroSample
+        // The lists of an own problem have unknown lengths, and may be far shorter than any dense message.
+        if sendsPlainLists && sample == nil { return .flat(.ring) }
         let sumsLists = listedRows(listing: workers) != nil
         return PlainExchange.fastest(among: candidates, computing: computing) { exchange, computing in
             // The codec `nonzeros` encodes or decodes each float about three times in an exchange.
-            let isCoded = omitsZeros && CompressedCollective(rawValue: exchange.name) != nil
+            let isCoded = sendsPlainLists && CompressedCollective(rawValue: exchange.name) != nil
             let coding = isCoded ? clock.codecTime.seconds(floats: 3 * elements) ?? 0 : 0
             let listed = isCoded || sumsLists ? sample?.equivalentFloats(in: exchange.sum) : nil
             return coding + exchange.seconds(floats: listed ?? elements, over: cost, computing: computing)
         }.sum
     }
 
+    private var sendsPlainLists: Bool { omitsZeros && reducerSettings.isEmpty }
+
     /// A new sample of the rows; nil unless the choice of the AllReduce depends on the lengths of lists.
     func makeNonzeroSample() -> NonzeroSample? {
         let unweighted = (problem as? ImportanceProblem)?.problem.capabilities ?? capabilities
-        guard networkOfChoice != nil, omitsZeros, reducerSettings.isEmpty, let rows = unweighted.sparseRows else {
-            return nil
-        }
+        guard networkOfChoice != nil, sendsPlainLists, let rows = unweighted.sparseRows else { return nil }
         return NonzeroSample(of: rows, workers: workers, batchSize: options.batchSize)
     }
 }
