@@ -51,7 +51,8 @@ import Training
             ).seconds
         }
         let (latency, transfer) = (1e-4, 8 * 100.0)
-        let allReduce = 3e-3 + 2 * 15 * (latency + transfer / 16)
+        // The default AllReduce is halving-doubling, with 2 log2 N latencies.
+        let allReduce = 3e-3 + 8 * latency + 2 * 15 * transfer / 16
         #expect(abs(try seconds("gradient-aggregation") / allReduce - 1) < 1e-9)
         #expect(abs(try seconds("dsgd") / (3e-3 + 2 * (latency + transfer)) - 1) < 1e-9)
         #expect(abs(try seconds("asgd") / (latency + transfer) - 1) < 1e-9)
@@ -111,9 +112,11 @@ import Training
 
     @Test func `a drawn straggler makes synchronous workers wait for the longest of N draws`() throws {
         let (n, mean) = (4, 0.5)
+        var ring = ExchangeOptions()
+        ring.collective = "ring-allreduce"
         let cost = try IterationCost(
             of: Algorithm(parsing: "gradient-aggregation"), parameters: 8, workers: n,
-            clock: Self.clock(.exponential(mean: mean, seed: 3)))
+            clock: Self.clock(.exponential(mean: mean, seed: 3)), exchange: ring)
         // The largest of N exponential draws is the N-th harmonic number times their mean.
         let harmonic = (1...n).reduce(0.0) { $0 + 1 / Double($1) }
         // The chunks have two floats.

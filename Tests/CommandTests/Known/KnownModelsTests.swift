@@ -88,12 +88,12 @@ import Testing
                 "compression|csgd|fp16:rounding=stochastic on halving-doubling|60 ms|26.7 MiB|1.20|below 1.75 Gbps",
                 "decentralization|dsgd:topology=ring|76 ms|61.0 MiB|0.947|above 2.00 ms",
             ])
-        // diloco wins. It uses the ring in every 32nd iteration.
+        // diloco wins. It uses halving-doubling in every 32nd iteration.
         expectLines(
             try output(line + " --workers 8 --bandwidth 1Gbps-2Gbps --csv -").replacing(/(\.\d{7})\d+/) { "\($0.1)" },
             [
                 "algorithm,bitsPerSecond,exactSeconds,exchange,relaxation,seconds,workers",
-                #""diloco:period=32",1000000000,0.009,"","rare averages",0.0015234,8"#,
+                #""diloco:period=32",1000000000,0.009,"","rare averages",0.0014921,8"#,
             ])
     }
 

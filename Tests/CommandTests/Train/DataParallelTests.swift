@@ -57,7 +57,7 @@ struct DataParallelTests {
             #expect(abs(measured - predicted) < 1e-9 * predicted)
         }
         #expect(runs[0].exchange.bytesPerIteration == 0 && runs[0].exchange.collective == nil)
-        #expect(runs[1].exchange.collective == "ring-allreduce")
+        #expect(runs[1].exchange.collective == "recursive-doubling")
         #expect(runs[4].exchange.codec == "quantize:bits=4" && !runs[4].exchange.errorFeedback)
         #expect(runs[5].exchange.codec == "sign" && runs[5].exchange.errorFeedback)
         // All runs use the same samples. Those without compression therefore have the same losses.
