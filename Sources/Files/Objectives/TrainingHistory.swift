@@ -1,6 +1,7 @@
 // Records which rows a saved model was trained on.
 
 internal import FoundationEssentials
+internal import Glibc
 
 /// The data of a model's earlier training runs, which further training needs to know. Predictions do not depend on it.
 package struct TrainingHistory: Codable, Sendable, Equatable {
@@ -20,7 +21,11 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     /// Set if the model's last run was interrupted or has diverged. The rows of that run are not in the history.
     package private(set) var unfinished: UnfinishedRun?
     /// The optimizer of the last run; nil for plain SGD, and in models up to version 0.8.
-    package var optimizer: String?
+    package var optimizer: String? {
+        didSet { if optimizer != oldValue { length = nil } }
+    }
+    /// The sum of the step sizes per row that pilots have chosen for this optimizer, as a mean over the rows so far.
+    package private(set) var length: Double?
 
     package struct UnfinishedRun: Codable, Sendable, Equatable {
         /// The checksum of the model to which the run was adding a file; nil if it had no other files to weigh.
@@ -33,6 +38,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         files = earlier?.files ?? []
         weights = earlier?.weights
         isPartial = earlier == nil && !isNewModel ? true : earlier?.isPartial
+        optimizer = earlier?.optimizer
+        length = earlier?.length
         unfinished = UnfinishedRun(start: start)
     }
 
@@ -59,10 +66,17 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     var isValid: Bool {
         let areWeightsValid = allWeights.count == files.count && allWeights.allSatisfy((1...1 << 20).contains)
         let leastRows = unfinished != nil && files.isEmpty ? 0 : 1
-        return (leastRows...Int.max / 2).contains(rows) && areWeightsValid
+        return (leastRows...Int.max / 2).contains(rows) && areWeightsValid && length ?? 1 > 0
     }
 
     private var allWeights: [Int] { weights ?? files.map { _ in 1 } }
+
+    /// Adds the length of a run on `count` of the rows to the geometric mean `length`.
+    package mutating func add(length new: Double, ofRows count: Int) {
+        let share = min(1, Double(count) / Double(max(1, rows)))
+        let mean = length.map { $0 * pow(new / $0, share) } ?? new
+        if mean.isNormal { length = mean }
+    }
 
     /// The number of complete passes over the files.
     package var passes: Int { allWeights.min() ?? 1 }
@@ -90,7 +104,6 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
             return own
         }
         all.unfinished = nil
-        all.optimizer = optimizer
         var weight = all.weight(adding: self)
         if weight == 0 { return all }
         var weights = all.allWeights

@@ -41,12 +41,21 @@ package struct Continuation: Sendable {
     package private(set) var anchor: Anchor?
     private let possibleBlend: Blend?
     private let smallStepShare: Double
+    private let earlierShare: Double
+    private let earlier: TrainingHistory?
 
     package var blend: Blend? { anchor == nil ? possibleBlend : nil }
     /// The factor by which to multiply the step size that a new model would get on these rows. It is at most 1.
     package var stepShare: Double { blend == nil ? smallStepShare : 1 }
     /// Whether the model keeps what it knew.
     package var isProtected: Bool { anchor != nil || blend != nil }
+
+    /// The length of the runs that trained a blended model with `optimizer`, and their share of all rows. The joined files
+    /// would get about the mean of that length and the new file's. Nil if it is not known.
+    package func earlierRuns(with optimizer: String?) -> (length: Double, share: Double)? {
+        guard blend != nil, let length = earlier?.length, earlier?.optimizer == optimizer else { return nil }
+        return (length, earlierShare)
+    }
 
     /// The same continuation for an algorithm that may not compute whole gradients.
     package var forAnyAlgorithm: Continuation {
@@ -76,6 +85,8 @@ package struct Continuation: Sendable {
         hasOtherRows = earlier?.hasOnly(file) != true
         allRows = seen + (isRepeated ? 0 : file.rows)
         let share = Double(file.rows) / Double(allRows)
+        earlierShare = max(0, 1 - share)
+        self.earlier = earlier
         let blend = curvatures.map { Blend(earlier: $0.earlier, rows: passes * seen, new: $0.new, weight: weight) }
         possibleBlend = hasOtherRows ? blend : nil
         // New categories need larger steps than an anchor allows.

@@ -3,7 +3,7 @@
 
 package import Datasets
 internal import Measurement
-package import Objectives
+internal import Objectives
 public import Platform
 internal import Reporting
 public import Training
@@ -28,7 +28,7 @@ public struct PreparedData {
     package let continuation: Continuation?
     /// The saved model that these rows continue, with their new categories.
     package let start: StartingModel?
-    package var savedOptimizerState: OptimizerState?
+    private var savedOptimizerState: OptimizerState?
     package let readSeconds: Double
     /// How the test rows were split off the training file; nil if they were not.
     let holdOut: HoldOut?
@@ -216,6 +216,12 @@ public struct PreparedData {
     package var savedOptimizer: String? {
         get { preparation.history?.optimizer }
         set { preparation.history?.optimizer = newValue }
+    }
+
+    package mutating func remember(_ result: TrainingResult) {
+        savedOptimizerState = result.optimizerState
+        guard let length = result.pilotedLength, continuation?.weight != 0 else { return }
+        preparation.history?.add(length: length, ofRows: problem.rowCount)
     }
 
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.

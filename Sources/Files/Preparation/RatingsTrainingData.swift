@@ -22,7 +22,7 @@ struct RatingsTrainingData: TrainingRows {
     let continuation: Continuation?
     let readSeconds: Double
     let notes: [String]
-    var savedOptimizerState: OptimizerState?
+    private var savedOptimizerState: OptimizerState?
 
     let format: DataFormat? = .ratings
     let lossName: String? = nil
@@ -101,6 +101,8 @@ struct RatingsTrainingData: TrainingRows {
         get { history.optimizer }
         set { history.optimizer = newValue }
     }
+
+    mutating func remember(_ result: TrainingResult) { savedOptimizerState = result.optimizerState }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
         var model = RatingsModel(

@@ -321,12 +321,7 @@ package struct StartingModel {
     /// The share of the nonzeros that belong to features which the model lacks or has never trained, such as the hashes
     /// of new ids.
     func newShare(of rows: StoredRows) -> Double {
-        if let rows = rows.dense, !addedInputs.isEmpty {
-            let nonzeros = zip(rows.columns, rows.columnStatistics()).map { column, values in
-                if case .indicator = column.kind { values.mean } else { 1.0 }
-            }
-            return addedInputs.reduce(0) { $0 + nonzeros[$1] } / max(1, nonzeros.reduce(0, +))
-        }
+        if let rows = rows.dense { return newShare(ofDense: rows) }
         guard let rows = rows.sparse, case (var weights, let features, let outputs)? = sparseWeights else { return 0 }
         // Constant features have weights of 0, but are not new.
         for feature in constants?.features ?? [] where feature < features { weights[feature * outputs] = 1 }
@@ -334,6 +329,18 @@ package struct StartingModel {
         let isOwn = preparation?.history != nil && preparation?.history?.isPartial != true
         let count = rows.nonzeroCount(beyond: features, orZeroIn: isOwn ? weights : nil, outputs: outputs)
         return Double(count) / Double(max(1, rows.nonzeroCount))
+    }
+
+    private func newShare(ofDense rows: DenseDataset) -> Double {
+        guard rows.columnCount == network?.inputs else { return 0 }
+        func isIndicator(_ input: Int) -> Bool { if case .indicator = rows.columns[input].kind { true } else { false } }
+        // An unfinished run may have added categories that none of the model's rows had.
+        let absent = rows.columns.indices.filter { isIndicator($0) && moments?.mean(of: $0) == 0 }
+        if absent.isEmpty && addedInputs.isEmpty { return 0 }
+        let statistics = rows.columnStatistics()
+        let nonzeros = statistics.indices.map { isIndicator($0) ? statistics[$0].mean : 1 }
+        let new = Set(addedInputs).union(absent.filter { statistics[$0].deviation > 0 })
+        return new.sorted().reduce(0) { $0 + nonzeros[$1] } / max(1, nonzeros.reduce(0, +))
     }
 
     /// Widens sparse rows to all features of the model. Throws if the file numbers its features differently from the

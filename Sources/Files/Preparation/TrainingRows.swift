@@ -2,7 +2,6 @@
 
 package import Datasets
 package import Measurement
-package import Objectives
 package import Platform
 internal import Reporting
 package import Training
@@ -39,8 +38,8 @@ package protocol TrainingRows {
     var unfinished: Self { get }
     /// The optimizer that a saved model names: see `TrainingHistory.optimizer`.
     var savedOptimizer: String? { get set }
-    /// The state of that optimizer, which the model is saved with.
-    var savedOptimizerState: OptimizerState? { get set }
+    /// Takes from `result` what further training needs, to save it with the model. Default: does nothing.
+    mutating func remember(_ result: TrainingResult)
     /// How many arrays of the parameters exist while the model is saved. Default: the result and one copy.
     var copiesForSaving: Int { get }
     /// Saves the model with these parameters.
@@ -58,6 +57,7 @@ extension TrainingRows {
     package var groups: RowGroups? { nil }
     package var continuation: Continuation? { nil }
     package var copiesForSaving: Int { 2 }
+    package mutating func remember(_ result: TrainingResult) {}
     package var mayPredictClasses: Bool { lossName != nil && lossName != ModelLoss.squared.rawValue }
 
     package func writeForPredicting(_ parameters: [Float], to path: String) throws {

@@ -2,6 +2,7 @@
 
 internal import Collectives
 internal import DataRows
+internal import Glibc
 internal import Losses
 public import Measurement
 internal import Messaging
@@ -78,6 +79,7 @@ public struct PreparedRun: Sendable {
     /// The initial step size to use if no pilot chooses one. Nil means `auto`.
     private let safeStepSize: Double?
     private let pilotStepFactor: Double?
+    private let earlierRuns: (length: Double, share: Double)?
 
     // MARK: Preparing
 
@@ -164,6 +166,7 @@ public struct PreparedRun: Sendable {
         pilotsMomentum = request.pilotsMomentum
         pilotsDenseShare = request.pilotsDenseShare
         pilotStepFactor = request.pilotStepFactor
+        earlierRuns = request.earlierRuns
         label = request.label ?? options.algorithm.description
         swept = request.swept
         varied = request.swept.merging(request.ownOptions) { swept, _ in swept }
@@ -256,9 +259,18 @@ public struct PreparedRun: Sendable {
     /// The initial step size of the run, given the step size `piloted` that the pilot has chosen. In the argument and
     /// in the result, nil means `auto`.
     private func firstStepSize(piloted: Double?) -> Double? {
-        guard let pilotStepFactor else { return piloted ?? safeStepSize }
-        let size = pilotStepFactor * (piloted ?? needs.stepSize)
+        guard pilotStepFactor != nil else { return piloted ?? safeStepSize }
+        let size = stepShare(piloted: piloted) * (piloted ?? needs.stepSize)
         return StepSize.rounded(min(size, options.attached.anchor?.mostStepSize ?? size))
+    }
+
+    /// The share of a new model's step size with which the run continues a saved model.
+    private func stepShare(piloted: Double?) -> Double {
+        let factor = pilotStepFactor ?? 1
+        guard let earlierRuns else { return factor }
+        // A small or easy file can suit much larger steps than all rows together.
+        let length = (piloted ?? needs.stepSize) * options.stepsPerRow(of: problem, workers: workers)
+        return factor * pow(min(1, StepSize.rounded(earlierRuns.length / length)), earlierRuns.share)
     }
 
     mutating func use(_ result: PilotResult) {
@@ -355,6 +367,10 @@ public struct PreparedRun: Sendable {
         // A single look at the cores may catch a short disturbance.
         result.record.loadOfOthers = loadBefore.map { min($0, loadOfOthers(on: team) ?? $0) }
         result.record = completed(result.record)
+        if pilot != nil, pilotStepFactor ?? 1 == 1 {
+            let start = options.stepSize.start ?? needs.stepSize
+            result.pilotedLength = start * options.stepsPerRow(of: problem, workers: workers)
+        }
         return result
     }
 
@@ -374,7 +390,7 @@ public struct PreparedRun: Sendable {
         if options.attached.anchor != nil || options.attached.blend != nil { repeating = [] }
         let figures = [
             workerChoice?.figure, tuning?.figure,
-            pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: pilotStepFactor ?? 1),
+            pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: stepShare(piloted: pilot?.stepSize)),
         ]
         for case let figure? in figures { record.add(figure) }
         if awaitsStepSize { record.status = .interrupted }

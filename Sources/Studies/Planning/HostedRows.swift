@@ -3,7 +3,6 @@
 
 internal import Datasets
 internal import Measurement
-internal import Objectives
 internal import Platform
 internal import Preparation
 internal import Reporting
@@ -33,7 +32,6 @@ struct HostedRows: TrainingRows {
 
     var unfinished: Self { self }
     var savedOptimizer: String?
-    var savedOptimizerState: OptimizerState?
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
         throw InputError(at: option, "is for the built-in models")

@@ -355,6 +355,7 @@ package struct VariantData {
         run.pilotStepFactor = continuation?.stepShare
         run.options.attached.anchor = continuation?.anchor
         run.options.attached.blend = continuation?.blend
+        run.earlierRuns = continuation?.earlierRuns(with: chosenOptimizer(of: run.options))
         // The twins and controls of a study begin without a state, so its runs must, too.
         guard request.purpose == .training, chosenOptimizer(of: run.options) != nil else { return }
         run.options.attached.optimizerState = start.optimizerState(for: rows)

@@ -52,7 +52,7 @@ struct ContinuedOptimizerTests {
         try train("next \(options) --model-in m")
         let new = try #require(try model().optimizerState).vectors[0]
         // The sums of the absent features, categories or users are unchanged.
-        #expect(new.count > old.count && Set(old).intersection(new).count { $0 > 0 } >= 6)
+        #expect(new.count > old.count && old.count { $0 > 0 && new.contains($0) } >= 6)
     }
 
     @Test func `the model's optimizer is the default, and another one replaces it`() throws {

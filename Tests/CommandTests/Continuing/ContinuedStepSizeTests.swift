@@ -12,22 +12,30 @@ struct ContinuedStepSizeTests {
         return try #require(Double(record.settings.stepSize.prefix { $0 != "*" }))
     }
 
-    /// Continues the model `m` in place, and returns its step size as a share of a new model's. A linear model on sparse
-    /// rows first loses its curvature, which earlier versions did not save.
-    private func share(_ file: String, _ kind: DailyFile, keepsCurvature: Bool = false) throws -> Double {
-        if !keepsCurvature, try workspace.bytes("m").starts(with: "solver_type".utf8) {
-            try workspace.write("m", workspace.text("m").replacing(/# curvature .*\n/, with: ""))
-        }
+    /// Removes the curvature of sparse rows from the model `m`. Earlier versions did not save it.
+    private func removeCurvature() throws {
+        guard try workspace.bytes("m").starts(with: "solver_type".utf8) else { return }
+        try workspace.write("m", workspace.text("m").replacing(/# curvature .*\n/, with: ""))
+    }
+
+    /// Continues the model `m` in place, and returns its step size as a share of a new model's.
+    private func share(_ file: String, _ kind: DailyFile) throws -> Double {
+        try removeCurvature()
         return try firstStep("\(file) \(kind.format) --model-in m --model-out m")
             / firstStep("\(file) \(kind.format) \(kind.model)")
     }
 
-    @Test(arguments: [DailyFile.linear, .softmax])
-    func `a sparse model with its curvature takes the steps of a new one`(kind: DailyFile) throws {
-        try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
-        try workspace.write("next", kind.rows(24, of: 2...13, seed: 2))
-        _ = try firstStep("first \(kind.format) \(kind.model) --model-out m")
-        #expect(try share("next", kind, keepsCurvature: true) == 1)
+    @Test func `a blended model gets the mean step size of all its rows`() throws {
+        func rows(_ count: Int, label: (Int) -> Int) -> String {
+            (0..<count).map { "\(label($0)) \($0 % 2 + 1):1\n" }.joined()
+        }
+        try workspace.write("noisy", rows(1_800) { $0 * $0 / 7 % 2 })
+        try workspace.write("easy", rows(200) { $0 % 2 })
+        let first = try firstStep("noisy --model-out m")
+        let alone = try firstStep("easy")
+        let continued = try firstStep("easy --model-in m")
+        #expect(alone >= 4 * first)
+        #expect(abs(continued / (first * pow(alone / first, 0.1)) - 1) < 0.01)
     }
 
     @Test func `the options that repeat a continued run leave the scales to the model`() throws {
@@ -56,7 +64,10 @@ struct ContinuedStepSizeTests {
         try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
         try workspace.write("next", kind.rows(48, of: 2...13, seed: 2))
         _ = try firstStep("first \(kind.format) \(kind.model) --model-out m")
-        #expect(abs(try share("next", kind) / expected - 1) < 0.05)
+        try removeCurvature()
+        let details = try workspace.relaxed("train next \(kind.format) --model-in m --workers 1 --details").output
+        let share = details.firstMatch(of: /([0-9.]+)\s+times\s+(auto|that|a\s+pilot)/).flatMap { Double($0.1) }
+        #expect(share == expected, "\(details)")
     }
 
     @Test func `new features get large steps, also in a model without a history`() throws {

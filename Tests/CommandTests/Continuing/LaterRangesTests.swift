@@ -61,7 +61,7 @@ struct LaterRangesTests {
         try write("first", "y,x,late", 0..<40) { "\($0 % 5).5,\($0 % 5),\(first)" }
         try write("next", "y,x,late", 0..<80) { "\($0 % 5 + $0 % 7).5,\($0 % 5),1000.00\($0 % 7)" }
         try train("first --label y --algorithm sgd")
-        #expect(try !train("next --model-in m --algorithm sgd").contains("--ignore"))
+        #expect(try !train("next --model-in m --algorithm sgd --step-size auto").contains("--ignore"))
         #expect(try evaluation("next").r2 ?? 0 > 0.99)
     }
 

@@ -30,7 +30,7 @@ struct NextFileTests {
     /// Saves the model `old`, which has learned the numbers 2 to 13 from the file `first`.
     private func trainOldModel(_ kind: DailyFile) throws {
         try workspace.write("first", kind.rows(96, of: 2...13, seed: 1))
-        try train("first \(kind.format) \(kind.model) --algorithm hogwild --epochs 3 --model-out old")
+        try train("first \(kind.format) \(kind.model) --algorithm hogwild --epochs 3 --step-size auto --model-out old")
     }
 
     // MARK: What stays

@@ -24,6 +24,7 @@ extension OptimizerState {
     /// Parses the words after the `prefix`.
     init?(words: [ArraySlice<UInt8>]) {
         let vectors = words.dropFirst(2).compactMap([Float].init(base64:))
+        guard vectors.count == words.count - 2 else { return nil }
         self.init(title: words.prefix(2).map { Substring(decoding: $0, as: UTF8.self) }, vectors: vectors)
     }
 

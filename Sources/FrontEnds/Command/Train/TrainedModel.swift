@@ -58,7 +58,7 @@ struct TrainedModel {
 
     private func writeModel(to path: String, option: String, _ output: OutputPlan) throws {
         var rows = rows
-        rows.savedOptimizerState = result.optimizerState
+        rows.remember(result)
         guard record.status == .interrupted || record.status == .diverged else {
             return try rows.write(result.parameters, to: path, option: option)
         }

@@ -37,6 +37,8 @@ public struct TrainingResult: Sendable {
     public let timeline: Timeline?
     /// The final state of the optimizer, if it was requested.
     package internal(set) var optimizerState: OptimizerState? = nil
+    /// The length of the run (see `TrainingOptions.stepsPerRow`), if it had the step size that a pilot has found.
+    package var pilotedLength: Double? = nil
 }
 
 /// Thrown if the host program stops answering. `result` has the model at that time, with the status `interrupted`.

@@ -9,7 +9,10 @@ extension RunPlan {
         guard let blend = options.attached.blend, let saved = options.startParameters,
             let rows = capabilities.linearRows, trained.count == saved.count
         else { return trained }
-        return try blend.parameters(saved: saved, trained: trained, on: rows, length: stepSizesPerRow)
+        // The step size of an adaptive optimizer has another unit.
+        let start = options.stepRule.optimizer.facts.isAdaptive ? nil : options.stepSize.start
+        let length = start.map { $0 * options.stepsPerRow(of: problem, workers: workers) } ?? problem.automaticStepSize
+        return try blend.parameters(saved: saved, trained: trained, on: rows, length: length)
     }
 
     /// Makes `evaluator` evaluate the `blended` model.
@@ -19,20 +22,17 @@ extension RunPlan {
         try MemoryCount.add(2 * MemoryLayout<Float>.size, times: problem.parameterCount)
         return BlendEvaluator(evaluator, blended)
     }
+}
 
-    /// An estimate of the sum of all step sizes, divided by the number of rows. A factor of 3 hardly changes a blend.
-    private var stepSizesPerRow: Double {
-        let step = options.stepSize
-        // The step size of an adaptive optimizer has another unit.
-        guard let start = step.start, !options.stepRule.optimizer.facts.isAdaptive else {
-            return problem.automaticStepSize
-        }
-        let facts = options.algorithm.facts
-        let sampledRows = options.rowsPerUpdate * (facts.isDataParallel ? workers : 1)
-        let rowsPerUpdate = facts.rowUse == .allRows ? problem.rowCount : sampledRows
-        let epochs = Double(options.epochs)
-        let decayed = step.decay < 1 ? (1 - pow(step.decay, epochs)) / (1 - step.decay) : epochs
-        let annealed = step.annealing == nil ? decayed : decayed / 2
-        return start * annealed / Double(rowsPerUpdate) / (1 - options.stepRule.appliedMomentum.mu)
+extension TrainingOptions {
+    /// An estimate of the sum of all step sizes if the first is 1, divided by the number of rows. Times the first step
+    /// size, that is the length of the run: how far one row can move the weights.
+    package func stepsPerRow(of problem: any MinibatchProblem, workers: Int) -> Double {
+        let sampledRows = rowsPerUpdate * (algorithm.facts.isDataParallel ? workers : 1)
+        let rows = algorithm.facts.rowUse == .allRows ? problem.rowCount : sampledRows
+        let decay = stepSize.decay
+        let decayed = decay < 1 ? (1 - pow(decay, Double(epochs))) / (1 - decay) : Double(epochs)
+        let annealed = stepSize.annealing == nil ? decayed : decayed / 2
+        return annealed / Double(rows) / (1 - stepRule.appliedMomentum.mu)
     }
 }

@@ -29,7 +29,7 @@ package struct Blend: Sendable {
         // With equal lists of features, one index serves both.
         self.earlier = earlier.adding(new.scaled(by: 0))
         earlierRows = rows
-        self.new = new
+        self.new = new.adding(earlier.scaled(by: 0))
         self.weight = weight
     }
 
@@ -38,49 +38,56 @@ package struct Blend: Sendable {
     {
         if weight == 0 { return saved }
         let times = Double(weight)
-        let all = earlier.adding(new.scaled(by: try times * rows.meanCurvature(at: trained)))
+        let new = new.scaled(by: try times * rows.meanCurvature(at: trained))
         let earlierPenalty = rows.l2 * Double(earlierRows)
-        let allPenalty = earlierPenalty + times * rows.l2 * Double(rows.count)
-        var columns = all.features.indices.map {
-            Column(
-                index: Int(all.features[$0]), earlierSum: Double(earlier.sums[$0]),
-                earlierScatter: earlier.scatter(at: $0) + earlierPenalty, sum: Double(all.sums[$0]),
-                scatter: all.scatter(at: $0) + allPenalty + times / length)
+        let newPenalty = times * rows.l2 * Double(rows.count)
+        var columns = new.features.indices.map { place in
+            let scatter = earlier.scatter(at: place) + earlierPenalty
+            return Column(
+                index: Int(new.features[place]), sums: SIMD2(Double(earlier.sums[place]), Double(new.sums[place])),
+                earlierDiagonal: scatter, diagonal: scatter + new.scatter(at: place) + newPenalty + times / length)
         }
+        let totals = SIMD2(earlier.total, new.total)
         if rows.hasIntercept {
-            columns.append(
-                Column(
-                    index: rows.features, earlierSum: earlier.total, earlierScatter: 0, sum: all.total,
-                    scatter: times / length))
+            columns.append(Column(index: rows.features, sums: totals, earlierDiagonal: 0, diagonal: times / length))
         }
-        func sum(_ term: (Column) -> Double) -> Double {
-            Blocks.sum(of: columns.count) { block in columns[block].reduce(0) { $0 + term($1) } }
+        /// The products of both vectors of sums with the vector whose elements `value` gives.
+        func products(with value: (Column) -> Double) -> SIMD2<Double> {
+            let ofBlocks = Blocks.map(of: columns.count) { block in
+                columns[block].reduce(SIMD2<Double>.zero) { $0 + $1.sums * value($1) }
+            }
+            return ofBlocks.reduce(.zero, +)
         }
-        // H + N + P is a diagonal matrix plus one of rank 1, so the formula of Sherman and Morrison inverts it.
-        let divisor = all.total + sum { $0.sum * $0.sum / $0.scatter }
+        // H + N + P is a diagonal matrix plus two of rank 1. By Woodbury's identity, a 2 x 2 matrix inverts it.
+        let top = products { $0.sums.x / $0.diagonal } + SIMD2(totals.x, 0)
+        let bottom = products { $0.sums.y / $0.diagonal } + SIMD2(0, totals.y)
+        let determinant = top.x * bottom.y - top.y * bottom.x
         var blended = trained
         for output in 0..<rows.outputs {
             func change(_ column: Column) -> Double {
                 let j = rows.parameter(column.index, output)
                 return Double(trained[j]) - Double(saved[j])
             }
-            let shift = sum { $0.earlierSum * change($0) } / earlier.total
+            let shift = products(with: change).x / earlier.total
             /// An element of H D.
-            func pull(_ column: Column) -> Double { column.earlierScatter * change(column) + column.earlierSum * shift }
-            let common = sum { $0.sum * pull($0) / $0.scatter } / divisor
+            func pull(_ column: Column) -> Double { column.earlierDiagonal * change(column) + column.sums.x * shift }
+            let side = products { pull($0) / $0.diagonal }
+            let common = SIMD2(bottom.y * side.x - top.y * side.y, top.x * side.y - bottom.x * side.x) / determinant
             for column in columns {
-                let correction = (pull(column) - column.sum * common) / column.scatter
+                let correction = (pull(column) - (column.sums * common).sum()) / column.diagonal
                 blended[rows.parameter(column.index, output)] -= Float(correction)
             }
         }
         return blended
     }
 
-    /// A feature or the intercept, with its elements of H and of H + N + P.
+    /// A feature or the intercept.
     private struct Column {
         let index: Int
-        let earlierSum, earlierScatter: Double
-        let sum, scatter: Double
+        /// Its sums in the earlier rows and in the new ones.
+        let sums: SIMD2<Double>
+        /// Its elements in the diagonal parts of H, and of H + N + P.
+        let earlierDiagonal, diagonal: Double
     }
 }
 
