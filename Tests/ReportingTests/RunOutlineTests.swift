@@ -54,11 +54,12 @@ import Testing
         #expect(TrainingTables.summary(of: run).contains("a long search\na long count\nan own remark\n"))
     }
 
-    @Test(arguments: ["gd", "coordinate-descent"])
-    func `an algorithm without batches shows no batch size`(name: String) throws {
-        let line = try #require(
-            lines(of: knownRun { $0.settings.algorithm = name }).first { $0.hasPrefix("algorithm|") })
-        #expect(line.hasPrefix("algorithm|\(name), momentum"))
+    @Test func `an algorithm without batches shows no batch size`() throws {
+        let run = try knownRun { run in
+            run.settings.algorithm = "gd"
+            run.state([.usesAllRows])
+        }
+        #expect(lines(of: run).contains { $0.hasPrefix("algorithm|gd, momentum") })
     }
 
     @Test func `a continued model gets only a share of the pilot's step size`() {

@@ -62,6 +62,7 @@ import Testing
 
     @Test func `a record that is written and read again keeps the figures of its algorithm`() throws {
         var run = record()
+        run.state([])
         run.add(AlgorithmFigure("layout", ["rates": [1, 2.5]]))
         run.add(AlgorithmFigure("mass", 2.0))
         let text = try JSONOutput.text(of: HeadedRecord(environment: RunEnvironment(seed: 1), body: run))

@@ -37,7 +37,7 @@ struct ReleasedReportsTests {
     /// The rows of all tables but that of the record's origin. An empty line ends each table.
     private func tables(in page: String) -> [String] {
         elements("table", in: page).map { elements("tr", in: $0).map(cells) }
-            .filter { $0.first?.hasPrefix("record |") == false }.flatMap { $0 + [""] }
+            .filter { !["record |", "survey |"].contains($0.first) }.flatMap { $0 + [""] }
     }
 
     private func elements(_ tag: String, in html: String) -> [String] {

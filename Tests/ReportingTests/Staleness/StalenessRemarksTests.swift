@@ -32,6 +32,7 @@ import Testing
             var run = run(workers: 2, tau: tau)
             run.settings.workers = workers
             run.staleness.meanSecondsUnderWay = 1
+            run.state([.hasServer])
             run.exchange = RunRecord.Exchange(
                 collective: "server", codec: nil, errorFeedback: false, momentum: 0, nesterov: false, weightDecay: 0,
                 clipNorm: nil, warmUpEpochs: 0, clock: "virtual", latencySeconds: 0, secondsPerMegabyte: 0, ports: nil,

@@ -100,14 +100,16 @@ import Testing
         #expect(StudiedLine([runs[1]]).speedUps == [2, 8])
     }
 
-    @Test(arguments: [nil, "constant:0:4"]) func `an older run keeps its speed-up`(straggler: String?) throws {
+    @Test(arguments: [nil, "constant:0:4"])
+    func `a migrated speed-up says if it is over a straggler`(straggler: String?) throws {
         var runs = try StalenessSpeedUps(
             [(1, 25.0), (8, 700)].map { try run($0, rate: $1, seconds: 2, [1.5, 1.2, 1]) }
         ).runs
         runs[1].identity?[.straggler] = straggler
         runs[1].speedUp?.inRowsPerSecond = nil
-        #expect(runs[1].hasSlowedBaseline == (straggler != nil))
-        #expect(runs[1].completingSpeedUp(over: [runs[0]]).speedUp?.inRowsPerSecond == 28)
+        RecordMigration.migrate(&runs) { $0 }
+        #expect(runs[1].speedUp?.inRowsPerSecond == 28)
+        #expect(RunWarnings.on(seeds: [runs[1]]).joined().contains("over one straggler") == (straggler != nil))
     }
 
     @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {

@@ -35,7 +35,6 @@ extension ReportFigures {
             let points = drawn.compactMap { point(StudiedLine($0.runs)) }
             guard points.contains(where: { $0.x > 1 }) else { return nil }
             var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
-            if drawn.contains(where: \.runs[0].hasSlowedBaseline) { curve.label += " (over one straggler)" }
             curve.hasErrorBars = true
             return curve
         }
@@ -47,10 +46,7 @@ extension ReportFigures {
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
         let omission =
             groups.contains { $0.runs[0].workersTookTurns } ? " Runs with more workers than cores are left out." : ""
-        let exception =
-            groups.contains(where: \.runs[0].hasSlowedBaseline)
-            ? " In the lines marked so, \(Setting.straggler) slowed the single worker, too." : ""
-        return Figure(name, title: title, caption: caption + omission + exception, x: x, y: y, .curves(curves))
+        return Figure(name, title: title, caption: caption + omission, x: x, y: y, .curves(curves))
     }
 
     /// The benchmark's row for each codec at the largest vector size, with the highest break-even bandwidth first.
@@ -85,8 +81,4 @@ extension ReportFigures {
             x: .init("times fewer bytes", .logarithmic), y: .init("break-even bandwidth (Gbit/s)", least: 0),
             .curves(curves))
     }
-}
-
-extension RunRecord {
-    fileprivate var hasSlowedBaseline: Bool { speedUp?.hasSlowedBaseline == true }
 }

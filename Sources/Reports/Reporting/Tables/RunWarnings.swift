@@ -24,6 +24,8 @@ enum RunWarnings {
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             !takesTurns && runs.contains { $0.exchange?.workersPerCPU ?? 0 > 1 }
                 ? "more workers than cores took turns: this is not the time of N cores" : nil,
+            runs.contains { $0.speedUp?.hasSlowedBaseline == true }
+                ? "\(Setting.straggler) slowed the single worker, too: the speed-up is over one straggler" : nil,
             busyMachine(during: runs),
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }
                 ? "the loss is that of a sample of the rows" : nil,
