@@ -26,8 +26,9 @@ struct OneReaderTests {
         let job = "\(options) --algorithm sgd --epochs 2 --model-out"
         _ = try workspace.runs("train clean.csv \(job) clean")
         _ = try workspace.runs("train latin.csv --test latin.csv --encoding windows-1252 \(job) latin")
+        let form = options.contains("--factors") ? "" : "--write scores"
         let scores = try ["clean clean.csv", "latin latin.csv", "latin clean.csv --encoding utf-8"].map {
-            try workspace.relaxed("predict \($0) --write scores --out -").output
+            try workspace.relaxed("predict \($0) \(form) --out -").output
         }
         #expect(Set(scores).count == 1 && scores[0].count { $0 == "\n" } == 40)
         try expectRefusal("predict clean latin.csv", in: workspace, ["latin.csv:2", "--encoding"])

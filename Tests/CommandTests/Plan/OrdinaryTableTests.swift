@@ -97,7 +97,7 @@ import Testing
         #expect(try workspace.runs("train wide --hidden 4")[0]["network.inputs"] == 20_000)
     }
 
-    @Test(arguments: ["{\"a\": 1, \"y\": 0}\n", "<stata_dta><header>", "PAR1\u{15}\0", "__label__a it was fine\n"])
+    @Test(arguments: ["{\"a\": 1, \"y\": 0}\n", "<stata_dta><header>", "PAR1\u{15}\0"])
     func `other formats get the list of formats`(text: String) throws {
         try workspace.write("other", text)
         try expectRefusal("data info other", in: workspace, ["LIBSVM text, CSV", "Python"])

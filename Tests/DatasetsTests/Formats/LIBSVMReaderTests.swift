@@ -127,7 +127,8 @@ import Testing
                 line.unicodeScalars.allSatisfy { $0.value >= 32 && $0.value < 127 || $0 == "…" } && line.count < 300)
             #expect(
                 name == "data"
-                    ? line.contains("/data:1: found \"\\x80") : line.contains("found bytes that are not"))
+                    ? line.contains("/data:1: found bytes that are not text")
+                    : line.contains("found bytes that are not"))
         }
     }
 

@@ -28,7 +28,7 @@ public final class DataInput {
     private let isFormatGiven: Bool
 
     private static let formats =
-        "LIBSVM text, CSV, ratings, IDX, NPY or NPZ, plain or compressed by gzip, bzip2, xz, zstd or zip"
+        "LIBSVM text, CSV, ratings, IDX, NPY or NPZ, also in gzip, bzip2, xz, zstd or zip"
     private static let remedyForFormat = "load other formats in Python"
 
     /// The number of bytes that are examined to recognise the format. They usually hold more than the first line.
@@ -112,7 +112,7 @@ public final class DataInput {
         // The head may end in the middle of a character.
         if line.count == headBytes { line = line.dropLast(line.reversed().prefix { $0 >= 0x80 }.count) }
         try TextLines.requireText(
-            line, name: name, expected: "\(formats); \(TextLines.remedyForEncoding); \(remedyForFormat)")
+            line, name: name, expected: "\(formats); \(Setting.encoding) names another encoding; \(remedyForFormat)")
     }
 
     /// Recognises the format from the first bytes, skipping a byte order mark of `mark` bytes. Reads more bytes into

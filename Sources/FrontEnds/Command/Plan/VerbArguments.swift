@@ -131,7 +131,6 @@ private var writesCompletions: Bool {
     console.commandLine.dropFirst().first?.hasPrefix("--generate-completion") == true
 }
 
-
 extension OptionFacts {
     /// The completions for the option: the accepted values, file names, or names such as those of algorithms.
     /// Nil if there are none.
