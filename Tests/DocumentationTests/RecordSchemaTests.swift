@@ -24,7 +24,9 @@ import Training
             let processes, ranksPerProcess: Int?
             let cutsLayers, choosesWithinChunks, sendsLists, sentNothing, fp16Overflowed: Bool?
             let fp16UnderflowShare, listBytesPerIteration: Double?
-            let unreadOptions: String?
+            let unreadOptions, collectiveOfSums: String?
+            /// Only older records have it.
+            let appliedShare: Double?
             let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds, passOverRows: Double?
         }
         let exchange: Figures?
@@ -292,6 +294,12 @@ import Training
 struct Verdict: Decodable {
     let text: String
     let winner: String?
+    let networks: [OnNetwork]?
+
+    struct OnNetwork: Decodable {
+        let network, text: String
+        let winner: String?
+    }
 }
 
 /// The text of the schema, with a line for each key.

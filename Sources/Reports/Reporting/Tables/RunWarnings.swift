@@ -144,7 +144,7 @@ enum RunWarnings {
     private static func freeCoding(in runs: [RunRecord]) -> String? {
         guard let codec = runs.first(where: { $0.has(.lacksCodecTime) })?.exchange?.codec else { return nil }
         return
-            "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) measured times all codecs"
+            "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) gives all codecs one"
     }
 
     /// The warning that a comparison of algorithms has default step sizes that no search has found, as those of own
