@@ -134,7 +134,7 @@ public class CodedMessages {
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
 
-    /// Whether this rank has sent messages to neighbours, and all of them decoded to zeros.
+    /// Whether all of this rank's messages to neighbours decoded to zeros, until past the middle of its run.
     package var sentNothing: Bool { false }
 
     let seed: UInt64

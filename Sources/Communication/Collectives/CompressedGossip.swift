@@ -7,9 +7,12 @@ public import Platform
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
 @_documentation(visibility: internal)
 public final class CompressedGossip: CodedMessages {
-    private var hasSentValues = false
+    private var rounds = 0
+    /// The rounds before the first message that had a value.
+    private var emptyRounds = 0
 
-    package override var sentNothing: Bool { uncompressedBytes > 0 && !hasSentValues }
+    /// Half of the run suffices, because the residual of whole models grows until it passes any threshold.
+    package override var sentNothing: Bool { 2 * emptyRounds > rounds }
 
     /// Creates rank `rank`'s part, for vectors of `elements` floats and N `workers`. With error feedback, each message
     /// also carries the compression error of the previous one.
@@ -83,7 +86,10 @@ public final class CompressedGossip: CodedMessages {
             }
             try coding.charge((1 + round.sources.count) * elements, sum, communicator)
         }
-        if !hasSentValues { communicator.unpriced { hasSentValues = ownMessageHasValues() } }
+        if emptyRounds == rounds {
+            communicator.unpriced { if !ownMessageHasValues() { emptyRounds += 1 } }
+        }
+        rounds += 1
     }
 
     /// Whether this rank's last message decodes to anything but zeros. Usually the first one does.

@@ -97,7 +97,7 @@ enum Interruption {
         } else if let record = records.first(where: { $0.status == .unchanged }),
             record.exchange?.sentNothing == true
         {
-            line = "\(record.settings.algorithm): all messages were empty, so the workers trained alone; "
+            line = "\(record.settings.algorithm): all messages were empty for most of the run; "
             line += "try a \(Options.exchange.codec) that loses less"
         } else if let record = records.first(where: { $0.status == .unchanged }) {
             line = "\(record.settings.algorithm): no update changed the model with "

@@ -31,6 +31,6 @@ extension RunRecord.Exchange {
     package var passOverRows: Double? { figures["passOverRows"] }
     /// The AllReduce that summed the vectors, if `collective` names the whole exchange.
     package var collectiveOfSums: String? { figures["collectiveOfSums"] }
-    /// Whether all messages between neighbours decoded to zeros.
+    /// Whether all messages between neighbours decoded to zeros, until past the middle of the run.
     package var sentNothing: Bool { figures["sentNothing"] == true }
 }

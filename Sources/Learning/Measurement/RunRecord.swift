@@ -85,7 +85,7 @@ public enum RunStatus: String, CaseIterable, Codable, Sendable {
     case timeLimit
     case interrupted
     case diverged
-    /// The steps were so small that none changed the model.
+    /// The steps were so small that none changed the model, or the messages of gossip were empty.
     case unchanged
 }
 

@@ -21,8 +21,10 @@ struct CodecHarmTests {
     func `fp16 learns what bf16 learns, whatever the size of the gradients`(target: Double, algorithm: String) throws {
         try workspace.write("rows", (0..<64).map { "\(target * (1 + Double($0) / 100)) 1:1 2:0.\($0 + 1)\n" }.joined())
         let job = "train rows --no-intercept --objective squared --standardise none --workers 4 --batch-size 4"
-        let runs = try workspace.runs(
-            "\(job) \(Self.virtual) --epochs 10 --step-size 0.1 --algorithm \(algorithm) --codec fp16;bf16")
+        let runs = try ["fp16", "bf16"].map {
+            try workspace.runs(
+                "\(job) \(Self.virtual) --epochs 10 --step-size 0.1 --algorithm \(algorithm) --codec \($0)")[0]
+        }
         let left = try runs.map(lossLeft)
         #expect(left[1] < 0.1 && left[0] < 1.1 * left[1], "\(left)")
     }
@@ -30,21 +32,22 @@ struct CodecHarmTests {
     private func sparseJob(workers: Int = 8, batchSize: Int = 4, steps: Int = 5) throws -> String {
         _ = try workspace.relaxed("data generate sparse --rows 500 --features 50000 --nonzeros 8 --out rows")
         return "train rows --workers \(workers) --batch-size \(batchSize) --steps \(steps) \(Self.virtual) "
-            + "--step-size auto --algorithm "
+            + "--step-size 0.1 --algorithm "
     }
 
     @Test(arguments: [(2, 1), (4, 16), (7, 8)], ["csgd", "ec-sgd", "csgd --error-feedback"])
-    func `on very sparse rows, a default codec sends no more than no codec, and learns as much`(
+    func `on very sparse rows, a default codec sends no more than no codec, and learns as much as a dense one`(
         size: (workers: Int, batchSize: Int), algorithm: String
     ) throws {
         let job = try sparseJob(workers: size.workers, batchSize: size.batchSize, steps: 30)
-        let runs = try ["gradient-aggregation --collective ring-allreduce", algorithm].map {
+        let dense = algorithm + (algorithm == "csgd" ? " --codec quantize:bits=4" : " --codec sign")
+        let runs = try ["gradient-aggregation --collective ring-allreduce", algorithm, dense].map {
             try workspace.runs(job + $0)[0]
         }
         let bytes: [Double] = try runs.map { try #require($0["exchange.bytesPerIteration"]) }
         let gains = try runs.map { try 1 - lossLeft($0) }
         #expect(bytes[1] <= 1.01 * bytes[0], "\(bytes)")
-        #expect(gains[0] > 0 && gains[1] > 0.8 * gains[0], "\(gains)")
+        #expect(gains[0] > 0 && gains[1] > 0.95 * min(gains[0], gains[2]), "\(gains)")
     }
 
     @Test(arguments: [("csgd", "quantize:bits=4"), ("ec-sgd", "sign")], [2, 16])
@@ -78,5 +81,15 @@ struct CodecHarmTests {
         #expect(silent.code == 1 && silent.errors.contains("all messages were empty"), "\(silent.errors)")
         #expect(try StoredRun.all(in: silent.output)[0].text("status") == "unchanged")
         #expect(try workspace.runs(job + "threshold:value=0.001")[0].text("status") == "completed")
+    }
+
+    /// The model soon nears 1, so the residual passes the threshold in step 15 of 16.
+    @Test func `so does gossip whose first value comes near the end`() throws {
+        try workspace.write("rows", String(repeating: "1 1:1\n", count: 8))
+        let job =
+            "train rows --objective squared --no-intercept --standardise none --workers 2 --batch-size 4 "
+            + "--epochs 16 --step-size 0.5 \(Self.virtual) --algorithm deep-squeeze --codec threshold:value="
+        #expect(try workspace.relaxed(job + "13.5").code == 1)
+        #expect(try workspace.relaxed(job + "2.5").code == 0)
     }
 }

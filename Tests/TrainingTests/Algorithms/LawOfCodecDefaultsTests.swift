@@ -2,6 +2,7 @@ import Compression
 import Datasets
 import Kernels
 import Measurement
+import Messaging
 import Objectives
 import Platform
 import SwitchModel
@@ -26,7 +27,7 @@ import Testing
     ]
 
     /// The number of codecs that a family accepts, if it refuses some.
-    private static let accepted = ["csgd": 9, "dcd-psgd": 6, "ef21": 4, "moniqua": 4]
+    private static let accepted = ["csgd": 10, "dcd-psgd": 10, "ef21": 4, "moniqua": 9]
 
     /// A regression whose features are correlated, so that `auto` is close to the largest stable step size.
     private static func rows() throws -> SparseDataset {

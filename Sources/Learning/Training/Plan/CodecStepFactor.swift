@@ -21,19 +21,25 @@ extension RunPlan {
             let delay = try delay(of: coding)
             guard delay > 1 else { return 1 }
             // Two stages overshoot as stale gradients do. One stage acts like momentum, which tolerates more.
-            return 1 / (steps * (coding.hasTwoStages ? delay : delay.squareRoot()))
+            let overshoots = coding.hasTwoStages && !isNormalised
+            return 1 / (steps * (overshoots ? delay : delay.squareRoot()))
         }
         let noise = isNormalised ? 0 : try noise(of: coding)
         guard noise > 1 else { return 1 }
-        // The noise spreads over all parameters, so a tiny model tolerates less of it.
-        return min(1, min(Self.toleratedNoise, Double(problem.parameterCount)) / (steps * noise))
+        // The noise spreads over all parameters, and multiplies that of the rows. So tiny models and tiny minibatches
+        // tolerate less of it.
+        let rows = steps * Double(options.batchSize)
+        let tolerated = min(Self.toleratedNoise, Double(problem.parameterCount), 1.5 * rows)
+        return min(1, tolerated / (steps * noise))
     }
 
-    /// The variance that an unbiased codec adds to the mean gradient, as a multiple of its squared norm.
+    /// The variance that an unbiased codec adds to a model's gradient, as a multiple of its squared norm.
     private func noise(of coding: MessageCoding) throws(InputError) -> Double {
         guard coding.codec.specimen?.isUnbiased == true, !coding.omitsZeros else { return 0 }
         let error = try coding.codec.distortion(count: coding.length).error
         guard error.isFinite else { return 0 }
+        // In gossip, a worker's model takes the whole error of its step, and that of its mixing.
+        if coding.isGossip { return 2 * error }
         // The workers' errors average out, but that of a server does not.
         return (1 + error / Double(workers)) * (coding.hasTwoStages ? 1 + error : 1) - 1
     }

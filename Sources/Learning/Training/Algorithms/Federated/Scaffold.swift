@@ -77,6 +77,7 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
             c.copy(from: sum)
             c.scale(by: 1 / Float(federation.local.steps(of: worker.rowCount)))
             c.add(-1, times: own)
+            if uplink.shrink != 1 { c.scale(by: uplink.shrink) }
             try rounds.encode(turn, residual: state.residual, over: communicator)
             try rounds.encode(turn, part: 1, residual: nil, over: communicator)
             try uplink.decodeOwn(c, seat: seat, part: 1, over: communicator)

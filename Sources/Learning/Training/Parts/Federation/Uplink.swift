@@ -17,6 +17,9 @@ final class Uplink: @unchecked Sendable {
     private let codec: CodecConfiguration?
     /// Whether clients use error feedback, which they do if the codec is biased.
     private let hasFeedback: Bool
+    /// The factor for a change that later changes correct: see `Distortion.shrink`. With error feedback it is 1, because
+    /// the encoder applies it.
+    let shrink: Float
     private let seatEnds: [CompressedUpload]
     private let serverEnd: CompressedUpload?
     private let received: Vector
@@ -37,6 +40,7 @@ final class Uplink: @unchecked Sendable {
         let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
         self.codec = codec
         self.hasFeedback = hasFeedback
+        shrink = hasFeedback ? 1 : try codec?.shrink(count: d) ?? 1
         self.parts = parts
         elements = d
         readsInPlace = run.ranksTakeTurns

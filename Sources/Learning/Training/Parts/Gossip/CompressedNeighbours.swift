@@ -72,6 +72,7 @@ public struct CompressedNeighbours: Sendable {
         shape.bytes = (try? messages(rank: 0).messageBytes) ?? 4 * elements
         shape.varies = true
         shape.coding = MessageCoding(codec: codec, length: elements, hasFeedback: hasFeedback)
+        shape.coding?.isGossip = true
         shape.coding?.movesMeanModel = keepsErrors
         shape.programs = { worker, coding in
             guard let messages = worker.map(messages(of:)) ?? (try? messages(rank: 0)) else { return [] }

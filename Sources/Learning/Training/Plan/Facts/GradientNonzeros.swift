@@ -63,15 +63,16 @@ struct GradientNonzeros {
         // With fewer elements in a message, the headers would outweigh what a codec saves.
         guard inChunk(ofOne) + inChunk(ofAll) >= 24 else { return try CodecConfiguration(parsing: "nonzeros") }
         guard hasFeedback else { return try CodecConfiguration(parsing: "nonzeros+\(usual)") }
-        // A residual fills the lists, so their length must be fixed. This length takes at most half of the bytes.
-        let fraction = Double(ofOne + ofAll) / 4 / Double(parameters)
-        return try CodecConfiguration(parsing: "top-k:fraction=\(Self.firstDigit(of: fraction))")
+        // A residual fills the lists, so their length must be fixed. With 3 bytes for an element instead of 6,
+        // this length takes a quarter of the lists' bytes each way.
+        let fraction = Double(ofOne + ofAll) / 2 / Double(parameters)
+        return try CodecConfiguration(parsing: "top-k:fraction=\(Self.twoDigits(of: fraction))+quantize:bits=8")
     }
 
-    /// A number below 1, rounded down to one significant digit.
-    private static func firstDigit(of number: Double) -> Double {
+    /// A number below 1, rounded down to two significant digits.
+    private static func twoDigits(of number: Double) -> Double {
         var power = 10.0
-        while number * power < 1 { power *= 10 }
+        while number * power < 10 { power *= 10 }
         return (number * power).rounded(.down) / power
     }
 }

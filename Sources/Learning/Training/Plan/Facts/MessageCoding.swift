@@ -11,6 +11,8 @@ package struct MessageCoding: Sendable {
     var hasFeedback: Bool
     /// Whether a gradient is distorted or held back twice, as by a worker and then by a server.
     var hasTwoStages = false
+    /// Whether messages go to neighbours, and not into a mean of all workers.
+    var isGossip = false
     /// Whether the codec's error changes the mean of the workers' models. In some kinds of gossip it cancels out.
     var movesMeanModel = true
     /// The local steps that a client's message holds. Other algorithms state them in `ExchangeShape.period`.

@@ -10,7 +10,7 @@ struct CodecHarm {
     private static let listMargin = 1.1
 
     private let plan: RankPlan
-    /// Whether the workers have trained alone, because all messages to their neighbours were empty.
+    /// Whether the workers have trained alone for most of the run, because all their messages were empty.
     let sentNothing: Bool
 
     init(_ group: any RankGroup) {
