@@ -29,7 +29,7 @@ def results(record):
 
 @pytest.mark.parametrize("algorithm", ["asgd", "local-sgd"])
 @pytest.mark.parametrize(
-    ("verb", "more"), [("train", {}), ("staleness", {"pairs": 2, "budget": ALL_TIME})]
+    ("verb", "more"), [("train", {}), ("staleness", {"repeats": 2, "budget": ALL_TIME})]
 )
 def test_python_and_the_command_find_the_same(verb, more, algorithm, tmp_path):
     rows, path = LOGISTIC.write_libsvm(tmp_path / "rows"), tmp_path / "r.json"

@@ -16,16 +16,16 @@ from torch import nn
 LOGISTIC = Logistic(rows=256)
 X = torch.from_numpy(LOGISTIC.a)
 Y = X[:, :3].argmax(1)
-OPTIONS = {**SHORT, **VIRTUAL, "algorithm": "asgd", "workers": [1, 4], "pairs": 2}
+OPTIONS = {**SHORT, **VIRTUAL, "algorithm": "asgd", "workers": [1, 4], "repeats": 2}
 PARTS = ["shorterStepsPercent", "rowOrderPercent", "stalenessCostPercent"]
 PRICES = ["pricePercent", *PARTS]
-# Leaves no time to search for the rows needed, but keeps the given pairs.
+# Leaves no time to search for the rows needed, but keeps the given repeats.
 HURRY = {"budget": NO_TIME}
 pytestmark = pytest.mark.filterwarnings("ignore:the study will take")
 
 
 def study(data=None, **changes):
-    budget = {} if changes.get("pairs") == 0 else {"budget": ALL_TIME}
+    budget = {} if changes.get("repeats") == 0 else {"budget": ALL_TIME}
     return rs.staleness(data or LOGISTIC.problem(), **{**OPTIONS, **budget, **changes})
 
 
@@ -212,7 +212,7 @@ def test_resume_and_jobs_give_the_same_prices(tmp_path):
     "changes",
     [
         {"workers": 4, "step_size": None, "tune": "step-size"},
-        {"clock": None, "compute": None, "pairs": None, "budget": NO_TIME},
+        {"clock": None, "compute": None, "repeats": None, "budget": NO_TIME},
     ],
     ids=["search", "budget"],
 )
