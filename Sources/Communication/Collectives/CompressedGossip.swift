@@ -8,8 +8,9 @@ public import Platform
 @_documentation(visibility: internal)
 public final class CompressedGossip: CodedMessages {
     private var rounds = 0
-    /// The rounds before the first message that had a value.
+    /// The rounds before the first message that had a value. A vector of zeros, such as a new model, does not count.
     private var emptyRounds = 0
+    private var hasSentValues = false
 
     /// Half of the run suffices, because the residual of whole models grows until it passes any threshold.
     package override var sentNothing: Bool { 2 * emptyRounds > rounds }
@@ -51,6 +52,8 @@ public final class CompressedGossip: CodedMessages {
         precondition(vector.count == elements, "\(vector.count) floats, not \(elements)")
         sites.begin(Iteration(step: step, stepSize: 1))
         let codec = sites.codec(of: 0)
+        var isWatched = false
+        if !hasSentValues { communicator.unpriced { isWatched = unsafe vector.floats.contains { $0 != 0 } } }
         try exchange(over: communicator) {
             try code(elements, communicator) { () throws(CodecError) in
                 try unsafe encode(vector.floats, at: 0, step: step)
@@ -86,8 +89,9 @@ public final class CompressedGossip: CodedMessages {
             }
             try coding.charge((1 + round.sources.count) * elements, sum, communicator)
         }
-        if emptyRounds == rounds {
-            communicator.unpriced { if !ownMessageHasValues() { emptyRounds += 1 } }
+        if isWatched {
+            communicator.unpriced { hasSentValues = ownMessageHasValues() }
+            if !hasSentValues { emptyRounds += 1 }
         }
         rounds += 1
     }
