@@ -347,6 +347,8 @@ public struct PreparedRun: Sendable {
         team: WorkerTeam, stop: StopRequest, probesLoad: Bool = false, checkpoint: ((RunRecord) -> Void)? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
+        var options = options
+        options.attached.hasPilotedStep = options.replay?.hasPilotedStep ?? (pilot != nil && pilotStepFactor ?? 1 == 1)
         // The other MPI processes wait for this message, and then call `follow`.
         var message = ControlMessage(place)
         message.add(pilot == nil ? nil : options.stepSize.start)
@@ -367,7 +369,7 @@ public struct PreparedRun: Sendable {
         // A single look at the cores may catch a short disturbance.
         result.record.loadOfOthers = loadBefore.map { min($0, loadOfOthers(on: team) ?? $0) }
         result.record = completed(result.record)
-        if pilot != nil, pilotStepFactor ?? 1 == 1 {
+        if options.attached.hasPilotedStep {
             let start = options.stepSize.start ?? needs.stepSize
             result.pilotedLength = start * options.stepsPerRow(of: problem, workers: workers)
         }

@@ -77,6 +77,7 @@ extension RecordedOrder {
             Fact(key: "evaluationsPerEpoch", value: evaluationTimes(options)),
         ] + optional + declaredFacts(of: options)
             + (options.attached.scalesAsNeeded ? [Fact(key: scalingKey, value: "true")] : [])
+            + (options.attached.hasPilotedStep ? [Fact(key: pilotKey, value: "true")] : [])
     }
 
     /// The settings for which format 2 has facts of its own, with their own keys and spellings.
@@ -113,6 +114,11 @@ extension RecordedOrder {
     /// Whether the recorded run was to scale features in very different units.
     package var scalesAsNeeded: Bool { value(Self.scalingKey) != nil }
 
+    private static let pilotKey = "hasPilotedStep"
+
+    /// Whether a pilot found the recorded run's step size. A saved model remembers such a step size.
+    package var hasPilotedStep: Bool { value(Self.pilotKey) != nil }
+
     private static let rowsPerBlockKey = "rowsPerBlock"
 
     /// Whether the recorded run divided its rows in whole blocks. Released versions did that however few rows there
@@ -122,8 +128,8 @@ extension RecordedOrder {
     private func value(_ key: String) -> String? { facts.first { $0.key == key }?.value }
 
     /// The facts that may differ in a replay. Evaluations do not change the updates, and the checksum of the data
-    /// shows their scales.
-    private static let free: Set = ["evaluationsPerEpoch", scalingKey]
+    /// shows their scales. The step size has a fact of its own.
+    private static let free: Set = ["evaluationsPerEpoch", scalingKey, pilotKey]
 
     /// Throws if the run differs from the recorded one.
     func check(_ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize) throws(InputError) {

@@ -33,6 +33,8 @@ package struct RunAttachments: Sendable {
     var optimizers: RunOptimizers?
     /// Whether features in very different units were to be scaled, which a recorded order remembers.
     package var scalesAsNeeded = false
+    /// Whether the step size is the one that a pilot has found. A recorded order remembers this, too.
+    package var hasPilotedStep = false
     /// The cores of the workers, if they are threads of one process on the native clock.
     var places: [Placement.Worker]?
     /// Receives the gradients of sampled updates, when `RunExplainer` measures the gradient error.
