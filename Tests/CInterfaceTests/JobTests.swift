@@ -42,7 +42,7 @@ import Training
     }
 
     @Test func `svrg asks twice for a minibatch, with the same step`() throws {
-        let client = try Client("\(Self.virtual) --algorithm=svrg --seed=7")
+        let client = try Client("\(Self.virtual) --algorithm=svrg --seed=7 --step-size=auto")
         #expect(client.finish() == 0)
         let own = client.requests.filter { $0.facts.rank == 2 }
         #expect(
@@ -95,8 +95,9 @@ import Training
         #expect(try client.text(RELAXED_OUTPUT).contains("Staleness tau"))
     }
 
-    @Test func `the default step size is the problem's, or a guess with a note`() throws {
-        let (known, unknown) = (try Client(Self.virtual) { $0.step_size = 0.5 }, try Client(Self.virtual))
+    @Test func `the automatic step size is the problem's, or a guess with a note`() throws {
+        let known = try Client(Self.virtual) { $0.step_size = 0.5 }
+        let unknown = try Client("\(Self.virtual) --step-size=auto")
         for (client, size) in [(known, "0.5"), (unknown, "0.1")] {
             #expect(client.finish() == 0)
             #expect(try (client.record()["settings"] as? [String: Any])?["stepSize"] as? String == size)
@@ -105,14 +106,14 @@ import Training
     }
 
     @Test func `a step size that staleness has lowered calls its curvature assumed`() throws {
-        let client = try Client("\(Self.virtual) --algorithm=asgd --batch-size=1")
+        let client = try Client("\(Self.virtual) --algorithm=asgd --batch-size=1 --step-size=auto")
         #expect(client.finish() == 0)
         #expect(try client.text(RELAXED_OUTPUT).contains("assumed"))
     }
 
     @Test(arguments: [Float.nan, -.nan, -.infinity]) func `a gradient that is not finite diverges`(value: Float) throws
     {
-        let client = try Client(Self.virtual)
+        let client = try Client("\(Self.virtual) --step-size=0.1")
         let request = try client.firstGradient()
         for i in 0..<Client.width { request.gradient[i] = i == 3 ? value : 0 }
         #expect(relaxed_reply_gradient(client.job, request.id) == 0 && client.finish() == 0)
@@ -151,7 +152,7 @@ import Training
     }
 
     @Test func `runs that were finished before a cancel can be read`() throws {
-        let client = try Client("\(Self.virtual) --seeds=3")
+        let client = try Client("\(Self.virtual) --seeds=3 --step-size=0.1")
         while let request = client.next() {
             if request.serial == 2 { relaxed_job_cancel(client.job) }
             client.answer(request)

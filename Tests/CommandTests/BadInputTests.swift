@@ -39,7 +39,7 @@ struct BadInputTests {
         try workspace.write("named.gz", sampleRows(3))
         for (path, fragment) in [
             ("missing", "no such file"), (".", "a directory"), ("empty", "an empty file"), ("norows", "no rows"),
-            ("three", "labels 0, 1, 2"), ("cut.gz", "cut off"), ("random", "LABEL INDEX:VALUE"),
+            ("three", "labels 0, 1, 2"), ("cut.gz", "cut off"), ("random", "not text in UTF-8"),
             ("named.gz", "not gzip data"),
         ] {
             try expectRefusal("train \(path) \(Self.outputs)", in: workspace, ["error: \(path)", fragment])
@@ -149,17 +149,17 @@ struct BadInputTests {
         "staleness data --csv ./data", "theory data --json data", "advise data --workers 2 --json data",
         "data info data --json data", "predict model data --out model", "predict model data --json data",
         "topology file:edges --workers 2 --json edges", "topology file:path=edges --workers 2 --svg edges",
-        "simulate --events events --json events", "bench codecs --input vector --json vector --codec sign",
+        "simulate --events events --json events", "bench codecs --input v.f32 --json v.f32 --codec sign",
     ])
     func `no verb writes over what it reads`(line: String) throws {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(20))
         try workspace.write("edges", "0,1\n")
         try workspace.write("events", "[]")
-        try workspace.write("vector", "\u{1}\0\0?\u{2}\0\0@")
+        try workspace.write("v.f32", "\u{1}\0\0?\u{2}\0\0@")
         #expect(try workspace.relaxed("train data --epochs 1 --algorithm sgd --model-out model").code == 0)
-        let before = try ["data", "edges", "events", "vector", "model"].map { try workspace.text($0) }
+        let before = try ["data", "edges", "events", "v.f32", "model"].map { try workspace.text($0) }
         try expectRefusal(line, in: workspace, ["found the file of an input, expected another file"])
-        #expect(try ["data", "edges", "events", "vector", "model"].map { try workspace.text($0) } == before)
+        #expect(try ["data", "edges", "events", "v.f32", "model"].map { try workspace.text($0) } == before)
     }
 }

@@ -117,7 +117,7 @@ import Training
 
     /// Parts of records with the keys that depend on measured times, or on rare options and data.
     private static let rare = [
-        "train": #"{"movingShare": 1, "denseStepsBy": ""}"#,
+        "train": #"{"movingShare": 1, "denseStepsBy": "", "defaults": {"version": ""}}"#,
         "advise": """
         {"candidates": [{"slowedBy": 1, "paysBelowBitsPerSecond": 1, "paysAboveLatencySeconds": 1,
           "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1, "iterationsLookedAt": 1}],

@@ -54,7 +54,7 @@ import Testing
 
     /// Options that only decide what is kept, measured or refused, or that another part of the identity covers.
     private static let others: Set = [
-        "seed", "usualStepSize", "version", "comparesStalenessMethods", "recordingCost", "keepsUpdateLog",
+        "seed", "usualStepSize", "comparesStalenessMethods", "recordingCost", "keepsUpdateLog",
         "recordsOrder", "keepsComputeTrace", "keptEvents", "allowsBias", "computeWasMeasured", "messageScale",
         "processes", "optimizerKinds", "isStrict", "exchange", "stepRule", "clock", "derived", "attached",
     ]

@@ -72,13 +72,13 @@ import Testing
         #expect(words.contains("for a new model; the saved model continues with 0.25 times that step size"))
     }
 
-    @Test func `the optimizer, a line search and a replay are named`() {
+    @Test func `the optimizer and a line search are named`() {
         var run = record()
         run.add(AlgorithmFigure("optimizer", "adam"))
         run.add(AlgorithmFigure("warmUpSteps", 3))
-        run.settings.options = ["line-search": "", "replay": "order"]
+        run.settings.options = ["line-search": ""]
         #expect(
-            lines(of: run).suffix(4) == [
+            lines(of: run).suffix(3) == [
                 "algorithm|sgd, batch size 1, optimizer adam, warm-up 3 steps, seed 1",
                 "step size|0.5; a line search can halve it",
                 "workers|1",

@@ -13,7 +13,10 @@ import Testing
         ] as [([String?], String)])
     func `a note names the seeds that have it`(notes: [String?], expected: String) throws {
         var runs = try knownSeeds()
-        for index in runs.indices { runs[index].exchange?.note = notes[index] }
+        for index in runs.indices {
+            runs[index].exchange?.note = notes[index]
+            runs[index].exchange?.droppedGradients = nil
+        }
         #expect(TrainingTables.notes(below: runs).hasPrefix(expected + "\nseconds are"))
     }
 

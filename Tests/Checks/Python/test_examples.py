@@ -72,7 +72,7 @@ def recorded_rows(problem, **options):
     twin = rs.Problem(
         [0.0], rows=problem.rows, gradient=gradient, loss=sum, owners=problem._owners
     )
-    rs.train(twin, clock="virtual", compute="1ms", **options)
+    rs.train(twin, step_size=0.1, clock="virtual", compute="1ms", **options)
     return rows
 
 
@@ -230,6 +230,8 @@ def test_the_own_codec_learns_with_fewer_bytes(manual):
 def test_loops_equal_the_built_in_algorithms(
     manual, index, name, sweep, straggler, workers
 ):
+    # In other collectives, a worker can be a step ahead. An own loop counts its rows.
+    ring = {"collective": "ring-allreduce"} if name == "gradient-aggregation" else {}
     runs = rs.train(
         Logistic(rows=100).problem(),
         algorithm=[manual["own"][index], name],
@@ -242,6 +244,7 @@ def test_loops_equal_the_built_in_algorithms(
         straggler=straggler,
         compute="1ms",
         bandwidth="100kbps",
+        **ring,
     )
     half = len(runs) // 2
     for own, built_in in zip(runs[:half], runs[half:]):

@@ -219,8 +219,9 @@ struct BenchTests {
         let gradient = try workspace.bytes("g.f32")
         let sum = gradient.withUnsafeBytes { $0.bindMemory(to: Float.self).reduce(0) { $0 + Double($1) * Double($1) } }
         #expect(abs(sum / norm - 1) < 1e-5)
-        // The model has weights and an intercept. In its file, six lines come before them, and its history after them.
-        #expect(try workspace.text("model").split(separator: "\n").count - 7 == gradient.count / 4)
+        // The model has weights and an intercept. In its file, six lines come before them, and comments after them.
+        let lines = try workspace.text("model").split(separator: "\n").filter { !$0.hasPrefix("#") }
+        #expect(lines.count - 6 == gradient.count / 4)
 
         let outcome = try workspace.relaxed(
             "bench codecs --codec identity --input g.f32 -n 1 -w 0 --draws 2 --quiet --json -")

@@ -64,11 +64,17 @@ struct LawOfModelledTimeTests {
             "--algorithm \(name) -b 3360 -e 3360 --workers \(Self.counts.map(String.init).joined(separator: ","))"
         let rows = try bench(options).rows
         #expect(rows.count == Self.counts.count)
-        for variant in ["-w 0 -n 3", "--input normal"] {
-            #expect(
-                try zip(rows, bench("\(options) \(variant)").rows).allSatisfy {
-                    agree($0.time, $1.time) && agree($0.sentBytes, $1.sentBytes)
-                })
+        for (row, cold) in try zip(rows, bench("\(options) -w 0 -n 3").rows) {
+            #expect(agree(row.time, cold.time) && agree(row.sentBytes, cold.sentBytes), "N = \(row.workers)")
+        }
+        // With a gradient, the time is that of a step in training, which can overlap the step before it.
+        for (row, step) in try zip(rows, bench("\(options) --input normal").rows) where row.workers > 1 {
+            let line = "--dense-messages --batch-size 1 --collective \(name) --workers \(row.workers) --steps"
+            let totals = try [20, 40].map {
+                try Double($0) * train("--algorithm gradient-aggregation \(line) \($0)").secondsPerIteration
+            }
+            #expect(agree(step.time, (totals[1] - totals[0]) / 20), "N = \(row.workers)")
+            #expect(agree(row.sentBytes, step.sentBytes), "N = \(row.workers)")
         }
         for row in rows {
             let simulated = try workspace.relaxed(

@@ -47,7 +47,7 @@ struct LaterRangesTests {
                     ? "\(k % 3),\(k % 9 == 4 ? "" : "\(time)"),\(k % 5)" : "\(k % 3) 1:\(time) 2:\(k % 5 + 1)"
             }
         }
-        try train("first \(options) --algorithm hogwild --epochs 2")
+        try train("first \(options) --algorithm hogwild --epochs 2 --step-size auto")
         let before = try scores("first")
         let line = "next --model-in m --algorithm hogwild --epochs 1 --step-size 1e-6"
         #expect(try train(line).contains("its predictions: \(isTable ? "\"time\"" : "feature 1");"))

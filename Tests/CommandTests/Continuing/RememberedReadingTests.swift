@@ -27,6 +27,9 @@ struct RememberedReadingTests {
 
     private static func plain(_ k: Int) -> String { "\(k * k % 11),c\(k % 3),\(k % 7).5" }
 
+    /// A row in Windows-1252.
+    private static func accented(_ k: Int) -> [UInt8] { [0xE0 + UInt8(k % 3)] + Array(",\(k % 7).5\n".utf8) }
+
     private static let arrays: [UInt8] = {
         func array(_ shape: String, count: Int, step: Int) -> [UInt8] {
             let values: [Float] = (0..<count).map { Float($0 * step % 7) + 0.5 }
@@ -46,6 +49,9 @@ struct RememberedReadingTests {
         Case("separator", "--label 2 --separator ,", nil) { "a;\($0 % 3),\($0 % 7).5" },
         Case("format", "--label 3 --format csv", nil) { "a::\($0 % 3),\($0 % 5),\($0 % 7).5" },
         Case("format", "--format ratings", nil) { "u\($0 % 4),i\($0 % 5),\($0 % 3 + 1)" },
+        Case(
+            "encoding", "--label y --encoding windows-1252",
+            bytes: Array("c,y\n".utf8) + (0..<24).flatMap(accented)),
         Case("zero-based", "--zero-based", nil) { "\($0 % 2) \(1 + $0 % 4):1" },
         Case("positive", "--label c --positive c1", "x,c,y", plain),
         Case("header", "--label 2021 --header yes", "2019,2020,2021") { "\($0 % 5),\($0 % 3),\($0 % 7).5" },

@@ -96,8 +96,8 @@ import Testing
             $1 ? "a,yes" : $0 % 4 < 2 ? "b,no" : "c,never"
         },
         Case(
-            advice: "--standardise by-kind", first: "--algorithm sgd",
-            followed: "--algorithm sgd --standardise by-kind",
+            advice: "--standardise by-kind", first: "--algorithm sgd --step-size 0.1",
+            followed: "--algorithm sgd --step-size 0.1 --standardise by-kind",
             header: ""
         ) { "\($1 ? 1 : -1) 1:\(($1 ? 3 : 1) * 100_000 + $0) 2:0.\($0 % 7 + 1)" },
     ]

@@ -89,7 +89,7 @@ import Testing
         try workspace.write("test", "1 0:1\n0 1:1\n")
         let run = try workspace.relaxed("train x.npz --label y.npy --test test --algorithm sgd --model-out m --json -")
         #expect(try decode(Record.self, run.output).points.last?.accuracy == 1)
-        #expect(try workspace.text("m").hasSuffix("# features count from 0\n"))
+        #expect(try workspace.text("m").contains("\n# features count from 0\n"))
     }
 
     @Test(arguments: ["logistic", "softmax"])

@@ -136,10 +136,15 @@ import Training
         }
     }
 
-    @Test(arguments: [2, 3]) func `only the plain command standardises features in other units`(classes: Int) throws {
+    @Test(arguments: [2, 3]) func `features in other units are scaled unless an option refers to them`(classes: Int)
+        throws
+    {
         try writeUnits(classes: classes)
-        for options in ["--algorithm hogwild", "--step-size auto", "--l2 1e-6", "--standardise none"] {
+        for options in ["--step-size 1e-10", "--l2 1e-6", "--standardise none"] {
             #expect(try train("units", options).last.accuracy ?? 1 < 0.7, "\(options)")
+        }
+        for options in ["--algorithm hogwild", "--step-size auto"] {
+            #expect(try train("units", options).last.accuracy == 1, "\(options)")
         }
         #expect(try train("units", "--algorithm sgd --standardise by-kind").last.accuracy == 1)
         let plain = try train("units", "")

@@ -62,8 +62,7 @@ struct OptimizerDefaultsTests {
             "it describes the file or the model, and the kinds of file cover it",
             [
                 "format", "label", "separator", "decimal", "columns", "array", "test-array", "test-label",
-                "standardise",
-                "objective", "activation", "factors", "dense-share",
+                "standardise", "encoding", "objective", "activation", "factors", "dense-share",
             ]
         ),
         (

@@ -85,7 +85,7 @@ import Testing
 
     private static let virtual = "--clock virtual --compute 1ms"
 
-    @Test func `a comparison shows step sizes that differ, and says that they are not tuned`() throws {
+    @Test func `a comparison shows step sizes that differ, and warns only if no pilot suits its question`() throws {
         try workspace.write("data", sampleRows(200))
         let train =
             "train data --workers 2 --epochs 1 --batch-size 8 \(Self.virtual) --algorithm signed-momentum,dsgd,adam"
@@ -96,12 +96,13 @@ import Testing
             #expect(
                 steps.allSatisfy(output.contains) || more.contains("sweep") && output.contains("step size"), "\(output)"
             )
-            #expect(output.contains("--tune step-size compares fairly"), "\(output)")
+            #expect(!output.contains("compares fairly"), "\(output)")
         }
+        let race = "\(train) --target-loss 0.6"
         for more in ["--step-size 0.01", "--tune step-size"] {
-            #expect(try !workspace.relaxed("\(train) \(more)").output.contains("compares fairly"))
+            #expect(try !workspace.relaxed("\(race) \(more)").output.contains("compares fairly"))
         }
-        #expect(try workspace.relaxed(train + " --json runs.json").code == 0)
+        #expect(try workspace.relaxed(race + " --json runs.json").output.contains("compares fairly"))
         let page = try workspace.relaxed("report runs.json --out -").output
         #expect(page.contains("compares fairly") && steps.allSatisfy { page.contains(">\($0)<") })
     }
@@ -128,10 +129,11 @@ import Testing
     @Test(arguments: [
         ("rennala-sgd --workers 4", 4.0), ("minibatch-sgd --batch-size 2", 2), ("minibatch-sgd --batch-size 3", 3),
     ])
-    func `the mean of B rows has B times the default step of one`(algorithm: String, rows: Double) throws {
+    func `the mean of B rows has B times the automatic step of one`(algorithm: String, rows: Double) throws {
         try workspace.write("data", sampleRows(200))
         func step(_ algorithm: String) throws -> Double {
-            let text = try workspace.runs("train data --epochs 1 --algorithm \(algorithm)")[0].text("settings.stepSize")
+            let run = try workspace.runs("train data --epochs 1 --step-size auto --algorithm \(algorithm)")[0]
+            let text = run.text("settings.stepSize")
             return try #require(Double(text.prefix { $0 != "*" }))
         }
         #expect(try abs(step(algorithm) / step("sgd") - rows) < 0.01)

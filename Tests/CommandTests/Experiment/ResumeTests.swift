@@ -25,32 +25,6 @@ import Testing
         #expect(try first != nil && stored()[6]["evaluationSeconds"] == first)
     }
 
-    /// Each case has options, and an addition to them that spells out a default of version 0.4.
-    @Test(arguments: [
-        ("data --batch-size 4 --straggler constant:0:10 --algorithm backup-workers", ":take=4"),
-        ("data --algorithm svrg,dsgd", " --batch-size 1"),
-        ("percents --format ratings --algorithm dsgd", " --l2 0.1"),
-    ])
-    func `a sweep of an earlier version keeps its defaults`(words: String, formerDefault: String) throws {
-        try workspace.write("percents", (0..<64).map { "u\($0 % 8),i\($0 / 8),\($0 * 37 % 100)\n" }.joined())
-        let line = "train --epochs 1 --workers 4 --step-size 0.001 --clock virtual --compute 1ms \(words)"
-        try #require(try workspace.relaxed("\(line)\(formerDefault) --seeds 2 --json r.json").code == 0)
-        let record = try workspace.text("r.json").replacing(":take=4", with: "")
-        var old = try #require(try JSONSerialization.jsonObject(with: Data(record.utf8)) as? [String: Any])
-        old["version"] = "0.4.0"
-        old["runs"] = try StoredRun.all(in: record).map { $0.json.merging(["defaults": ["isPlain": false]]) { $1 } }
-        try workspace.write("r.json", try JSONSerialization.data(withJSONObject: old))
-        // The first command makes no run, but writes its own version into the file.
-        for seeds in [2, 3] {
-            let outcome = try workspace.relaxed("\(line) --seeds \(seeds) --json r.json --resume")
-            try #require(outcome.code == 0, "\(outcome.errors)")
-        }
-        let expected = try workspace.runs("\(line)\(formerDefault) --seeds 3")
-        #expect(
-            try stored().map { $0.lastPoint["loss"] as? Double } == expected.map { $0.lastPoint["loss"] as? Double })
-        #expect(try stored().allSatisfy { $0.text("defaults.version") == "0.4.0" })
-    }
-
     @Test func `a changed trace, another program's log and the file of arguments overwrite nothing`() throws {
         let line = "train data --epochs 1 --algorithm delayed-sgd:law=trace:delays --json r.json --resume"
         try workspace.write("delays", "0\n1\n")

@@ -11,7 +11,10 @@ struct StagesTests {
     }
 
     @Test(arguments: [
-        ("train rows --epochs 1 --algorithm sgd --model-out new", "reading preparing training evaluating writing"),
+        (
+            "train rows --epochs 1 --algorithm sgd --step-size 0.1 --model-out new",
+            "reading preparing training evaluating writing"
+        ),
         ("train rows --epochs 1 --workers 1", "reading preparing pilot training evaluating"),
         ("train rows --epochs 1 --algorithm sgd --tune step-size", "reading preparing tuning training evaluating"),
         (

@@ -19,13 +19,13 @@ import Testing
         let sizes = (-1...5).flatMap { ["\(exp2(Double($0)))", "\(exp2(Double($0)))*cosine"] }
         let grid = try workspace.runs("\(line) --step-size \(sizes.joined(separator: ","))")
         let best = try #require(Dictionary(grouping: grid) { $0.text("settings.stepSize") }.values.map(loss).min())
-        let tuned = try workspace.runs("\(line) --tune step-size")
+        let tuned = try workspace.runs("\(line) --tune step-size:by=training")
         let step = tuned[0].text("settings.stepSize")
         #expect(loss(tuned) <= best && tuned[1].text("settings.stepSize") == step)
         #expect(try loss(workspace.runs("\(line) --step-size \(step)")) == loss(tuned))
         #expect(abs((trials(tuned[0]).compactMap { $0["meanObjective"] as? Double }.min() ?? 0) - loss(tuned)) < 1e-12)
-        #expect(
-            tuned[0].text("settings.options.tune") == "step-size" && tuned[0].text("settings.options.step-size") == "-")
+        #expect(tuned[0].text("settings.options.tune") == "step-size:by=training")
+        #expect(tuned[0].text("settings.options.step-size") == "-")
     }
 
     private func trials(_ run: StoredRun) -> [[String: Any]] { run["tuning.trials"] ?? [] }
@@ -38,16 +38,20 @@ import Testing
         try expectRefusal("\(train) --algorithm dsgd --tune step-size:trials=0", in: workspace, ["trials"])
     }
 
-    @Test func `test rows do not affect the choice`() throws {
+    @Test(arguments: ["step-size", "step-size:by=training"]) func `test rows do not affect the choice`(tune: String)
+        throws
+    {
         try workspace.write(
             "wrong",
             sampleRows(128).replacing("+1 ", with: "x ").replacing("-1 ", with: "+1 ").replacing("x ", with: "-1 "))
         let trials = try ["data", "wrong --early-stop 1", "wrong --target-loss 0.01"].map {
-            self.trials(try workspace.runs("\(train) --algorithm dsgd --tune step-size --test \($0)")[0]).map {
+            self.trials(try workspace.runs("\(train) --algorithm dsgd --tune \(tune) --test \($0)")[0]).map {
                 $0["objective"] as? Double
             }
         }
-        #expect(trials[0].count > 8 && trials[0] == trials[1] && trials[0] == trials[2])
+        #expect(trials[0].count > (tune.hasSuffix("training") ? 8 : 4) && trials[0] == trials[1])
+        // A target is judged by the training rows.
+        #expect((trials[0] == trials[2]) == tune.hasSuffix("training"))
     }
 
     @Test func `each point of a sweep has a step size of its own`() throws {

@@ -44,7 +44,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (2_000, "", true), (100, "", false), (100, "--sparse", true), (2_000, "--standardise all", false),
+        (2_000, "--step-size 0.1", true), (100, "--step-size 0.1", false), (100, "--sparse", true),
+        (2_000, "--standardise all", false),
     ])
     func `only a small dense copy is made`(rows: Int, options: String, staysSparse: Bool) throws {
         try workspace.write("data", words(rows, first: 9_000))
@@ -114,8 +115,8 @@ import Testing
 
     @Test(
         arguments: [
-            ("--algorithm hogwild", 0.0625), ("--step-size 0.1", 0.0625), ("--algorithm hogwild --step-size 0.1", nil),
-            ("--optimizer adam", nil),
+            ("--step-size auto", 0.0625), ("--step-size 0.1", 0.0625),
+            ("--algorithm hogwild --step-size 0.1", nil), ("--optimizer adam", nil),
         ] as [(String, Double?)])
     func `the dense part gets a smaller step unless the run is fully given`(options: String, share: Double?) throws {
         try workspace.write("data", words(100))
@@ -132,7 +133,8 @@ import Testing
         let run = try workspace.runs("train data --test more \(storage) --hidden 8 \(fixed) --model-out m")[0]
         let plain = try evaluation("predict m plain")["loss"]
         #expect(try evaluation("predict m more")["loss"] == plain && run.lastPoint["loss"] as? Double == plain)
-        _ = try workspace.runs("train more --model-in m --workers 1 --model-out m")
+        try workspace.write("both", workspace.text("more") + workspace.text("plain"))
+        _ = try workspace.runs("train both --model-in m --workers 1 --model-out m")
         #expect(try evaluation("predict m more")["loss"] != evaluation("predict m plain")["loss"])
     }
 

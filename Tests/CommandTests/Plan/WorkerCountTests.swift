@@ -80,8 +80,9 @@ import Testing
 
     @Test func `notes reach the terminal, the record and the page`() throws {
         try workspace.write(
-            "gaps.csv", "<b>,y\n" + (0..<30).map { "\($0 % 7),\($0 < 11 ? "" : "\($0 % 2)")\n" }.joined())
-        let said = try workspace.relaxed("train gaps.csv --label y --algorithm dsgd \(clock) --json run").errors
+            "gaps.csv", "<b>,y\n" + (0..<30).map { "\($0 % 7),\($0 < 11 ? "" : "\($0 % 2)")\n" }.joined() + ",1\n")
+        let line = "train gaps.csv --label y --algorithm dsgd --partition by:<b> \(clock) --json run"
+        let said = try workspace.relaxed(line).errors
         let notes: [[String: Any]] = try #require(try StoredRun.all(in: workspace.text("run"))[0]["notes"])
         let texts = notes.filter { $0["isWarning"] as? Bool == false }.compactMap { $0["text"] as? String }
         #expect(texts.map { "note: \($0)\n" }.joined().withoutNoteOnNUMA == said)

@@ -44,7 +44,7 @@ struct DensePredictTests {
         try saveRegression()
         try workspace.write("data.csv", "kind,price,more,x\nb,200,u,3\na,160,v,\n,175,w,3\nnew,250,,4\n")
         let outcome = try workspace.relaxed("predict model data.csv --out values --json -")
-        #expect(outcome.code == 0 && outcome.errors.contains("missing"))
+        #expect(outcome.code == 0)
         #expect(outcome.errors.hasPrefix("note: data.csv: column \"kind\": 1 row has texts"))
         #expect(try workspace.text("values") == "200.0\n150.0\n175.0\n250.0\n")
         let scores: DenseScores = try decode(outcome.output)

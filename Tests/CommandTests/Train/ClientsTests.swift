@@ -87,9 +87,9 @@ import Testing
         #expect(outcome.errors.contains("each worker counts the same") ? r2 < -0.5 : r2 > 0.4, "\(r2)")
     }
 
-    @Test func `a note says that easgd loses the weights with its default step size`() throws {
+    @Test func `a note says that easgd loses the weights with a large step size`() throws {
         let outcome = try workspace.relaxed(
-            "\(table) --partition by:site --algorithm easgd --batch-size 4 --epochs 12 --json -")
+            "\(table) --partition by:site --algorithm easgd --batch-size 4 --epochs 12 --step-size auto --json -")
         let r2 = try #require(StoredRun.all(in: outcome.output)[0].lastPoint["r2"] as? Double)
         #expect(r2 < 0.25 && outcome.errors.contains("in easgd each worker counts the same"))
     }

@@ -132,7 +132,7 @@ struct DataParallelRefusalTests {
         try workspace.write("data.csv", tableRows(20))
         try workspace.write("data", String(repeating: "1 4294967294:1\n-1 1:1\n", count: 200))
         for (words, fragment) in [
-            ("data.csv --label class --algorithm ec-sgd --hidden 1000000,1000000", "a model of 10000"),
+            ("data.csv --label class --algorithm dsgd --hidden 1000000,1000000", "a model of 10000"),
             (
                 "data --algorithm csgd --workers 400 --order shuffled --clock virtual",
                 "a model of 4294967295 parameters"

@@ -160,7 +160,7 @@ struct DataParallelTests {
             "train data.csv --label price --ignore class --hidden 4 --step-size 1e30 --algorithm \(algorithm) --workers 2 "
                 + "--batch-size 4 --json record.json --model-out model --quiet")
         #expect(outcome.code == 1 && outcome.errors.hasPrefix("error: \(algorithm): diverged"))
-        #expect(outcome.errorLines.count == 1 && outcome.errors.contains("loses less") == (algorithm == "ec-sgd"))
+        #expect(outcome.errorLines.count == 1)
         let run: Run = try decode(workspace.text("record.json"))
         #expect(run.status == "diverged" && run.points.count == 2 && run.keptPoint == 0)
         // The run keeps the model with which it started.

@@ -122,7 +122,10 @@ struct EndingTests {
 
         try workspace.write("large", "1 1:1e30\n-1 1:-1e30\n1 1:2e30\n-1 1:-2e30\n")
         try expectRefusal(
-            "train large \(options) --json large.json", in: workspace, ["large: found values", "scaled to about 1"])
+            "train large \(options) --standardise none --json large.json", in: workspace,
+            ["large: found values", "scaled to about 1"])
+        let scaled: Record = try decode(workspace.relaxed("train large \(options) --json -").output)
+        #expect(scaled.points.last?.accuracy == 1)
     }
 
     @Test func `early stopping keeps the best model, and that is the one that is saved`() throws {

@@ -82,7 +82,8 @@ import Testing
     }
 
     @Test func `a run that diverges with a large step of the server names that step`() throws {
-        let run = try workspace.relaxed("train \(virtual) --workers 4 --algorithm fedavg:server-step=1e12")
+        let run = try workspace.relaxed(
+            "train \(virtual) --workers 4 --algorithm fedavg:server-step=1e12 --step-size auto")
         #expect(run.errors.contains("try a smaller server-step first"))
     }
 

@@ -17,14 +17,17 @@ struct StatedFactsTests {
             ("dsgd \(ranks)", []), ("asgd \(ranks)", [.hasServer]), ("ssp \(ranks)", [.boundsStaleness, .hasServer]),
             ("backup-workers \(ranks)", [.hasServer]), ("fedavg \(ranks)", [.hasServer, .omitsZeros]),
             ("gradient-aggregation --collective ring-allreduce \(ranks)", [.omitsZeros]),
-            ("csgd --collective parameter-server \(ranks)", [.hasServer]),
+            ("csgd --codec quantize --collective parameter-server \(ranks)", [.hasServer]),
         ] as [(String, [RunTrait])])
     func `a record has the traits of its parts, also if it is too old to state them`(
         options: String, traits: [RunTrait]
     ) throws {
         var record: RunRecord = try decode(
             workspace.relaxed("train data --epochs 1 --json - --algorithm \(options)").output)
-        #expect(RunTrait.allCases.filter(record.implies) == traits)
+        var old = try #require(JSONSerialization.jsonObject(with: JSONEncoder().encode(record)) as? [String: Any])
+        #expect(old.removeValue(forKey: "traits") != nil)
+        let migrated = try JSONDecoder().decode(RunRecord.self, from: JSONSerialization.data(withJSONObject: old))
+        #expect(RunTrait.allCases.filter(migrated.has) == traits)
         record.settings.algorithm = "renamed"
         record.exchange = nil
         #expect(RunTrait.allCases.filter(record.has) == traits)

@@ -46,7 +46,9 @@ def test_numbered_columns_are_not_a_row():
 
 
 def test_notes_name_no_temporary_file():
-    (run,) = rs.train(table(1), label="rich", **OPTIONS)
+    frame = table(1)
+    frame.loc[frame.index[:3], "rich"] = None
+    (run,) = rs.train(frame, label="rich", **OPTIONS)
     assert any(note.startswith("data: ") for note in run.notes)
 
 

@@ -49,7 +49,7 @@ def test_a_high_first_loss_does_not_make_the_target_easy(mean):
 
 
 @pytest.mark.filterwarnings("ignore:the study will take")
-@pytest.mark.parametrize("more", [{"repeats": 0}, {"pairs": 1, "budget": NO_TIME}])
+@pytest.mark.parametrize("more", [{"repeats": 0}, {"repeats": 1, "budget": NO_TIME}])
 def test_the_speed_up_counts_only_applied_gradients(more):
     async def loop(worker):
         async for _ in worker.steps():

@@ -58,18 +58,21 @@ def test_a_changed_hash_needs_another_version_of_fingerprints():
 
 
 @pytest.mark.parametrize("release", ["0de659d4", "41dffe74", *WITH_TODAYS_FINGERPRINTS])
-def test_the_study_of_a_release_opens_whole_and_is_reused(release):
-    script = copy_study(release)
+def test_the_study_of_a_release_opens_whole_and_reuses_what_is_unchanged(release):
+    script = copy_study(release).partition("found =")[0]
     expected, before = sorted(json.loads(Path("parameters.json").read_text())), files()
     assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("always")
         text = said(run(script))
-    assert "resuming: 4 of 4" in text and files() == before
+    # The script's own algorithm relies on the default collective, and dsgd does not.
+    assert "resuming: 2 of 4" in text and "another default for collective" in text
+    assert before.items() < files().items()
     is_comparable = release in WITH_TODAYS_FINGERPRINTS and sys.version_info[1] == 12
     assert ("the same settings, fingerprint" in text) == is_comparable
     assert len(caught) == (0 if is_comparable else 1)
-    assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
+    found = [run.parameters.tolist() for run in rs.load("runs.json")]
+    assert len(found) == 6 and all(parameters in found for parameters in expected)
 
 
 def test_the_runs_of_a_release_are_not_reused_for_another_loss():

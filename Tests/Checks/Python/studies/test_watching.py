@@ -153,7 +153,8 @@ def test_varsigma_is_estimated_from_a_sample_without_its_noise(spread):
 
 
 @pytest.mark.parametrize(
-    ("algorithm", "vectors"), [("gradient-aggregation", 4), ("asgd", 2), ("fedavg", 1)]
+    ("algorithm", "vectors"),
+    [("gradient-aggregation:collective=ring-allreduce", 4), ("asgd", 2), ("fedavg", 1)],
 )
 def test_a_refusal_names_the_whole_memory(algorithm, vectors):
     # Each worker has this many vectors of 64 MiB.

@@ -129,6 +129,7 @@ import Testing
             func difference(_ latency: Double) throws -> Double {
                 func seconds(_ name: String) throws -> Double {
                     try run(name, workers: workers, steps: 2, width: 2_520) {
+                        if name != "dsgd" { $0.exchange.collective = "ring-allreduce" }
                         $0.clock.kind = .virtual(
                             try! NetworkCost(latencySeconds: latency, secondsPerMegabyte: 1e6 / (4 * 2_520)))
                     }.result.record.seconds
