@@ -248,7 +248,8 @@ package struct VariantData {
 
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if request.algorithms.purpose == .training {
-            guard hasPilot, request.problem == nil, request.parts.isEmpty else { return usual }
+            let searchesStep = hasPilot || request.tuning != nil
+            guard searchesStep, request.problem == nil, request.parts.isEmpty else { return usual }
             // Named algorithms train as long as the default training would with their kind of steps.
             let hasMinibatches = request.algorithms.compared(on: kind).contains { $0.facts.batchSize > 1 }
             let defaults =

@@ -28,6 +28,14 @@ import Testing
         #expect(tuned[0].text("settings.options.step-size") == "-")
     }
 
+    @Test func `tuning does not shorten the runs`() throws {
+        let line = "train data --workers 2 --clock virtual --compute 1ms --algorithm dsgd"
+        let epochs = try ["", "--tune step-size"].map {
+            try workspace.runs("\(line) \($0)")[0]["settings.epochs"] as Int?
+        }
+        #expect(epochs == [20, 20])
+    }
+
     private func trials(_ run: StoredRun) -> [[String: Any]] { run["tuning.trials"] ?? [] }
 
     @Test func `a budget of trials holds for all, and a given schedule or step size stays`() throws {

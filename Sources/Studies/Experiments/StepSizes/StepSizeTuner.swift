@@ -98,7 +98,8 @@ struct StepSizeTuner {
             return first
         }
         // If every finalist has diverged with some seed, the best remaining candidate is the safer choice.
-        let best = ranked.first { finalists.contains($0) && objective($0).isFinite } ?? ranked[0]
+        let stable = ranked.filter { finalists.contains($0) && objective($0).isFinite }
+        let best = stable.first { !isAtEdge($0) } ?? stable.first ?? ranked[0]
         let sorted = trials.keys.sorted { ($0.schedule, $0.power) < ($1.schedule, $1.power) }
         var tuning = StepSizeTuning(sorted.map(summary), best: summary(best), seed: seeds[0])
         tuning.byHeldOutRows = heldOut == nil ? nil : true
@@ -120,6 +121,13 @@ struct StepSizeTuner {
 
     private func isTooLarge(_ candidate: Candidate) -> Bool {
         trials[candidate] != nil && !(objective(candidate) <= firstObjective)
+    }
+
+    /// Whether the next larger step size has diverged in trials that lack the held-out rows. The runs have these rows,
+    /// too, and can then diverge with this one.
+    private func isAtEdge(_ candidate: Candidate) -> Bool {
+        let larger = candidate.moved(by: 1)
+        return heldOut != nil && trials[larger] != nil && !objective(larger).isFinite
     }
 
     private func isOpen(_ candidate: Candidate) -> Bool {
