@@ -20,6 +20,16 @@ import Testing
         #expect(TrainingTables.notes(below: runs).hasPrefix(expected + "\nseconds are"))
     }
 
+    @Test func `algorithms with the same note share its line`() throws {
+        let runs = try ["csgd", "ec-sgd"].map { name in
+            try knownRun {
+                $0.settings.algorithm = name
+                $0.exchange?.note = "slow"
+            }
+        }
+        #expect(TrainingTables.notes(below: runs).hasPrefix("csgd and ec-sgd: slow\n"))
+    }
+
     @Test func `each algorithm has one line for each way in which its runs ended`() throws {
         var runs = try knownSeeds() + knownSeeds()
         for index in 3..<6 { runs[index].settings.algorithm = "ssp" }

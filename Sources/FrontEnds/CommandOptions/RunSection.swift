@@ -89,7 +89,7 @@ public final class RunSection: OptionSection {
             help: [.benchCodecs: roundsOfSweep, .benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
 
     public let steps = count(
-        "steps", "End when the workers have computed this many minibatches each, on average. It replaces --epochs.",
+        "steps", "End when the workers have computed this many minibatches each, on average.",
         .training,
         OptionTraits(rare: true, soughtAs: ["max-steps"]))
 

@@ -163,7 +163,7 @@ final class TrainingDisplay {
     /// The note below a sweep's table. It replaces the notes on single runs, which would repeat for each point. It
     /// names no network, because the network may be swept.
     private var sweepNote: String {
-        runs.allSatisfy(\.options.clock.kind.isModel) ? "seconds are those of a modelled network\n" : ""
+        runs.allSatisfy(\.options.clock.kind.isModel) ? TrainingTables.clock(ofSweep: records) : ""
     }
 
     private func details(_ first: RunRecord) -> String {

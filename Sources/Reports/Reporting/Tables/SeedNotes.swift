@@ -11,20 +11,21 @@ enum SeedNotes {
         let words: String
         var runs: [(seed: UInt64, text: String)] = []
 
-        /// Formats the note. The line lists the seeds, unless all `count` runs of the algorithm have the same text.
-        func line(ofRuns count: Int) -> String {
+        /// The runs that the note is about, and its text. It lists the seeds, unless all `count` runs of the algorithm
+        /// have the same text.
+        func line(ofRuns count: Int) -> (runs: String, text: String) {
             let (seed, text) = runs[0]
             if runs.contains(where: { $0.text != text }) {
-                return
-                    "\(algorithm), seed \(seed): \(text) (similar in \(Quantity.plural(runs.count - 1, "more run")))\n"
+                let others = Quantity.plural(runs.count - 1, "more run")
+                return ("\(algorithm), seed \(seed)", "\(text) (similar in \(others))")
             }
-            if runs.count == count { return "\(algorithm): \(text)\n" }
+            if runs.count == count { return (algorithm, text) }
             let seeds = Set(runs.map(\.seed)).sorted().map { "\($0)" }
-            return "\(algorithm), \(seeds.count == 1 ? "seed" : "seeds") \(seeds.joined(separator: ", ")): \(text)\n"
+            return ("\(algorithm), \(seeds.count == 1 ? "seed" : "seeds") \(seeds.joined(separator: ", "))", text)
         }
     }
 
-    /// A line for each algorithm and note, in order of first appearance. `texts` returns the notes on one run.
+    /// A line for each text, in order of first appearance. `texts` returns the notes on one run.
     static func lines(on records: [RunRecord], _ texts: (RunRecord) -> [String?]) -> String {
         var notes: [Note] = []
         for record in records {
@@ -36,7 +37,9 @@ enum SeedNotes {
                 notes[index].runs.append((record.settings.seed, text))
             }
         }
-        return notes.map { note in note.line(ofRuns: records.count { $0.settings.algorithm == note.algorithm }) }
-            .joined()
+        let lines = notes.map { note in note.line(ofRuns: records.count { $0.settings.algorithm == note.algorithm }) }
+        return lines.map(\.text).distinct.map { text in
+            lines.filter { $0.text == text }.map(\.runs).joined(separator: " and ") + ": \(text)\n"
+        }.joined()
     }
 }

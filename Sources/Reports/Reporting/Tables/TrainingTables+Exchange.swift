@@ -151,6 +151,18 @@ extension TrainingTables {
             line += "; a minibatch takes \(Quantity.seconds(compute))"
             line += figures.computeWasMeasured ? ", measured on this machine" : ""
         }
+        return line + coding(figures, among: compared) + stragglers
+    }
+
+    /// The line below runs on several modelled networks.
+    package static func clock(ofSweep records: [RunRecord]) -> String {
+        let coding = records.first?.exchange.map { self.coding($0, among: records) }
+        return "seconds are those of a modelled network\(coding ?? "")\n"
+    }
+
+    /// The end of the line on the clock: the time of coding, and the size that messages are priced at.
+    private static func coding(_ figures: RunRecord.Exchange, among compared: [RunRecord]) -> String {
+        var line = ""
         let ofCodecs = compared.filter { !$0.has(.omitsZeros) }.compactMap(\.exchange?.codecTime)
         let times = ofCodecs.isEmpty ? [figures.codecTime].compactMap(\.self) : ofCodecs
         let seconds = times.compactMap { Double($0) }.sorted()
@@ -168,7 +180,7 @@ extension TrainingTables {
             line += " take as long as for a model of "
             line += "\(Quantity.grouped(priced)) parameters"
         }
-        return line + stragglers
+        return line
     }
 
     /// A warning that a run on the wall clock took over 5 percent longer than the model says; nil if it did not.
