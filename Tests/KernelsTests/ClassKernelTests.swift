@@ -64,32 +64,6 @@ import Testing
         }
     }
 
-    @Test(arguments: [1, 2, 3, 4, 5, 10], [1, 7, 8, 9, 15, 16, 17, 40])
-    func `a dense row has the products and the steps of plain loops`(outputs: Int, width: Int) {
-        let x = Self.eighths(width, seed: 4)
-        let model = Self.eighths(outputs * width, seed: 5)
-        let derivatives = Self.eighths(outputs, seed: 6)
-        var expected = derivatives
-        var moved = model
-        for k in 0..<outputs {
-            for j in 0..<width {
-                expected[k] += model[k * width + j] * x[j]
-                moved[k * width + j] += 0.25 * derivatives[k] * x[j]
-            }
-        }
-        for isShared in [true, false] {
-            var sums = derivatives + [7]
-            _ = changed(model) {
-                addRowProducts(to: &sums, $0, isShared: isShared, x, width: width, outputs: outputs)
-            }
-            #expect(sums == expected + [7])
-            let found = changed(model) {
-                addRowSteps(derivatives, scale: 0.25, to: $0, isShared: isShared, x, width: width, outputs: outputs)
-            }
-            #expect(found == moved)
-        }
-    }
-
     @Test(arguments: [1, 15, 16, 17, 20, 33]) func `the lines of a feature's weights are marked, and no others`(
         classes: Int
     ) {

@@ -51,8 +51,6 @@ import Testing
         func slope(_ body: @escaping (Double) -> Double) -> (Double) -> Double {
             { (body($0 + 1e-4) - body($0 - 1e-4)) / 2e-4 }
         }
-        #expect(map(z) { relu(into: $0, $1, count: $2) } == z.map { max(0, $0) })
-        #expect(slopes(z) { reluBackward($0, $1, count: $2) } == z.map { $0 > 0 ? 1 : 0 })
         let tanhs = map(z) { Kernels.tanh(into: $0, $1, count: $2) }
         #expect(agree(tanhs) { Foundation.tanh($0) })
         #expect(agree(slopes(tanhs) { tanhBackward($0, values: $1, count: $2) }, slope { Foundation.tanh($0) }))
@@ -62,13 +60,10 @@ import Testing
 
     @Test func `activations pass NaN on and end in their limits`() {
         let z: [Float] = [.nan, -1e30, 1e30]
-        let relu = map(z) { Kernels.relu(into: $0, $1, count: $2) }
         let gelu = map(z) { Kernels.gelu(into: $0, $1, count: $2) }
         let slope = slopes(z) { geluBackward($0, $1, count: $2) }
-        #expect(relu[0].isNaN && relu[1...] == [0, 1e30])
         #expect(gelu[0].isNaN && abs(gelu[1]) < 1e-7 && gelu[2] == 1e30)
         #expect(slope[0].isNaN && abs(slope[1]) < 1e-7 && slope[2] == 1)
-        #expect(slopes([.nan]) { reluBackward($0, $1, count: $2) } == [1])
     }
 
     @Test(arguments: [1, 2, 3, 7, 8, 9, 10, 17]) func `softmax agrees with its definition in double precision`(
@@ -115,19 +110,7 @@ import Testing
         #expect(figures.loss.isNaN && figures.right == 0)
     }
 
-    @Test func `the sums of columns lose no small rows, however many`() {
-        let rows = 50_000
-        let block = (0..<2 * rows).map { $0 % 2 == 0 ? Float(1e-8) : -0.5 }
-        var sums: [Float] = [1, 3]
-        addColumnSums(into: &sums, block, width: 2, count: rows)
-        #expect(sums == [Float(1 + Double(rows) * Double(Float(1e-8))), 3 - Float(rows) / 2])
-        // These rows are wider than one block of columns.
-        var wide = [Float](repeating: 1, count: 1_500)
-        addColumnSums(into: &wide, (0..<3_000).map { Float($0 % 1_500) }, width: 1_500, count: 2)
-        #expect(wide == Array(stride(from: Float(1), to: 3_000, by: 2)))
-    }
-
-    @Test func `blocks are gathered, filled, summed and scaled as plain loops do`() {
+    @Test func `blocks are gathered and scaled as plain loops do`() {
         let source = (0..<28).map { Float($0) }
         let rows = [3, 0, 3]
         // The rows have 5 floats each, and start 7 floats apart.
@@ -136,14 +119,6 @@ import Testing
         }
         let expected: [Float] = rows.flatMap { row in source.dropFirst(7 * row).prefix(5) }
         #expect(gathered == expected)
-        let filled = map([Float](repeating: 0, count: 15)) { target, _, _ in
-            fillRows(target, with: source, width: 5, count: 3)
-        }
-        #expect(filled == Array(repeatElement(source.prefix(5), count: 3).joined()))
-        let sums = slopes([Float](repeating: 0, count: 5)) { target, _, _ in
-            addColumnSums(into: target, gathered, width: 5, count: 3)
-        }
-        #expect(sums == [43, 46, 49, 52, 55])
         let scaled = slopes(source) { target, source, count in
             addScaled(into: target, source, scale: 0.5, count: count)
         }

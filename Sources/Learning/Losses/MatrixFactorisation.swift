@@ -129,11 +129,11 @@ public struct MatrixFactorisation: Sendable, Equatable {
         unsafe l2 = Float(shape.l2)
     }
 
-    @usableFromInline @inline(__always) func userFactors(_ rating: Rating) -> ParameterPointer {
+    @inlinable @inline(__always) func userFactors(_ rating: Rating) -> ParameterPointer {
         unsafe model + Int(rating.user) &* shape.factors
     }
 
-    @usableFromInline @inline(__always) func itemFactors(_ rating: Rating) -> ParameterPointer {
+    @inlinable @inline(__always) func itemFactors(_ rating: Rating) -> ParameterPointer {
         unsafe model + (shape.itemFactors &+ Int(rating.item) &* shape.factors)
     }
 

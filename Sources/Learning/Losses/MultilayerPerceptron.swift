@@ -1,4 +1,4 @@
-internal import Kernels
+package import Kernels
 public import Platform
 
 /// The nonlinearity between layers, with its name on the command line.
@@ -101,6 +101,18 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
             defer { start += (from + 1) * to }
             return Layer(inputs: from, outputs: to, weights: start)
         }
+    }
+
+    /// The layers as the kernels need them. With `hasTable`, they leave out the weights of the first one.
+    package func layout(hasTable: Bool = false) -> DenseLayers.Layout {
+        let own: DenseLayers.Activation =
+            switch activation {
+            case .relu: .relu
+            case .tanh: .tanh
+            case .gelu: .gelu
+            }
+        return DenseLayers.Layout(
+            widths: [hasTable ? 0 : inputs] + hidden + [outputs], activation: own, isSoftmax: loss == .softmax)
     }
 
     /// Returns zeros if there are no hidden layers, because the objective is then convex. Otherwise biases are 0 and

@@ -1,27 +1,21 @@
 internal import DataRows
-internal import Kernels
-internal import Platform
+package import Kernels
+package import Platform
 
 /// One worker's buffers: the rows and labels of a block, and the results of each layer that the backward pass needs.
-@safe final class PerceptronWorkspace: DenseWorkspace, @unchecked Sendable {
+@safe package final class PerceptronWorkspace: DenseWorkspace, @unchecked Sendable {
     // Sendable: only one thread uses it at a time, and handing it to another thread orders the accesses.
 
     private let model: MultilayerPerceptron
-    private let layers: [MultilayerPerceptron.Layer]
+    private let layout: DenseLayers.Layout
+    private let layers: DenseLayers
     private let maximumRows: Int
-    private let multiplier: MatrixMultiplier
     private let memory: PageBuffer<Float>
-    private let gathered: UnsafeMutablePointer<Float>
-    private let gatheredLabels: UnsafeMutablePointer<Float>
-    /// The pre-activations W a + b of each layer, as a matrix of rows x outputs.
-    private let sums: [UnsafeMutablePointer<Float>]
-    /// The activations of each hidden layer, computed from `sums`.
-    private let activations: [UnsafeMutablePointer<Float>]
-    /// Two buffers for backpropagation, which hold the derivatives of the loss with respect to `sums` for two adjacent
-    /// layers.
-    private let deltas: [UnsafeMutablePointer<Float>]
+    private let gathered, gatheredLabels, traces, scores, scratch: UnsafeMutablePointer<Float>
+    /// The rows that `backpropagate` has passed.
+    private var passed: DenseLayers.Batch?
 
-    init(_ model: MultilayerPerceptron, maximumRows: Int) throws(InputError) {
+    package init(_ model: MultilayerPerceptron, maximumRows: Int) throws(InputError) {
         precondition(maximumRows > 0, "blocks of \(maximumRows) rows")
         guard maximumRows <= MultilayerPerceptron.maximumExtent else {
             throw InputError(
@@ -30,40 +24,37 @@ internal import Platform
         }
         self.model = model
         self.maximumRows = maximumRows
-        layers = model.layers
-        let widest = model.hidden.max() ?? 0
-        let widths = [model.inputs, model.outputs] + layers.map(\.outputs) + model.hidden + [widest, widest]
+        layout = model.layout()
+        unsafe layers = layout.layers
+        let widths = unsafe [model.inputs, model.outputs, layers.traceCount, model.outputs]
         var starts: [Int] = []
         var count = 0
         for width in widths {
             starts.append(count)
             // Align every block to cache lines. The product cannot overflow, because widths and rows are below 2^31.
-            let (sum, overflow) = count.addingReportingOverflow((width * maximumRows + 15) / 16 * 16)
+            let (sum, overflow) = count.addingReportingOverflow(wholeLines(width * maximumRows))
             guard !overflow else {
                 throw InputError(
                     at: "memory", found: "blocks of \(maximumRows) rows", expected: "a size that memory can hold")
             }
             count = sum
         }
-        memory = try PageBuffer(count: count)
-        let extent = max(widest, model.inputs, model.outputs)
-        multiplier = try MatrixMultiplier(n: extent, k: max(extent, maximumRows))
-        let base = unsafe memory.pointer
-        var blocks = unsafe starts.map { unsafe base + $0 }[...]
-        unsafe gathered = unsafe blocks.removeFirst()
-        unsafe gatheredLabels = unsafe blocks.removeFirst()
-        unsafe sums = unsafe Array(blocks.prefix(layers.count))
-        unsafe activations = unsafe Array(blocks.dropFirst(layers.count).prefix(model.hidden.count))
-        unsafe deltas = unsafe blocks.suffix(2)
+        // A single row writes whole vectors, which may reach beyond its scores.
+        memory = try unsafe PageBuffer(count: count + 16 + layers.scratchCount)
+        unsafe gathered = memory.pointer + starts[0]
+        unsafe gatheredLabels = memory.pointer + starts[1]
+        unsafe traces = memory.pointer + starts[2]
+        unsafe scores = memory.pointer + starts[3]
+        unsafe scratch = memory.pointer + count + 16
     }
 
-    func gradient(
+    package func gradient(
         at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>, into gradient: inout MutableSpan<Float>
     ) -> Double {
         unsafe self.gradient(at: parameters, of: rows, selection: .range(range), into: &gradient)
     }
 
-    func gradient(
+    package func gradient(
         at parameters: Span<Float>, of rows: LabelledRows, chosen: Span<Int>, into gradient: inout MutableSpan<Float>
     ) -> Double {
         unsafe chosen.withUnsafeBufferPointer { chosen in
@@ -71,12 +62,11 @@ internal import Platform
         }
     }
 
-    func sums(at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>) -> DenseSums {
+    package func sums(at parameters: Span<Float>, of rows: LabelledRows, in range: Range<Int>) -> DenseSums {
         var total = DenseSums()
         unsafe withModel(parameters) { x in
             unsafe forEachBlock(of: rows, .range(range), withLabels: true) { block in
-                unsafe forward(x, block)
-                let scores = unsafe sums[layers.count - 1]
+                unsafe layers.forward(batch(of: block, scratch: scratch), x)
                 switch model.loss {
                 case .softmax:
                     let figures = unsafe softmaxLoss(
@@ -92,7 +82,7 @@ internal import Platform
         return total
     }
 
-    func predict(
+    package func predict(
         at parameters: Span<Float>, for rows: LabelledRows, in range: Range<Int>,
         into predictions: inout MutableSpan<Float>
     ) {
@@ -102,9 +92,9 @@ internal import Platform
             var done = 0
             unsafe withModel(parameters) { x in
                 unsafe forEachBlock(of: rows, .range(range), withLabels: false) { block in
-                    unsafe forward(x, block)
+                    unsafe layers.forward(batch(of: block, scratch: scratch), x)
                     let count = unsafe block.count * model.outputs
-                    unsafe (predictions.baseAddress! + done).update(from: sums[layers.count - 1], count: count)
+                    unsafe (predictions.baseAddress! + done).update(from: scores, count: count)
                     done += count
                 }
             }
@@ -134,10 +124,10 @@ internal import Platform
         let count: Int
     }
 
-    private func withModel(_ parameters: Span<Float>, _ body: (UnsafePointer<Float>) -> Void) {
+    private func withModel(_ parameters: Span<Float>, _ body: (ParameterPointer) -> Void) {
         precondition(
             parameters.count == model.parameterCount, "\(parameters.count) parameters of \(model.parameterCount)")
-        unsafe parameters.withUnsafeBufferPointer { unsafe body($0.baseAddress!) }
+        unsafe parameters.withUnsafeBufferPointer { unsafe body(parameterPointer($0.baseAddress!)) }
     }
 
     /// Calls `body` for each block of rows. Consecutive rows of floats are used in place. Others are copied first, and
@@ -225,88 +215,78 @@ internal import Platform
             unsafe withModel(parameters) { x in
                 var isFirst = true
                 unsafe forEachBlock(of: rows, selection, withLabels: true) { block in
-                    unsafe forward(x, block)
-                    unsafe loss += replaceScoresByDerivatives(block, scale: 1 / Float(rowCount))
-                    unsafe backward(x, block, into: target, isFirst: isFirst)
+                    unsafe loss += backpropagate(block, at: x)
+                    unsafe layers.addGradient(
+                        passed!, scale: 1 / Float(rowCount), to: atomics(target), isAdding: !isFirst)
                     isFirst = false
                 }
-                if model.l2 > 0 {
-                    for layer in layers {
-                        unsafe addScaled(
-                            into: target + layer.weights, x + layer.weights, scale: Float(model.l2),
-                            count: layer.inputs * layer.outputs)
-                    }
+            }
+            guard model.l2 > 0 else { return }
+            unsafe parameters.withUnsafeBufferPointer { x in
+                unsafe layers.forEachWeightRange {
+                    unsafe addScaled(
+                        into: target + $0.lowerBound, x.baseAddress! + $0.lowerBound, scale: Float(model.l2),
+                        count: $0.count)
                 }
             }
         }
         return loss / Double(rowCount)
     }
 
-    /// Computes `sums` and `activations` for the rows of a block.
-    private func forward(_ x: UnsafePointer<Float>, _ block: Block) {
-        var input = unsafe block.values
-        var stride = unsafe block.stride
-        let count = unsafe block.count
-        for (k, layer) in layers.enumerated() {
-            let sums = unsafe self.sums[k]
-            unsafe fillRows(sums, with: x + layer.biases, width: layer.outputs, count: count)
-            // Skip the product if all weights are zero, as they are initially in a model without hidden layers.
-            let weights = unsafe x + layer.weights
-            let weightCount = layer.inputs * layer.outputs
-            if !(0..<weightCount).allSatisfy({ unsafe weights[$0] == 0 }) {
-                unsafe multiplier.addTimesTransposed(
-                    input, stride, weights, to: sums, m: count, n: layer.outputs, k: layer.inputs)
+    private func batch(of block: Block, scratch: UnsafeMutablePointer<Float>?) -> DenseLayers.Batch {
+        var batch = unsafe layers.batch(traces, rows: block.count, scratch: scratch)
+        unsafe batch.inputs = (UnsafeMutablePointer(mutating: block.values), block.stride)
+        unsafe batch.scores = (scores, model.outputs)
+        return unsafe batch
+    }
+
+    /// Computes the derivatives of a block's losses, and returns the sum of these losses.
+    private func backpropagate(_ block: Block, at x: ParameterPointer) -> Double {
+        let (labels, count) = unsafe (block.labels!, block.count)
+        // Tiles do not pay for one or two rows.
+        let batch = unsafe batch(of: block, scratch: count > 2 ? scratch : nil)
+        unsafe layers.forward(batch, x)
+        let loss =
+            switch model.loss {
+            case .softmax: unsafe softmaxGradient(scores, labels: labels, rows: count, classes: model.outputs, scale: 1)
+            case .squared: unsafe squaredGradient(scores, targets: labels, count: count * model.outputs, scale: 1)
             }
-            if k == layers.count - 1 { break }
-            let values = unsafe activations[k]
-            switch model.activation {
-            case .relu: unsafe relu(into: values, sums, count: count * layer.outputs)
-            case .tanh: unsafe tanh(into: values, sums, count: count * layer.outputs)
-            case .gelu: unsafe gelu(into: values, sums, count: count * layer.outputs)
-            }
-            unsafe input = UnsafePointer(values)
-            stride = layer.outputs
+        unsafe layers.backward(batch, x)
+        unsafe passed = batch
+        return loss
+    }
+
+    // MARK: - Steps in place
+
+    /// Passes at most `maximumRows` rows through a model that other workers may change. Returns false if the loss is not
+    /// finite.
+    package func backpropagate(_ chosen: UnsafeBufferPointer<Int>, of rows: LabelledRows, at x: ParameterPointer)
+        -> Bool
+    {
+        precondition(chosen.count <= maximumRows, "\(chosen.count) rows for blocks of \(maximumRows)")
+        var loss = 0.0
+        unsafe forEachBlock(of: rows, .list(chosen), withLabels: true) { unsafe loss = backpropagate($0, at: x) }
+        return loss.isFinite
+    }
+
+    /// Adds `scale` times the sum of the gradients of the rows that `backpropagate` has passed, without the penalty.
+    package func addGradient(scale: Float, to x: ParameterPointer) {
+        unsafe layers.addGradient(passed!, scale: scale, to: x)
+    }
+
+    /// Replaces that sum by one that is 1 for every parameter, and takes as long to add.
+    package func makeGradientOnes() {
+        let rows = unsafe passed!.rows
+        for unsafe(floats, width) in unsafe [
+            (gathered, model.inputs), (traces, layers.traceCount), (scores, model.outputs),
+        ] {
+            unsafe floats.update(repeating: 0, count: rows * width)
+            unsafe floats.update(repeating: 1, count: width)
         }
     }
 
-    /// Replaces the last layer's sums with scale * dF/d(sums), and returns the sum of the losses.
-    private func replaceScoresByDerivatives(_ block: Block, scale: Float) -> Double {
-        let scores = unsafe sums[layers.count - 1]
-        let labels = unsafe block.labels!
-        let count = unsafe block.count
-        switch model.loss {
-        case .softmax:
-            return unsafe softmaxGradient(scores, labels: labels, rows: count, classes: model.outputs, scale: scale)
-        case .squared:
-            return unsafe squaredGradient(scores, targets: labels, count: count * model.outputs, scale: scale)
-        }
-    }
-
-    /// Adds the gradient of a block to `gradient`; the first block overwrites it.
-    private func backward(
-        _ x: UnsafePointer<Float>, _ block: Block, into gradient: UnsafeMutablePointer<Float>, isFirst: Bool
-    ) {
-        let count = unsafe block.count
-        var delta = unsafe sums[layers.count - 1]
-        for k in layers.indices.reversed() {
-            let layer = layers[k]
-            let input = unsafe k == 0 ? block.values : UnsafePointer(activations[k - 1])
-            let stride = unsafe k == 0 ? block.stride : layer.inputs
-            unsafe multiplier.transposedTimes(
-                delta, input, stride, into: gradient + layer.weights, m: layer.outputs, n: layer.inputs, k: count,
-                adding: !isFirst)
-            if isFirst { unsafe (gradient + layer.biases).update(repeating: 0, count: layer.outputs) }
-            unsafe addColumnSums(into: gradient + layer.biases, delta, width: layer.outputs, count: count)
-            if k == 0 { break }
-            let below = unsafe deltas[k % 2]
-            unsafe multiplier.times(
-                delta, x + layer.weights, into: below, m: count, n: layer.inputs, k: layer.outputs)
-            switch model.activation {
-            case .relu: unsafe reluBackward(below, sums[k - 1], count: count * layer.inputs)
-            case .tanh: unsafe tanhBackward(below, values: activations[k - 1], count: count * layer.inputs)
-            case .gelu: unsafe geluBackward(below, sums[k - 1], count: count * layer.inputs)
-            }
-            unsafe delta = unsafe below
-        }
+    /// Multiplies the penalised parameters by 1 - `share`.
+    package func shrink(_ x: ParameterPointer, by share: Float) {
+        unsafe layers.forEachWeightRange { unsafe Kernels.shrink(x + $0.lowerBound, by: share, count: $0.count) }
     }
 }

@@ -4,7 +4,7 @@ package import Platform
 /// A perceptron with hidden layers, whose parameters are laid out for sparse rows.
 ///
 /// The first layer is a table with H adjacent weights for each feature, so that a row reads only those of its nonzeros.
-/// The `DensePart` follows. It is padded to a multiple of H, so that it can count as further features that every row
+/// The dense part follows. It is padded to a multiple of H, so that it can count as further features that every row
 /// has.
 @safe package final class SparseNetwork: @unchecked Sendable {
     // Sendable: nothing changes after `init`.
@@ -16,8 +16,8 @@ package import Platform
     /// The features that the table has. They are the inputs of `perceptron`, except for a sample of the rows.
     package let features: Int
     /// Valid while this object is alive.
-    package let densePart: DensePart
-    private let widths: PageBuffer<Int>
+    package let densePart: DenseLayers
+    private let layout: DenseLayers.Layout
     /// The features of the training rows, if they are known. Others start with weights of 0, because no step would
     /// correct random ones. So they have no effect on test rows or later predictions, as in a linear model.
     private let seen: SeenFeatures?
@@ -29,27 +29,18 @@ package import Platform
         self.perceptron = perceptron
         self.seen = seen
         self.features = features ?? perceptron.inputs
-        let all = perceptron.hidden + [perceptron.outputs]
-        let widths = try PageBuffer<Int>(count: all.count)
-        for (k, width) in all.enumerated() { unsafe widths.pointer[k] = width }
-        let activation: DensePart.Activation =
-            switch perceptron.activation {
-            case .relu: .relu
-            case .tanh: .tanh
-            case .gelu: .gelu
-            }
-        unsafe densePart = DensePart(
-            widths: UnsafeBufferPointer(start: widths.pointer, count: all.count), activation: activation,
-            isSoftmax: perceptron.loss == .softmax)
-        self.widths = widths
+        layout = perceptron.layout(hasTable: true)
+        unsafe densePart = layout.layers
+        width = perceptron.hidden[0]
+        denseCount = (unsafe densePart.parameterCount + width - 1) / width * width
     }
 
     /// H, the number of weights of a feature.
-    package var width: Int { unsafe densePart.width }
+    package let width: Int
     /// The number of parameters in the table.
     package var tableCount: Int { features * width }
     /// The number of parameters after the table, with the padding.
-    package var denseCount: Int { (unsafe densePart.parameterCount + width - 1) / width * width }
+    package let denseCount: Int
     package var padding: Int { unsafe denseCount - densePart.parameterCount }
     package var parameterCount: Int { tableCount + denseCount }
 

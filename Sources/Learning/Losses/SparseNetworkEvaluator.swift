@@ -15,8 +15,8 @@ package final class SparseNetworkEvaluator {
     package init(_ network: SparseNetwork, on data: SparseDataset, team: WorkerTeam) throws(InputError) {
         self.network = network
         table = TableProducts(data: data, features: network.features, width: network.width, hasBiases: true, team: team)
-        try MemoryCount.add(
-            4 * TableProducts.blockRows * (network.width + network.perceptron.outputs), times: team.count)
+        let ofBlock = unsafe SparseBlock.floatCount(network.densePart, rows: TableProducts.blockRows)
+        try MemoryCount.add(4 * (ofBlock + TableProducts.blockRows * network.perceptron.outputs), times: team.count)
         derivatives = try PageBuffer(count: 0)
     }
 
@@ -28,14 +28,13 @@ package final class SparseNetworkEvaluator {
         let classes = network.perceptron.outputs
         let isSoftmax = network.perceptron.loss == .softmax
         let partial = Locked([DenseSums](repeating: DenseSums(), count: blocks.count))
-        unsafe forEachBlockOfScores(blocks, parameters) { block, rows, scores in
+        unsafe forEachBlockOfScores(blocks, parameters) { block, rows, scores, own in
             var sums = DenseSums()
             if isSoftmax {
-                let own = rows.map { unsafe max(labels.labels[$0], 0) }
+                for i in 0..<rows.count { unsafe own[i] = max(own[i], 0) }
                 (sums.loss, sums.right) = unsafe softmaxLoss(scores, labels: own, rows: rows.count, classes: classes)
             } else {
-                sums.loss = unsafe squaredGradient(
-                    scores, targets: labels.labels + rows.lowerBound, count: rows.count, scale: 1)
+                sums.loss = unsafe squaredGradient(scores, targets: own, count: rows.count, scale: 1)
             }
             partial.withLock { $0[block] = sums }
         }
@@ -73,7 +72,7 @@ package final class SparseNetworkEvaluator {
         return unsafe [Float](uninitialised: count) { buffer, initialised in
             guard let first = buffer.baseAddress else { return }
             let all = unsafe SendablePointer(first)
-            unsafe forEachBlockOfScores(table.blocks(), parameters) { _, rows, scores in
+            unsafe forEachBlockOfScores(table.blocks(), parameters) { _, rows, scores, _ in
                 unsafe (all.pointer + rows.lowerBound * outputs).initialize(from: scores, count: rows.count * outputs)
             }
             initialised = count
@@ -87,7 +86,6 @@ package final class SparseNetworkEvaluator {
     package func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         try layOutGradient()
         let network = network
-        let data = unsafe table.data.rows
         let ofRows = unsafe SendablePointer(derivatives.pointer)
         let first = network.tableCount
         let dense = denseParameters(in: parameters)
@@ -99,14 +97,12 @@ package final class SparseNetworkEvaluator {
             let blocks = Array(all[start..<min(all.count, start + atOnce)])
             let partial = try PageBuffer<Float>(count: blocks.count * dense.count)
             let ofBlocks = unsafe SendablePointer(partial.pointer)
-            unsafe table.forEachBlock(blocks, parameters) { block, rows, tableSums in
-                let part = unsafe network.densePart
-                unsafe forEachTrace(of: rows, tableSums, part, dense) { row, trace, x in
-                    unsafe part.backward(trace, label: data.labels[row], x, isShared: false)
-                    unsafe part.addSteps(
-                        trace, scale: 1, to: atomics(ofBlocks.pointer + block * dense.count), isShared: false)
-                    unsafe (ofRows.pointer + row * part.width).update(
-                        from: trace + part.tableDerivatives, count: part.width)
+            unsafe forEachBlock(blocks, parameters) { index, rows, block, x in
+                _ = unsafe block.pass(x, x + first)
+                unsafe block.addGradient(scale: 1, toDensePart: atomics(ofBlocks.pointer + index * dense.count))
+                for (i, row) in rows.enumerated() {
+                    unsafe (ofRows.pointer + row * network.width).update(
+                        from: block.trace(i) + network.densePart.firstDerivatives, count: network.width)
                 }
             }
             for j in 0..<partial.count { unsafe sums[j % dense.count] += Double(partial.pointer[j]) }
@@ -121,39 +117,46 @@ package final class SparseNetworkEvaluator {
         unsafe parameters.withUnsafeBufferPointer { unsafe Array($0[network.tableCount...]) }
     }
 
-    /// Runs `body` for each block of rows, with their scores. The workers share the blocks.
+    /// Runs `body` for each block of rows, with their scores and a copy of their labels.
     private func forEachBlockOfScores(
         _ blocks: [Range<Int>], _ parameters: Span<Float>,
-        _ body: @Sendable (_ block: Int, _ rows: Range<Int>, _ scores: UnsafeMutablePointer<Float>) -> Void
+        _ body:
+            @Sendable (
+                _ block: Int, _ rows: Range<Int>, _ scores: UnsafeMutablePointer<Float>,
+                _ labels: UnsafeMutablePointer<Float>
+            ) -> Void
     ) {
-        let network = network
-        let dense = denseParameters(in: parameters)
-        unsafe table.forEachBlock(blocks, parameters) { block, rows, tableSums in
-            let part = unsafe network.densePart
-            let scores = unsafe UnsafeMutablePointer<Float>.allocate(capacity: rows.count * part.outputs)
-            defer { unsafe scores.deallocate() }
-            unsafe forEachTrace(of: rows, tableSums, part, dense) { row, trace, _ in
-                unsafe (scores + (row - rows.lowerBound) * part.outputs).initialize(
-                    from: trace + part.scores, count: part.outputs)
+        let (tableCount, outputs) = (network.tableCount, network.perceptron.outputs)
+        unsafe forEachBlock(blocks, parameters) { index, rows, block, x in
+            unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: rows.count * outputs) { scores in
+                unsafe block.predict(x, x + tableCount, into: scores.baseAddress!)
+                unsafe body(index, rows, scores.baseAddress!, block.labels)
             }
-            unsafe body(block, rows, scores)
         }
     }
-}
 
-/// Passes the sums of the table forward through the dense part, which has the parameters `dense`, row by row.
-@inline(__always) private func forEachTrace(
-    of rows: Range<Int>, _ tableSums: UnsafePointer<Float>, _ part: DensePart, _ dense: [Float],
-    _ body: (_ row: Int, _ trace: UnsafeMutablePointer<Float>, _ dense: ParameterPointer) -> Void
-) {
-    let trace = unsafe UnsafeMutablePointer<Float>.allocate(capacity: part.traceCount)
-    defer { unsafe trace.deallocate() }
-    unsafe dense.withUnsafeBufferPointer { dense in
-        let x = unsafe parameterPointer(dense.baseAddress!)
-        for row in rows {
-            unsafe trace.initialize(from: tableSums + (row - rows.lowerBound) * part.width, count: part.width)
-            unsafe part.forward(trace, x, isShared: false)
-            unsafe body(row, trace, x)
+    /// Runs `body` for each block of rows, with the parameters `x`. The workers share the blocks.
+    private func forEachBlock(
+        _ blocks: [Range<Int>], _ parameters: Span<Float>,
+        _ body: @Sendable (_ index: Int, _ rows: Range<Int>, _ block: SparseBlock, _ x: ParameterPointer) -> Void
+    ) {
+        let network = network
+        let (known, data) = unsafe (table.knownFeatures, table.data.rows)
+        let floats = unsafe SparseBlock.floatCount(network.densePart, rows: blocks.map(\.count).max() ?? 0)
+        unsafe parameters.withUnsafeBufferPointer { parameters in
+            let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
+            table.share(blocks) { indices in
+                let memory = UnsafeMutableRawPointer.allocate(byteCount: 4 * floats, alignment: 64)
+                defer { unsafe memory.deallocate() }
+                for index in indices {
+                    let rows = blocks[index]
+                    let block = unsafe SparseBlock(
+                        network.densePart, rows: rows.count, in: memory.bindMemory(to: Float.self, capacity: floats))
+                    for i in 0..<rows.count { unsafe block.nonzeros[i] = known.nonzeros(of: rows.lowerBound &+ i) }
+                    unsafe block.labels.update(from: data.labels + rows.lowerBound, count: rows.count)
+                    unsafe body(index, rows, block, atomics(x.pointer))
+                }
+            }
         }
     }
 }

@@ -1,5 +1,5 @@
-internal import DataRows
-internal import Kernels
+public import DataRows
+public import Kernels
 internal import Platform
 
 /// Multiplies all rows of a data set with a table that has `width` parameters for each feature. That is a whole softmax
@@ -27,6 +27,33 @@ struct TableProducts {
         return onSample ? all.map(SampledRows.head) : all
     }
 
+    /// The rows without the features that the table lacks.
+    @unsafe struct KnownFeatures: @unchecked Sendable {
+        // Sendable: nothing writes the rows.
+
+        fileprivate let rows: CSRRows
+        /// Nil if the table has all features.
+        fileprivate let limit: Int?
+
+        @inline(__always) func nonzeros(of row: Int) -> Nonzeros {
+            var own = unsafe rows.nonzeros(of: row, prefetching: rows.rowOffsets[row] &+ 16)
+            while let limit = unsafe limit, unsafe own.count > 0 && Int(own.features[own.count - 1]) >= limit {
+                unsafe own.count -= 1
+            }
+            return unsafe own
+        }
+    }
+
+    var knownFeatures: KnownFeatures {
+        unsafe KnownFeatures(rows: data.rows, limit: data.featureCount > features ? features : nil)
+    }
+
+    /// Divides the indices of `ranges` among the workers.
+    func share(_ ranges: [Range<Int>], _ body: @Sendable (_ blocks: Range<Int>) -> Void) {
+        let length = max(1, data.blockRows / width / max(1, ranges.first?.count ?? 1))
+        team.forEachBlock(of: ranges.count, length: length, body)
+    }
+
     /// Runs `body` for each of these `blocks`, with the `width` sums of each of its rows. The workers share the blocks.
     func forEachBlock(
         _ ranges: [Range<Int>], _ parameters: Span<Float>,
@@ -35,11 +62,10 @@ struct TableProducts {
         let rows = unsafe data.rows
         let (features, width, hasBiases) = (features, width, hasBiases)
         let prefetches = CoreCache.isExceeded(byParameters: parameters.count)
-        let length = max(1, data.blockRows / width / max(1, ranges.first?.count ?? 1))
-        let mayExceed = data.featureCount > features
+        let known = unsafe knownFeatures
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
-            team.forEachBlock(of: ranges.count, length: length) { blocks in
+            share(ranges) { blocks in
                 let sums = UnsafeMutablePointer<Float>.allocate(capacity: Self.blockRows * width)
                 defer { unsafe sums.deallocate() }
                 let model = unsafe atomics(x.pointer)
@@ -57,13 +83,9 @@ struct TableProducts {
                         } else {
                             unsafe own.update(repeating: 0, count: width)
                         }
-                        let start = unsafe rows.rowOffsets[row]
-                        var count = unsafe rows.rowOffsets[row + 1] - start
-                        while mayExceed && count > 0, unsafe Int(rows.indices[start + count - 1]) >= features {
-                            count -= 1
-                        }
+                        let nonzeros = unsafe known.nonzeros(of: row)
                         unsafe addClassProducts(
-                            to: own, model, isShared: false, rows.indices + start, rows.values + start, count,
+                            to: own, model, isShared: false, nonzeros.features, nonzeros.values, nonzeros.count,
                             classes: width)
                     }
                     unsafe body(block, range, sums)
@@ -104,6 +126,16 @@ struct TableProducts {
                 }
             }
         }
+    }
+}
+
+extension CSRRows {
+    /// A row as the kernels of a table take it. They prefetch the weights of the nonzeros from number `later` on.
+    @inlinable @inline(__always) package func nonzeros(of row: Int, prefetching later: Int) -> Nonzeros {
+        let start = unsafe rowOffsets[row]
+        let count = unsafe rowOffsets[row &+ 1] &- start
+        let ahead = unsafe later &+ count <= rowOffsets[rowCount] ? later : start
+        return unsafe (indices + start, values + start, count, indices + ahead)
     }
 }
 

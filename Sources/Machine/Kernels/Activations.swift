@@ -1,18 +1,6 @@
 // Computes the activation functions of a multi-layer perceptron and their derivatives, for many values at a time. Each
 // worker thread runs these functions on its own memory.
 
-/// target[i] = max(0, z[i]) for `count` elements; NaN for NaN. `target` may be `z`.
-@_documentation(visibility: internal)
-public func relu(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
-    unsafe mapLanes(into: target, z, z, count: count) { x, _ in x.replacing(with: 0, where: x .< 0) }
-}
-
-/// delta[i] *= relu'(z[i]) for `count` elements. relu'(0) counts as 0.
-@_documentation(visibility: internal)
-public func reluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
-    unsafe mapLanes(into: delta, delta, z, count: count) { d, x in d.replacing(with: 0, where: x .<= 0) }
-}
-
 /// target[i] = tanh(z[i]) for `count` elements; see ``hyperbolicTangent(_:)``. `target` may be `z`.
 @_documentation(visibility: internal)
 public func tanh(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {

@@ -24,13 +24,7 @@ package func addClassProducts(
     _ values: UnsafePointer<Float>, _ count: Int, classes: Int, prefetching later: UnsafePointer<UInt32>
 ) {
     @inline(__always) func prefetch(_ i: Int) {
-        // The usual widths of an embedding table are whole cache lines, and need no loop.
-        let weights = unsafe model + classes &* Int(later[i])
-        switch classes {
-        case 16: unsafe prefetchForReading(weights)
-        case 64: for line in 0..<4 { unsafe prefetchForReading(weights + 16 &* line) }
-        default: unsafe prefetchWeights(model, of: later[i], classes: classes)
-        }
+        unsafe prefetchWeights(model, of: later[i], classes: classes)
     }
     if isShared {
         unsafe addProducts(SharedAccess.self, to: sums, model, indices, values, count, classes, prefetch: prefetch)
@@ -157,19 +151,6 @@ private struct Outputs {
             unsafe sums[k] = sum
         }
         return
-    }
-    if classes == 64 {
-        // Eight sums in one pass keep both units for multiplication busy.
-        return unsafe withUnsafeTemporaryAllocation(of: SIMD8<Float>.self, capacity: 8) { own in
-            for v in 0..<8 { unsafe own[v] = eight(sums, 8 &* v) }
-            for i in 0..<count {
-                prefetch(i)
-                let weights = unsafe model + Int(indices[i]) &* 64
-                let value = unsafe SIMD8<Float>(repeating: values[i])
-                for v in 0..<8 { unsafe own[v].addProduct(Access.loadEight(weights + 8 &* v), value) }
-            }
-            for v in 0..<8 { unsafe PlainAccess.storeEight(own[v], atomics(sums + 8 &* v)) }
-        }
     }
     var first = 0
     while first < classes {

@@ -1,5 +1,11 @@
-// Copies, converts and sums blocks of dense rows, for minibatches. Each worker thread runs these functions on its own
+// Copies and converts blocks of dense rows, for minibatches. Each worker thread runs these functions on its own
 // memory.
+
+internal import Platform
+
+#if arch(x86_64)
+    internal import KernelsAVX512
+#endif
 
 /// Copies `count` rows of `width` floats into one contiguous block. Source rows begin `stride` floats apart.
 @_documentation(visibility: internal)
@@ -27,7 +33,7 @@ public func gatherRows(
     for i in 0..<count {
         if i + 3 < count {
             let later = unsafe source + rows[i + 3] * stride
-            for line in Swift.stride(from: 0, to: min(width, 512), by: 64) { unsafe prefetchForReading(later + line) }
+            for line in Swift.stride(from: 0, to: min(width, 1_024), by: 64) { unsafe prefetchForReading(later + line) }
         }
         unsafe expand(source + rows[i] * stride, divisor: divisor, into: block + i * width, count: width)
     }
@@ -39,14 +45,11 @@ public func gatherRows(
 public func expand(
     _ source: UnsafePointer<UInt8>, divisor: Float, into target: UnsafeMutablePointer<Float>, count: Int
 ) {
-    // Multiplying by the reciprocal is faster than dividing, but the last bit of the quotient may be wrong. The
-    // remainder corrects it.
-    let reciprocal = 1 / divisor
-    for j in 0..<count {
-        let x = unsafe Float(source[j])
-        let quotient = x * reciprocal
-        unsafe target[j] = quotient.addingProduct(x.addingProduct(-quotient, divisor), reciprocal)
-    }
+    let whole = count & ~15
+    unsafe InstructionSet.bestForMatrices == .avx512
+        ? WideKernels.expand(source, divisor: divisor, into: target, count: whole)
+        : LayerKernels.expand(source, divisor: divisor, into: target, count: whole)
+    for j in whole..<count { unsafe target[j] = Float(source[j]) / divisor }
 }
 
 /// The sum of the squares of `count` bytes.
@@ -60,35 +63,6 @@ public func sumOfSquares(_ values: UnsafePointer<UInt8>, count: Int) -> UInt64 {
         total += UInt64(sum)
     }
     return total
-}
-
-/// Writes `row` (`width` floats) into each of `count` rows of a contiguous block.
-@_documentation(visibility: internal)
-public func fillRows(
-    _ block: UnsafeMutablePointer<Float>, with row: UnsafePointer<Float>, width: Int, count: Int
-) {
-    for i in 0..<count { unsafe (block + i * width).update(from: row, count: width) }
-}
-
-/// sums[j] += the sum of column j of a contiguous block of `count` rows of `width` floats. Adds in double precision.
-@_documentation(visibility: internal)
-public func addColumnSums(
-    into sums: UnsafeMutablePointer<Float>, _ block: UnsafePointer<Float>, width: Int, count: Int
-) {
-    // The sums of this many columns stay in the first-level cache.
-    let columns = 512
-    unsafe withUnsafeTemporaryAllocation(of: Double.self, capacity: min(width, columns)) { memory in
-        let totals = memory.baseAddress!
-        for start in stride(from: 0, to: width, by: columns) {
-            let size = min(columns, width - start)
-            for j in 0..<size { unsafe totals[j] = Double(sums[start + j]) }
-            for i in 0..<count {
-                let row = unsafe block + (i * width + start)
-                for j in 0..<size { unsafe totals[j] += Double(row[j]) }
-            }
-            for j in 0..<size { unsafe sums[start + j] = Float(totals[j]) }
-        }
-    }
 }
 
 /// target[i] += scale * source[i] for `count` elements. The arrays must not overlap.

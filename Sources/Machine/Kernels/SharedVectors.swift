@@ -1,20 +1,25 @@
 // Reads and changes a whole model that other workers may change at the same time. Every worker thread runs these
 // functions. ModelAccess.swift describes the memory model.
 
-internal import Synchronization
+public import Synchronization
 
 /// Copies `count` parameters to the calling thread's own memory.
-package func copyParameters(
+@inlinable @inline(__always) package func copyParameters(
     _ parameters: ParameterPointer, isShared: Bool, into target: UnsafeMutablePointer<Float>, count: Int
 ) {
     guard isShared else {
         return unsafe UnsafeMutableRawPointer(target).copyMemory(from: parameters, byteCount: 4 * count)
     }
-    let whole = count / 8 * 8
-    for j in stride(from: 0, to: whole, by: 8) {
-        unsafe PlainAccess.storeEight(SharedAccess.loadEight(parameters + j), atomics(target + j))
+    var j = 0
+    while j &+ 8 <= count {
+        unsafe storeEight(loadEight(shared: parameters + j), shared: atomics(target + j))
+        j &+= 8
     }
-    for j in whole..<count { unsafe target[j] = SharedAccess.load(parameters + j) }
+    while j < count {
+        // Relaxed, like every access to the model.
+        unsafe target[j] = parameters[j].load(ordering: .relaxed)
+        j &+= 1
+    }
 }
 
 /// parameters[j] += scale * gradient[j]. Skips groups of eight zeros, to avoid invalidating their cache lines on other
@@ -39,6 +44,12 @@ package func addNonzeroSteps(
         j &+= 8
     }
     for j in j..<count { add(j) }
+}
+
+/// Adds `count` of a worker's own changes to shared parameters, and sets the changes to 0.
+package func moveChanges(_ changes: UnsafeMutablePointer<Float>, to parameters: ParameterPointer, count: Int) {
+    unsafe addNonzeroSteps(changes, scale: 1, to: parameters, isShared: true, count: count)
+    unsafe changes.update(repeating: 0, count: count)
 }
 
 /// Adds `amount` to each shared parameter whose gradient is not zero, and returns their number. It makes the same loads

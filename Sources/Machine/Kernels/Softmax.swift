@@ -12,17 +12,18 @@ internal import Glibc
 public func softmaxGradient(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int, scale: Float
 ) -> Double {
-    var loss = unsafe subtractMaxima(scores, labels: labels, rows: rows, classes: classes)
+    let loss = unsafe subtractMaxima(scores, labels: labels, rows: rows, classes: classes)
     unsafe exponentiate(scores, count: rows * classes)
+    var logarithms = SumOfLogarithms()
     for row in 0..<rows {
         let z = unsafe scores + row * classes
         let sum = unsafe sumOfLanes(z, classes)
-        loss += log(Double(sum))
+        logarithms.add(sum)
         let share = scale / sum
         for k in 0..<classes { unsafe z[k] *= share }
         unsafe z[Int(labels[row])] -= scale
     }
-    return loss
+    return loss + logarithms.total
 }
 
 /// Replaces the scores z of one row by softmax(z) - one-hot label. Returns false if a score is not finite; the results
@@ -45,26 +46,51 @@ public func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: Int
 public func softmaxLoss(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int
 ) -> (loss: Double, right: Int) {
+    // With a constant, the compiler removes the loops over two classes.
+    unsafe classes == 2
+        ? lossAndRight(scores, labels, rows: rows, classes: 2)
+        : lossAndRight(scores, labels, rows: rows, classes: classes)
+}
+
+@inline(__always) private func lossAndRight(
+    _ scores: UnsafeMutablePointer<Float>, _ labels: UnsafePointer<Float>, rows: Int, classes: Int
+) -> (loss: Double, right: Int) {
     var right = 0
     for row in 0..<rows {
         let z = unsafe scores + row * classes
         let label = unsafe Int(labels[row])
         let best = unsafe z[label]
-        var isBest = true
+        // Counting needs no branch, which nothing could predict. A NaN is neither below nor equal.
+        var beaten = 0
         for k in 0..<classes {
-            // Negated comparisons, so that a NaN counts as wrong.
-            if unsafe k < label ? !(z[k] < best) : !(z[k] <= best) { isBest = false }
+            let isBelow = unsafe z[k] < best ? 1 : 0
+            let isEqual = unsafe z[k] == best ? 1 : 0
+            beaten &+= isBelow | (isEqual & (k >= label ? 1 : 0))
         }
-        right += isBest ? 1 : 0
+        right &+= beaten == classes ? 1 : 0
     }
-    var loss = unsafe subtractMaxima(scores, labels: labels, rows: rows, classes: classes)
+    let loss = unsafe subtractMaxima(scores, labels: labels, rows: rows, classes: classes)
     unsafe exponentiate(scores, count: rows * classes)
-    for row in 0..<rows { unsafe loss += log(Double(sumOfLanes(scores + row * classes, classes))) }
-    return (loss, right)
+    var logarithms = SumOfLogarithms()
+    for row in 0..<rows { unsafe logarithms.add(sumOfLanes(scores + row * classes, classes)) }
+    return (loss + logarithms.total, right)
+}
+
+/// Sums the logarithms of numbers from 1 up. It multiplies them first, so that hundreds share one logarithm.
+private struct SumOfLogarithms {
+    var sum = 0.0
+    var product = 1.0
+
+    var total: Double { sum + log(product) }
+
+    @inline(__always) mutating func add(_ number: Float) {
+        product *= Double(number)
+        if product > 1e250 { self = SumOfLogarithms(sum: total, product: 1) }
+    }
 }
 
 /// z -= max(z) for each row. Returns the sum of max(z) - z_label.
-private func subtractMaxima(
+@inline(__always) private func subtractMaxima(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int
 ) -> Double {
     var sum = 0.0

@@ -54,23 +54,35 @@ import Testing
         return trainer.run.model.values
     }
 
-    private func expectResultOfRows(_ problem: any InPlaceProblem, workers: Int, _ settings: String) throws {
+    /// A penalty that acts once for a minibatch does not shrink that minibatch's own change. `decay` is its share.
+    private func expectResultOfRows(
+        _ problem: any InPlaceProblem, workers: Int, _ settings: String, decay: Float = 0
+    ) throws {
         let summing = try trainer(problem, workers: workers, settings)
         let byRows = try trainer(problem, workers: workers, settings)
         for worker in byRows.workers { worker.batchStep = nil }
         #expect(summing.workers.allSatisfy { $0.batchStep != nil })
         let start = byRows.run.model.values
         let expected = train(byRows)
-        #expect(zip(train(summing), expected).allSatisfy { abs($0 - $1) < 1e-5 })
-        #expect(zip(start, expected).contains { abs($0 - $1) > 0.05 })
+        let change = try #require(zip(start, expected).map { abs($0 - $1) }.max())
+        #expect(zip(train(summing), expected).allSatisfy { abs($0 - $1) < 1e-5 + decay * change })
+        #expect(change > 0.05)
     }
 
     @Test(arguments: Model.allCases, [0, 0.05])
     func `a summed minibatch changes the model as its rows do`(model: Model, l2: Double) throws {
         let problem = try model.problem(l2: l2)
+        let decay = problem is SparseNetworkProblem ? 0.2 * Float(l2) : 0
         for settings in ["layout=shared", "atomic=yes"] {
-            for workers in [2, 5] { try expectResultOfRows(problem, workers: workers, settings) }
+            for workers in [2, 5] + (model == .network ? [1] : []) {
+                try expectResultOfRows(problem, workers: workers, settings, decay: decay)
+            }
         }
+    }
+
+    @Test(arguments: [Model.linear, .linearWithoutIntercept])
+    func `one worker's minibatch changes a linear model as its rows do`(model: Model) throws {
+        try expectResultOfRows(model.problem(l2: 0), workers: 1, "layout=shared")
     }
 
     @Test func `features that displace each other from a cell keep all their changes`() throws {
@@ -106,9 +118,9 @@ import Testing
         #expect(try step(rare, workers: 2) == nil)
         #expect(try step(rare, workers: 5) is GatheredBatch)
         #expect(try step(rare, workers: 5, batchSize: 1) == nil)
-        #expect(try step(Model.networkWithRareFeatures.problem(l2: 0), workers: 2) is NetworkBatch)
+        #expect(try step(Model.networkWithRareFeatures.problem(l2: 0), workers: 2) is SummedNetworkBatch)
         #expect(try step(Model.network.problem(l2: 0), workers: 2) is GatheredBatch)
-        #expect(try step(Model.network.problem(l2: 0), workers: 1) == nil)
+        #expect(try step(Model.network.problem(l2: 0), workers: 1) is NetworkBatch)
     }
 
     @Test(arguments: [Model.linear, .network, .networkWithRareFeatures])

@@ -62,11 +62,13 @@ import Testing
         if isDense {
             let data = try pictures(10)
             let network = try MultilayerPerceptron(inputs: 20, hidden: [], outputs: 4, loss: .softmax, l2: 0)
+            let problem = try DenseProblem(network: network, train: data)
             let worker = try SharedWorker(
                 rank: 0, workers: 2, seed: 1,
                 schedule: RowSchedule(.sequential, rowCount: 10, rank: 0, workers: 2, seed: 1),
-                batchSize: 1, outputs: 24)
-            try check { DenseStep(data: data, network: network, l2: 0, model: $0, worker: worker) }
+                batchSize: 1, outputs: problem.outputCount)
+            try check { DenseStep(problem, l2: 0, model: $0, worker: worker) }
+            withExtendedLifetime(problem) {}
         } else {
             let data = try topicRows(10, features: 20, classes: 4)
             try check { SoftmaxStep(data, SoftmaxObjective(classes: 4), on: $0, isShared: true) }

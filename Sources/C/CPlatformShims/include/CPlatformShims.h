@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "InterruptionShims.h"
+#include "LayerShims.h"
 #include "MaskShims.h"
 #include "StackShims.h"
 #include "VectorShims.h"

@@ -130,19 +130,6 @@ RELAXED_VECTOR relaxed_float4 relaxed_totals16(relaxed_float16 a, relaxed_float1
         __builtin_shufflevector(b, b, 0, 1, 2, 3, 4, 5, 6, 7), __builtin_shufflevector(b, b, 8, 9, 10, 11, 12, 13, 14, 15));
 }
 
-/// Writes the transpose of 4 x 4 floats. The strides are the distances between rows.
-RELAXED_VECTOR void relaxed_transpose4(const float *from, long from_stride, float *to, long to_stride) {
-    relaxed_float4 r[4];
-    for (int i = 0; i < 4; i++) __builtin_memcpy(&r[i], from + i * from_stride, 16);
-    const relaxed_float4 a = __builtin_shufflevector(r[0], r[1], 0, 4, 1, 5), b = __builtin_shufflevector(r[0], r[1], 2, 6, 3, 7);
-    const relaxed_float4 c = __builtin_shufflevector(r[2], r[3], 0, 4, 1, 5), d = __builtin_shufflevector(r[2], r[3], 2, 6, 3, 7);
-    r[0] = __builtin_shufflevector(a, c, 0, 1, 4, 5);
-    r[1] = __builtin_shufflevector(a, c, 2, 3, 6, 7);
-    r[2] = __builtin_shufflevector(b, d, 0, 1, 4, 5);
-    r[3] = __builtin_shufflevector(b, d, 2, 3, 6, 7);
-    for (int i = 0; i < 4; i++) __builtin_memcpy(to + i * to_stride, &r[i], 16);
-}
-
 /// The next three functions select `then` in the lanes where a condition holds, and `otherwise` in the other lanes.
 /// Their conditions are that `mask` is all ones, that x > y, and that x == y. Swift would compare lane by lane.
 RELAXED_VECTOR relaxed_float8 relaxed_choose8(relaxed_word8 mask, relaxed_float8 then, relaxed_float8 otherwise) {
@@ -176,6 +163,11 @@ RELAXED_VECTOR relaxed_float8 relaxed_load8(const void *from) {
     relaxed_float8 v;
 #if defined(__AVX__)
     __asm__("vmovups %1, %0" : "=x"(v) : "m"(*(const char(*)[32])from));
+#elif defined(__aarch64__)
+    relaxed_float4 low, high;
+    __asm__("ld1 {%0.4s}, %1" : "=w"(low) : "Q"(((const char(*)[16])from)[0]));
+    __asm__("ld1 {%0.4s}, %1" : "=w"(high) : "Q"(((const char(*)[16])from)[1]));
+    v = __builtin_shufflevector(low, high, 0, 1, 2, 3, 4, 5, 6, 7);
 #else
     for (int i = 0; i < 8; i++) {
         const uint32_t bits = __atomic_load_n((const uint32_t *)from + i, __ATOMIC_RELAXED);
@@ -187,6 +179,9 @@ RELAXED_VECTOR relaxed_float8 relaxed_load8(const void *from) {
 RELAXED_VECTOR void relaxed_store8(void *to, relaxed_float8 v) {
 #if defined(__AVX__)
     __asm__("vmovups %1, %0" : "=m"(*(char(*)[32])to) : "x"(v));
+#elif defined(__aarch64__)
+    __asm__("st1 {%1.4s}, %0" : "=Q"(((char(*)[16])to)[0]) : "w"(__builtin_shufflevector(v, v, 0, 1, 2, 3)));
+    __asm__("st1 {%1.4s}, %0" : "=Q"(((char(*)[16])to)[1]) : "w"(__builtin_shufflevector(v, v, 4, 5, 6, 7)));
 #else
     for (int i = 0; i < 8; i++) {
         uint32_t bits;

@@ -15,6 +15,8 @@ protocol InPlaceProblem: MinibatchProblem {
     var hasSparseSteps: Bool { get }
     /// The number of floats that a step stores per row: `RowStep.outputCount`.
     var outputCount: Int { get }
+    /// The floats of scratch space for a minibatch. Default: `outputCount` for each row.
+    func scratchCount(rows: Int) -> Int
     /// The mean number of parameters that a step on one row changes, as a measure of its cost. Eight adjacent
     /// parameters count as one, because they take no longer.
     var parametersPerRow: Double { get }
@@ -33,7 +35,7 @@ protocol InPlaceProblem: MinibatchProblem {
     /// row includes a share of the penalty; otherwise the algorithm applies the whole penalty itself. The step is valid
     /// while the function and the parameters exist.
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker
-    /// Makes a worker's step on whole minibatches of a shared model, if that is faster than its step on each row.
+    /// Makes a worker's step on whole minibatches, if that is faster than its step on each row.
     /// Default: nil.
     func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)?
 }
@@ -45,6 +47,7 @@ extension InPlaceProblem {
     var automaticInPlaceStepSize: Double { automaticRowStepSize }
     var hasSparseSteps: Bool { true }
     var hasReplicas: Bool { true }
+    func scratchCount(rows: Int) -> Int { rows * outputCount }
     var sparseFeatures: (any SparseFeatures)? { nil }
     func makeBatchStep(_ setup: BatchSetup) -> (any BatchStep)? { nil }
     func largestCurvature() throws(InputError) -> Double? { try capabilities.linearRows?.largestCurvature() }

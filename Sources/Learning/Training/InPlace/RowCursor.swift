@@ -19,14 +19,14 @@
         endBlock = blocks.upperBound
     }
 
-    /// The next row, or nil after the last one. Uses `step` to prefetch later rows.
-    @inline(__always) mutating func next(_ step: some RowStep) -> Int? {
+    /// The next row, or nil after the last one. Uses `step` to prefetch up to `ahead` rows of the next block.
+    @inline(__always) mutating func next(_ step: some RowStep, ahead: Int = 4) -> Int? {
         if row == end {
             if block == endBlock { return nil }
             row = unsafe Int(starts[block])
             end = min(row &+ blockLength, rowEnd)
             block &+= 1
-            prefetch(step)
+            prefetch(step, rows: ahead)
         }
         let current = row
         row &+= 1
@@ -42,12 +42,12 @@
 
     /// Prefetches the first rows of later blocks, whose addresses the hardware cannot predict. Within a block, the
     /// hardware prefetcher takes over.
-    @inline(__always) private func prefetch(_ step: some RowStep) {
+    @inline(__always) private func prefetch(_ step: some RowStep, rows: Int) {
         if block &+ 8 < endBlock { unsafe step.prefetchRowOffset(of: Int(starts[block &+ 8])) }
         let ahead = blockLength == 1 ? block &+ 3 : block
         if ahead < endBlock {
             let later = unsafe Int(starts[ahead])
-            step.prefetch(later..<min(later &+ min(blockLength, 4), rowEnd))
+            step.prefetch(later..<min(later &+ min(blockLength, rows), rowEnd))
         }
     }
 }

@@ -62,7 +62,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             workers.append(
                 try SharedWorker(
                     rank: rank, workers: count, seed: options.seed, schedule: schedule, batchSize: batchSize,
-                    outputs: problem.outputCount, makeLossStep: makeLossStep))
+                    outputs: problem.outputCount, scratchCount: problem.scratchCount(rows: batchSize),
+                    makeLossStep: makeLossStep))
         }
         if !options.attached.isTrial {
             problem.place(
@@ -77,7 +78,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         activities = TeamActivities(workers, run.plan)
         makeStep = if let algorithm { try run.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
         if let makeStep { for worker in workers { worker.step = makeStep(worker, run.model(of: worker.rank)) } }
-        guard let algorithm, batchSize > 1, count > 1 else { return }
+        guard let algorithm, batchSize > 1 else { return }
         for worker in workers {
             worker.batchStep = try run.problem.makeBatchStep(
                 BatchSetup(

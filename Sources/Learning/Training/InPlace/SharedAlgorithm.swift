@@ -106,7 +106,9 @@ extension InPlaceAlgorithm {
         case .softmax(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .dense(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .network(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
-        case .rating(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
+        case .rating(let step):
+            if let usual = UsualRatingStep(step) { return run(worker, blocks: blocks, stepSize: stepSize, with: usual) }
+            run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .weighted(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .adagrad(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         }

@@ -55,7 +55,7 @@ internal import SwitchModel
     var countedWrites: UInt64 = 0
     /// Whether a derivative was NaN or infinite.
     var sawNonFinite = false
-    /// The rows of the current minibatch, and the floats that a step stores for each.
+    /// The rows of the current minibatch, and the floats that a step stores for each. Scratch space may follow these.
     let batchRows: PageBuffer<Int>
     let batchDerivatives: PageBuffer<Float>
     /// The derivatives at the model just before the write, if the run measures the gradient error. Otherwise empty.
@@ -72,7 +72,7 @@ internal import SwitchModel
 
     init(
         rank: Int, workers: Int, seed: UInt64, schedule: RowSchedule, batchSize: Int, outputs: Int,
-        makeLossStep: StepMaker? = nil
+        scratchCount: Int? = nil, makeLossStep: StepMaker? = nil
     ) throws(InputError) {
         self.rank = rank
         self.workers = workers
@@ -86,7 +86,7 @@ internal import SwitchModel
         unsafe dither.pointer.pointee = stream.next()
         logResult = UpdateMerge.Result(workers: workers)
         batchRows = try PageBuffer(count: batchSize)
-        batchDerivatives = try PageBuffer(count: batchSize * outputs)
+        batchDerivatives = try PageBuffer(count: scratchCount ?? batchSize * outputs)
         derivativesAtWrite = try PageBuffer(count: makeLossStep == nil ? 0 : batchSize * outputs)
         self.makeLossStep = makeLossStep
     }

@@ -3,6 +3,7 @@
 internal import DataRows
 internal import Kernels
 internal import Losses
+internal import Platform
 
 /// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the
 /// cache misses of a step.
@@ -52,8 +53,11 @@ extension LinearProblem: ListsGradients {
     ) -> Bool {
         let step = unsafe step(on: parameterPointer(x))
         let intercept = objective.intercept ? train.featureCount : nil
-        return unsafe LinearScores(step: step, rows: train.rows, x: x, scale: scale, intercept: intercept)
-            .listGradient(of: minibatch, into: list, scratch)
+        let isLarge = CoreCache.isExceeded(byParameters: parameterCount)
+        return unsafe LinearScores(
+            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, isLarge: isLarge
+        )
+        .listGradient(of: minibatch, into: list, scratch)
     }
 }
 
@@ -66,8 +70,11 @@ extension SoftmaxProblem: ListsGradients {
     ) -> Bool {
         let step = unsafe SoftmaxStep(train, objective, on: parameterPointer(x))
         let intercept = objective.intercept ? train.featureCount * objective.classes : nil
-        return unsafe LinearScores(step: step, rows: train.rows, x: x, scale: scale, intercept: intercept)
-            .listGradient(of: minibatch, into: list, scratch)
+        let isLarge = CoreCache.isExceeded(byParameters: parameterCount)
+        return unsafe LinearScores(
+            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, isLarge: isLarge
+        )
+        .listGradient(of: minibatch, into: list, scratch)
     }
 }
 
@@ -88,6 +95,8 @@ extension SparseDataset {
     let scale: Float
     /// The index of the first intercept; nil if there is none.
     let intercept: Int?
+    /// Whether the weights exceed the cache.
+    let isLarge: Bool
 
     @inline(__always) func listGradient(
         of minibatch: WeightedRows, into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
@@ -124,7 +133,7 @@ extension SparseDataset {
     @inline(__always) private func prefetch(after i: Int, of chosen: UnsafeBufferPointer<Int>) {
         if i &+ 8 < chosen.count { unsafe step.prefetchRowOffset(of: chosen[i &+ 8]) }
         if i &+ 5 < chosen.count { unsafe step.prefetch(chosen[i &+ 5]..<chosen[i &+ 5] &+ 1) }
-        if i &+ 2 < chosen.count { unsafe step.prefetchWeights(of: chosen[i &+ 2]) }
+        if unsafe isLarge, i &+ 2 < chosen.count { unsafe step.prefetchWeights(of: chosen[i &+ 2]) }
     }
 }
 

@@ -62,7 +62,7 @@ extension GradientComparing {
         atRead = try SharedParameters(count: d)
         atWrite = try SharedParameters(count: d)
         runs = try PageBuffer(count: sparse?.largestRow.runs ?? 0)
-        outputs = try PageBuffer(count: sparse?.outputCount ?? 0)
+        outputs = try PageBuffer(count: sparse?.gradientScratchCount ?? 0)
     }
 
     /// The sampling period. Only one worker can take a sample at a time, so N workers sample at most one update in 2 N.

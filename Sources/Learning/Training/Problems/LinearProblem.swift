@@ -176,9 +176,13 @@ extension LinearProblem: InPlaceProblem {
         }
     }
 
+    /// `LinearBatch` also stores the targets.
+    func scratchCount(rows: Int) -> Int { 2 * rows }
+
     func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)? {
         let shape = TableShape(
             rows: train, width: 1, denseCount: objective.intercept ? 1 : 0, penalty: try rowPenalty())
+        if setup.worker.isAlone && objective.l2 == 0 { return LinearBatch(self, setup) }
         guard shape.isWorthGathering(for: setup.worker) else { return nil }
         return try unsafe GatheredBatch(shape, setup) { model in
             let step = unsafe LinearStep(

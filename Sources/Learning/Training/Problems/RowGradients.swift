@@ -9,13 +9,12 @@ internal import Platform
     private let problem: any SparseRowProblem
     /// Nil if the problem has no penalty.
     private let addPenalty: Penalty?
-    /// The outputs of one row.
     private let outputs: PageBuffer<Float>
 
     init(of problem: any SparseRowProblem, addPenalty: @escaping Penalty) throws(InputError) {
         self.problem = problem
         unsafe self.addPenalty = problem.hasPenalty ? addPenalty : nil
-        outputs = try PageBuffer(count: problem.outputCount)
+        outputs = try PageBuffer(count: problem.gradientScratchCount)
     }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {

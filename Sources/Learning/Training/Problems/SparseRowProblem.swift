@@ -25,11 +25,17 @@ protocol SparseRowProblem: InPlaceProblem, AnyObject {
     /// Writes the parameters of a row to `runs`, and returns the number of runs.
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int
     /// Adds the mean gradient of some rows at `x` to `gradient`. Returns false if it is not finite. `outputs` has room
-    /// for `outputCount` floats; linear models and ratings do not need it.
+    /// for `gradientScratchCount` floats; linear models and ratings do not need it.
     func addGradient(
         of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>?
     ) -> Bool
+    /// The training rows; nil for ratings.
+    var storedRows: SparseDataset? { get }
+    /// Default: `outputCount`.
+    var gradientScratchCount: Int { get }
+    /// Whether each row's last run is so long that a minibatch must list it only once. Default: false.
+    var hasDensePart: Bool { get }
     /// The penalty that `addGradient` leaves out; nil if there is none.
     func makeRowPenalty() throws(InputError) -> RowPenalty?
     /// The length of a feature's run, if the problem can compute a gradient from gathered parameters, which stay in the
@@ -40,6 +46,11 @@ protocol SparseRowProblem: InPlaceProblem, AnyObject {
         of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool
+}
+
+extension SparseRowProblem {
+    var gradientScratchCount: Int { outputCount }
+    var hasDensePart: Bool { false }
 }
 
 /// The rows of a minibatch, whose features and intercept are renumbered in the order of their first occurrence.
@@ -100,6 +111,7 @@ extension SparseDataset {
 }
 
 extension LinearProblem: SparseRowProblem {
+    var storedRows: SparseDataset? { train }
     var largestRow: (runs: Int, parameters: Int) { train.largestRow(width: 1) }
 
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
@@ -133,6 +145,7 @@ extension LinearProblem: SparseRowProblem {
 }
 
 extension SoftmaxProblem: SparseRowProblem {
+    var storedRows: SparseDataset? { train }
     var gatheredWidth: Int? { objective.classes }
 
     func addGradient(
@@ -181,6 +194,7 @@ func addGradients<Step: RowStep>(
 }
 
 extension RatingsProblem: SparseRowProblem {
+    var storedRows: SparseDataset? { nil }
     var largestRow: (runs: Int, parameters: Int) { (4, 2 * shape.factors + 2) }
     var gatheredWidth: Int? { nil }
 

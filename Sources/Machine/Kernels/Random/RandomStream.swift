@@ -69,14 +69,19 @@
 
 /// The Philox4x32-10 bijection, applied to the counter with the given key.
 @_documentation(visibility: internal)
-@inlinable public func philox4x32(counter: SIMD4<UInt32>, key: SIMD2<UInt32>) -> SIMD4<UInt32> {
-    var c = counter
-    var k = key
+@inlinable @inline(__always) public func philox4x32(counter: SIMD4<UInt32>, key: SIMD2<UInt32>) -> SIMD4<UInt32> {
+    // Scalars, because each round would otherwise move the words in and out of a vector.
+    var (x, y, z, w) = (counter.x, counter.y, counter.z, counter.w)
+    var (first, second) = (key.x, key.y)
     for _ in 0..<10 {
-        let a = c.x.multipliedFullWidth(by: 0xD251_1F53)
-        let b = c.z.multipliedFullWidth(by: 0xCD9E_8D57)
-        c = SIMD4(b.high ^ c.y ^ k.x, b.low, a.high ^ c.w ^ k.y, a.low)
-        k = SIMD2(k.x &+ 0x9E37_79B9, k.y &+ 0xBB67_AE85)
+        let a = UInt64(x) &* 0xD251_1F53
+        let b = UInt64(z) &* 0xCD9E_8D57
+        x = UInt32(truncatingIfNeeded: b &>> 32) ^ y ^ first
+        y = UInt32(truncatingIfNeeded: b)
+        z = UInt32(truncatingIfNeeded: a &>> 32) ^ w ^ second
+        w = UInt32(truncatingIfNeeded: a)
+        first &+= 0x9E37_79B9
+        second &+= 0xBB67_AE85
     }
-    return c
+    return SIMD4(x, y, z, w)
 }

@@ -1,188 +1,218 @@
-// Multiplies matrices tile by tile, with the sums of a tile in registers. Each thread runs this code on its own memory.
-//
-// A is m x k, B is k x n, and C is m x n. The rows of C are contiguous.
+// Multiplies the matrices of a layer tile by tile, with the sums of a tile in registers. Every worker thread runs this
+// code.
 
 internal import CPlatformShims
 
-/// The number of lanes in a register. A panel of B is two registers wide.
-private var lanes: Int { @inline(__always) get { Lanes.scalarCount } }
-private var panel: Int { @inline(__always) get { 2 &* Lanes.scalarCount } }
-
-@inline(__always) func lesser(_ a: Int, _ b: Int) -> Int { a < b ? a : b }
-
-@inline(__always) private func register(_ from: UnsafePointer<Float>) -> Lanes {
-    unsafe UnsafeRawPointer(from).loadUnaligned(as: Lanes.self)
-}
-
-@inline(__always) private func put(_ values: Lanes, _ to: UnsafeMutablePointer<Float>) {
-    unsafe UnsafeMutableRawPointer(to).storeBytes(of: values, as: Lanes.self)
-}
-
-// MARK: Sums of outer products
-
-/// One row of a tile: the sums of `panel` adjacent elements of C.
-private struct PanelSums {
-    var low = Lanes()
-    var high = Lanes()
-
-    @inline(__always) mutating func add(_ factor: Float, times b: (low: Lanes, high: Lanes)) {
-        let factors = Lanes(repeating: factor)
-        low = multiplyAdd(factors, b.low, low)
-        high = multiplyAdd(factors, b.high, high)
+/// C = A B, for A of `rows` x `depth`. Callers pass a constant for `ending`.
+@unsafe private struct Product {
+    enum Ending {
+        /// C = max(`scalar`, the row `operand` + A B).
+        case activation
+        /// C = A B, where `operand` is positive or nil, and otherwise 0.
+        case derivative
+        /// C = `operand` + `scalar` A B. Nil counts as 0.
+        case step
     }
 
-    @inline(__always) func write(to c: UnsafeMutablePointer<Float>, adding: Bool) {
-        unsafe put(adding ? register(c) + low : low, c)
-        unsafe put(adding ? register(c + lanes) + high : high, c + lanes)
-    }
-}
+    let a: UnsafePointer<Float>
+    /// The distances between the rows of A, and between its columns.
+    let steps: (row: Int, column: Int)
+    let c: Matrix
+    let rows: Int
+    let depth: Int
+    let ending: Ending
+    let operand: Matrix?
+    var scalar: Float = 0
 
-/// Computes up to 6 rows and `panel` columns of C from a packed panel of B. Callers pass a constant for `rows`.
-@inline(__always) private func tile(
-    rows: Int, _ a: UnsafePointer<Float>, _ steps: (row: Int, column: Int), _ b: UnsafePointer<Float>, depth: Int,
-    into c: UnsafeMutablePointer<Float>, stride: Int, adding: Bool
-) {
-    var s0 = PanelSums()
-    var s1 = PanelSums()
-    var s2 = PanelSums()
-    var s3 = PanelSums()
-    var s4 = PanelSums()
-    var s5 = PanelSums()
-    var a = unsafe a
-    var b = unsafe b
-    var left = depth
-    repeat {
-        let values = unsafe (register(b), register(b + lanes))
-        unsafe s0.add(a[0], times: values)
-        if rows > 1 { unsafe s1.add(a[steps.row], times: values) }
-        if rows > 2 { unsafe s2.add(a[2 &* steps.row], times: values) }
-        if rows > 3 { unsafe s3.add(a[3 &* steps.row], times: values) }
-        if rows > 4 { unsafe s4.add(a[4 &* steps.row], times: values) }
-        if rows > 5 { unsafe s5.add(a[5 &* steps.row], times: values) }
-        unsafe a += steps.column
-        unsafe b += panel
-        left &-= 1
-    } while left > 0
-    unsafe s0.write(to: c, adding: adding)
-    if rows > 1 { unsafe s1.write(to: c + stride, adding: adding) }
-    if rows > 2 { unsafe s2.write(to: c + 2 &* stride, adding: adding) }
-    if rows > 3 { unsafe s3.write(to: c + 3 &* stride, adding: adding) }
-    if rows > 4 { unsafe s4.write(to: c + 4 &* stride, adding: adding) }
-    if rows > 5 { unsafe s5.write(to: c + 5 &* stride, adding: adding) }
-}
+    /// Only AVX-512 has the registers for several rows of several vectors.
+    static var hasWideTiles: Bool { @inline(__always) get { partCount == 1 } }
 
-/// Computes `rows` x `columns` elements of C, tile by tile. If the last tile is incomplete, it is computed in the
-/// buffer `edge`.
-@inline(__always) private func tiles(
-    rows: Int, _ a: UnsafePointer<Float>, _ steps: (row: Int, column: Int), _ packed: UnsafePointer<Float>, depth: Int,
-    into c: UnsafeMutablePointer<Float>, stride: Int, columns: Int, adding: Bool, edge: UnsafeMutablePointer<Float>
-) {
-    var j = 0
-    while j &+ panel <= columns {
-        unsafe tile(
-            rows: rows, a, steps, packed + j &* depth, depth: depth, into: c + j, stride: stride, adding: adding)
-        j &+= panel
-    }
-    if j == columns { return }
-    unsafe tile(rows: rows, a, steps, packed + j &* depth, depth: depth, into: edge, stride: panel, adding: false)
-    for i in 0..<rows {
-        let from = unsafe edge + i &* panel
-        let to = unsafe c + (i &* stride &+ j)
-        for q in 0..<columns &- j { unsafe to[q] = adding ? to[q] + from[q] : from[q] }
-    }
-}
-
-/// Copies `depth` rows and `columns` columns of B into panels, one after the other. Zeros fill the last panel.
-@inline(never) private func pack(
-    _ b: UnsafePointer<Float>, _ steps: (row: Int, column: Int), depth: Int, columns: Int,
-    into packed: UnsafeMutablePointer<Float>
-) {
-    let whole = columns / panel &* panel
-    if steps.column == 1 {
-        for p in 0..<depth {
-            var from = unsafe b + p &* steps.row
-            var to = unsafe packed + p &* panel
-            for _ in 0..<whole / panel {
-                unsafe put(register(from), to)
-                unsafe put(register(from + lanes), to + lanes)
-                unsafe from = unsafe from + panel
-                unsafe to = unsafe to + depth &* panel
-            }
+    /// Computes a strip of C.
+    @inline(__always) func multiply(by b: Matrix, _ strip: Strip) {
+        var i = 0
+        @inline(__always) func advance(by count: Int) {
+            unsafe tile(from: i, rows: count, b, strip)
+            i &+= count
         }
+        if unsafe Self.hasWideTiles && strip.vectors < 4 {
+            while unsafe i &+ 8 <= rows { advance(by: 8) }
+        } else {
+            // The last 8 rows are 4 + 4, not 6 + 2: two rows have too few independent sums to keep the processor busy.
+            while unsafe i &+ 6 <= rows && i &+ 8 != rows { advance(by: 6) }
+        }
+        while unsafe i &+ 4 <= rows { advance(by: 4) }
+        if unsafe i &+ 2 <= rows { advance(by: 2) }
+        if unsafe i < rows { advance(by: 1) }
     }
-    var j = steps.column == 1 ? whole : 0
-    while j < columns {
-        let from = unsafe b + j &* steps.column
-        let to = unsafe packed + j &* depth
+
+    /// Computes a strip of a single row. A narrow one has several partial sums, so that no addition waits for another.
+    @inline(__always) func multiplyRow(by b: Matrix, _ strip: Strip) {
+        var sums = (StripRow(), StripRow(), StripRow(), StripRow())
         var p = 0
-        while j < whole && steps.row == 1 && p &+ 4 <= depth {
-            for q in 0..<panel / 4 {
-                unsafe relaxed_transpose4(
-                    from + (4 &* q &* steps.column &+ p), steps.column, to + (p &* panel &+ 4 &* q), panel)
-            }
-            p &+= 4
-        }
-        while p < depth {
-            let row = unsafe to + p &* panel
-            unsafe put(Lanes(), row)
-            unsafe put(Lanes(), row + lanes)
-            for q in 0..<lesser(panel, columns &- j) { unsafe row[q] = from[p &* steps.row &+ q &* steps.column] }
+        @inline(__always) func add(to sum: inout StripRow) {
+            sum = unsafe sum.adding(a[p], times: strip.load(row(p, of: b)))
             p &+= 1
         }
-        j &+= panel
+        while unsafe strip.vectors == 1 && p &+ 4 <= depth {
+            add(to: &sums.0)
+            add(to: &sums.1)
+            add(to: &sums.2)
+            add(to: &sums.3)
+        }
+        while unsafe strip.vectors == 2 && p &+ 2 <= depth {
+            add(to: &sums.0)
+            add(to: &sums.1)
+        }
+        while unsafe p < depth { add(to: &sums.0) }
+        if strip.vectors < 4 { sums.0 = sums.0.adding(sums.1).adding(sums.2.adding(sums.3)) }
+        unsafe strip.store(finished(sums.0, row: 0, strip), c.first)
+    }
+
+    /// Computes up to 8 rows of a strip. Callers pass a constant for `count`.
+    @inline(__always) func tile(from i: Int, rows count: Int, _ b: Matrix, _ strip: Strip) {
+        let start = unsafe ending == .activation ? strip.load(operand.unsafelyUnwrapped.first) : StripRow()
+        var sums = (start, start, start, start, start, start, start, start)
+        @inline(__always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
+            body(0, &sums.0)
+            if count > 1 { body(1, &sums.1) }
+            if count > 2 { body(2, &sums.2) }
+            if count > 3 { body(3, &sums.3) }
+            if count > 4 { body(4, &sums.4) }
+            if count > 5 { body(5, &sums.5) }
+            if count > 6 { body(6, &sums.6) }
+            if count > 7 { body(7, &sums.7) }
+        }
+        var factors = unsafe a + i &* steps.row
+        var next = unsafe b.first
+        var left = unsafe depth
+        repeat {
+            let values = unsafe strip.load(next)
+            @inline(__always) func add(_ r: Int, _ sum: inout StripRow) {
+                sum = unsafe sum.adding(factors[r &* steps.row], times: values)
+            }
+            forEachRow(add)
+            unsafe factors += steps.column
+            unsafe next += b.stride
+            left &-= 1
+        } while left > 0
+        @inline(__always) func write(_ r: Int, _ sum: inout StripRow) {
+            unsafe strip.store(finished(sum, row: i &+ r, strip), row(i &+ r, of: c))
+        }
+        forEachRow(write)
+    }
+
+    @inline(__always) private func finished(_ sum: StripRow, row i: Int, _ strip: Strip) -> StripRow {
+        if unsafe ending == .activation { return unsafe sum.atLeast(scalar) }
+        guard let operand = unsafe operand else { return unsafe ending == .step ? sum.times(scalar) : sum }
+        let own = unsafe strip.load(row(i, of: operand))
+        return unsafe ending == .step ? own.adding(scalar, times: sum) : sum.gated(by: own)
     }
 }
 
-/// C = A B, or C += A B with `adding`. `aSteps` and `bSteps` are the strides of A and B, between rows and between
-/// columns.
-///
-/// Works on blocks of B with at most `block.depth` rows and `block.columns` columns. `block.columns` must be a multiple
-/// of 32. `scratch` must have room for `block.depth` x (`block.columns` + 16) + 192 floats. All extents must be at
-/// least 1.
-@_documentation(visibility: internal)
-public func wideProduct(
-    _ a: UnsafePointer<Float>, _ aSteps: (row: Int, column: Int), _ b: UnsafePointer<Float>,
-    _ bSteps: (row: Int, column: Int), into c: UnsafeMutablePointer<Float>, m: Int, n: Int, k: Int, adding: Bool,
-    block: (depth: Int, columns: Int), scratch: UnsafeMutablePointer<Float>
-) {
-    let sliver = unsafe scratch + 6 &* 32
-    let packed = unsafe scratch + (6 &* 32 &+ 16 &* block.depth)
-    var p = 0
-    while p < k {
-        let depth = lesser(block.depth, k &- p)
-        let adding = adding || p > 0
-        var j = 0
-        while j < n {
-            let columns = lesser(block.columns, n &- j)
-            unsafe pack(
-                b + (p &* bSteps.row &+ j &* bSteps.column), bSteps, depth: depth, columns: columns, into: packed)
-            var i = 0
-            @inline(__always) func advance(by rows: Int) {
-                var part = unsafe a + (i &* aSteps.row &+ p &* aSteps.column)
-                var steps = aSteps
-                // Copy this part of A into a contiguous buffer. Its columns are far apart in memory, and would evict
-                // each other from the first-level cache.
-                if steps.row == 1 && depth > 32 {
-                    for q in 0..<depth {
-                        unsafe UnsafeMutableRawPointer(sliver + q &* rows).copyMemory(
-                            from: part + q &* steps.column, byteCount: 4 &* rows)
-                    }
-                    unsafe part = unsafe UnsafePointer(sliver)
-                    steps = (1, rows)
-                }
-                unsafe tiles(
-                    rows: rows, part, steps, packed, depth: depth,
-                    into: c + (i &* n &+ j), stride: n, columns: columns, adding: adding, edge: scratch)
-                i &+= rows
-            }
-            // Split the last 8 rows as 4 + 4, not 6 + 2: a tile of 2 rows has too few independent sums to keep the
-            // processor busy.
-            while i &+ 6 <= m && i &+ 8 != m { advance(by: 6) }
-            while i &+ 4 <= m { advance(by: 4) }
-            if i &+ 2 <= m { advance(by: 2) }
-            if i < m { advance(by: 1) }
-            j &+= columns
+extension LayerKernels {
+    /// The floats of scratch space that `forward` and `backward` need for a layer.
+    package static func scratchCount(inputs: Int, outputs: Int) -> Int {
+        let transposed = takesDots(inputs: inputs, outputs: outputs) ? 0 : inputs &+ 8
+        return 64 &* (transposed > outputs ? transposed : outputs)
+    }
+
+    /// Dot products read the weights in place, but must sum their lanes for each result. That pays only if the rows are
+    /// long, or the outputs few.
+    @inline(__always) private static func takesDots(inputs: Int, outputs: Int) -> Bool {
+        inputs >= 256 || inputs >= 16 && outputs < 8 || inputs >= 128 && outputs < 16
+    }
+
+    /// sums = max(`floor`, inputs W^T + b). A row's result depends neither on the other rows nor on their number.
+    package static func forward(
+        _ layer: LayerParameters, _ inputs: Matrix, rows: Int, floor: Float, into sums: Matrix,
+        scratch: UnsafeMutablePointer<Float>
+    ) {
+        if unsafe takesDots(inputs: layer.inputs, outputs: layer.outputs) {
+            return unsafe dotProducts(layer, inputs, rows: rows, floor: floor, into: sums, inPairs: partCount == 1)
         }
-        p &+= depth
+        let product = unsafe Product(
+            a: inputs.first, steps: (inputs.stride, 1), c: sums, rows: rows, depth: layer.inputs, ending: .activation,
+            operand: (firstBias(of: layer), 0), scalar: floor)
+        @inline(__always) func multiply(_ strip: Strip) {
+            let stride = 16 &* strip.vectors
+            unsafe transpose(layer, outputs: strip.first, count: strip.count, into: (scratch, stride))
+            unsafe product.multiply(by: (scratch - strip.first, stride), strip)
+        }
+        unsafe Strip.forEach(of: layer.outputs, isWide: Product.hasWideTiles, multiply)
+    }
+
+    /// Writes the weights of `count` outputs as columns.
+    @inline(never) private static func transpose(
+        _ layer: LayerParameters, outputs first: Int, count: Int, into t: Matrix
+    ) {
+        let inputs = unsafe layer.inputs
+        var j = 0
+        while j < count {
+            let from = unsafe layer.weights + (first &+ j) &* inputs
+            var p = 0
+            while j &+ 8 <= count && p &+ 8 <= inputs {
+                unsafe relaxed_transpose8(from + p, inputs, 8, 8, row(p, of: t) + j, t.stride)
+                p &+= 8
+            }
+            while p < inputs {
+                unsafe relaxed_transpose8(from + p, inputs, count &- j, inputs &- p, row(p, of: t) + j, t.stride)
+                p &+= 8
+            }
+            j &+= 8
+        }
+    }
+
+    /// earlier = later W: passes derivatives from a layer's sums back to its inputs, and then through the ReLUs that had
+    /// the activations `gate`. A single row needs no scratch space.
+    package static func backward(
+        _ layer: LayerParameters, _ later: Matrix, rows: Int, gate: Matrix?, into earlier: Matrix,
+        scratch: UnsafeMutablePointer<Float>?
+    ) {
+        let weights: Matrix = unsafe (layer.weights, layer.inputs)
+        let product = unsafe Product(
+            a: later.first, steps: (later.stride, 1), c: earlier, rows: rows, depth: layer.outputs, ending: .derivative,
+            operand: gate)
+        @inline(__always) func multiplyRow(_ strip: Strip) { unsafe product.multiplyRow(by: weights, strip) }
+        if rows == 1 { return unsafe Strip.forEach(of: layer.inputs, multiplyRow) }
+        // The rows of a large layer are far apart, and would evict each other from the first-level cache.
+        let packed = unsafe rows > 12 && layer.inputs &* layer.outputs > 8_192 ? scratch : nil
+        @inline(__always) func multiply(_ strip: Strip) {
+            var b = unsafe weights
+            if let packed = unsafe packed {
+                unsafe b = (packed - strip.first, 16 &* strip.vectors)
+                for p in unsafe 0..<layer.outputs { unsafe strip.store(strip.load(row(p, of: weights)), row(p, of: b)) }
+            }
+            unsafe product.multiply(by: b, strip)
+        }
+        unsafe Strip.forEach(of: layer.inputs, isWide: Product.hasWideTiles, multiply)
+    }
+
+    /// Adds `scale` times the gradient of some rows to `layer`, or overwrites it unless `isAdding`.
+    package static func addGradient(
+        _ derivatives: Matrix, _ inputs: Matrix, rows: Int, scale: Float, to layer: LayerParameters, isAdding: Bool
+    ) {
+        let weights: Matrix = unsafe (layer.weights, layer.inputs)
+        let product = unsafe Product(
+            a: derivatives.first, steps: (1, derivatives.stride), c: weights, rows: layer.outputs, depth: rows,
+            ending: .step, operand: isAdding ? weights : nil, scalar: scale)
+        @inline(__always) func multiply(_ strip: Strip) { unsafe product.multiply(by: inputs, strip) }
+        unsafe Strip.forEach(of: layer.inputs, isWide: Product.hasWideTiles, multiply)
+
+        @inline(__always) func addToBiases(_ strip: Strip) {
+            var sums = (a: StripRow(), b: StripRow(), c: StripRow(), d: StripRow())
+            var i = 0
+            while i &+ 4 <= rows {
+                sums.a = unsafe sums.a.adding(strip.load(row(i, of: derivatives)))
+                sums.b = unsafe sums.b.adding(strip.load(row(i &+ 1, of: derivatives)))
+                sums.c = unsafe sums.c.adding(strip.load(row(i &+ 2, of: derivatives)))
+                sums.d = unsafe sums.d.adding(strip.load(row(i &+ 3, of: derivatives)))
+                i &+= 4
+            }
+            for i in i..<rows { sums.a = unsafe sums.a.adding(strip.load(row(i, of: derivatives))) }
+            let sum = sums.a.adding(sums.b).adding(sums.c.adding(sums.d))
+            let old = unsafe isAdding ? strip.load(firstBias(of: layer)) : StripRow()
+            unsafe strip.store(old.adding(scale, times: sum), firstBias(of: layer))
+        }
+        unsafe Strip.forEach(of: layer.outputs, isWide: Product.hasWideTiles, addToBiases)
     }
 }

@@ -37,6 +37,7 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
             let count = readBatch(worker, step, &cursor)
             if count == 0 { break }
             let gamma = stepSize.value(t)
+            computeBatch(worker, stepSize: gamma)
             // The penalty shrinks every weight by a tiny factor. Accumulate that shrinkage until a float can represent
             // it to within 1 percent, and only then apply it.
             worker.pendingShrinkage += Double(gamma) * Double(step.l2) * Double(count) / Double(worker.fullBatch)

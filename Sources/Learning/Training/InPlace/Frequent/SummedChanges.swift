@@ -73,6 +73,7 @@ internal import Platform
             var step = NetworkStep(problem, of: worker, on: model, spreadsPenalty: true)
             unsafe step.sums = sums
             worker.step = .network(step)
+            if worker.batchSize > 1 { worker.batchStep = NetworkBatch(step, of: worker) }
         }
         return 0
     }
@@ -86,7 +87,7 @@ internal import Platform
         private let features: UnsafeBufferPointer<UInt32>
         private let table: ParameterPointer
         private let dense: ParameterPointer
-        private let part: DensePart
+        private let part: DenseLayers
         private let mostSteps: Double
         /// The weights of `SparsePenalty`; nil without a penalty.
         private let penalty: UnsafeMutablePointer<Float>?
@@ -157,12 +158,12 @@ internal import Platform
     }
 
     /// Adds the step along a row's frequent features to the sums, and returns its other nonzeros.
-    func addFrequent(of row: SparseRow, _ derivatives: UnsafePointer<Float>, stepSize: Float) -> SparseRow {
+    func addFrequent(of row: Nonzeros, _ derivatives: UnsafePointer<Float>, stepSize: Float) -> Nonzeros {
         var rare = 0
         var frequent = unsafe half
         // Each nonzero is written to both lists, and only one of them grows. A branch would often be mispredicted.
         for i in unsafe 0..<row.count {
-            let (feature, value) = unsafe (row.indices[i], row.values[i])
+            let (feature, value) = unsafe (row.features[i], row.values[i])
             let place = unsafe places[Int(feature)]
             unsafe indices[rare] = feature
             unsafe values[rare] = value
@@ -176,6 +177,6 @@ internal import Platform
         unsafe addClassSteps(
             derivatives, scale: -stepSize, to: atomics(changes), isShared: false, indices + half, values + half,
             frequent &- half, classes: width)
-        return unsafe SparseRow(indices: indices, values: values, count: rare)
+        return unsafe (UnsafePointer(indices), UnsafePointer(values), rare, UnsafePointer(indices))
     }
 }

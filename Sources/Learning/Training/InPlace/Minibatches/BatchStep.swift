@@ -4,12 +4,11 @@ internal import Kernels
 internal import Platform
 internal import Synchronization
 
-/// One worker's SGD step on a whole minibatch, for a model that other workers change, too. It sums the changes of
-/// parameters that many rows have in common, and writes them once. Row by row, their cache lines would move between the
-/// cores for each row.
+/// One worker's SGD step on a whole minibatch. It passes the rows through dense layers together, and writes parameters
+/// that many rows have in common only once. Row by row, their cache lines would move between the cores for each row.
 ///
-/// Up to rounding, the step is that of the worker's `RowStep` on each row, with its share of the penalty. It leaves
-/// the rows' derivatives in `SharedWorker.batchDerivatives`.
+/// Up to rounding, the step is that of the worker's `RowStep` on each row, with its share of the penalty. If the run
+/// measures the gradient error, it leaves the rows' derivatives in `SharedWorker.batchDerivatives`.
 protocol BatchStep: AnyObject {
     /// Reads the parameters of these rows, whose numbers must stay valid until `write`.
     func read(_ rows: UnsafeBufferPointer<Int>)
@@ -70,7 +69,8 @@ struct BatchSetup {
     let size = worker.batchSize
     let readsEachRow = worker.batchStep == nil
     var count = worker.pendingRows
-    while count < size, let row = cursor.next(step) {
+    // A minibatch reads its rows in a burst, too fast for the hardware prefetcher to start.
+    while count < size, let row = cursor.next(step, ahead: 32) {
         if readsEachRow, unsafe !step.read(row, into: worker.derivatives(count, step)) { worker.sawNonFinite = true }
         unsafe rows[count] = row
         count &+= 1

@@ -20,9 +20,13 @@ internal import Synchronization
 /// specialise the methods of a generic class that is called through `BatchStep`.
 struct MinibatchLoops {
     /// Returns false if a derivative is not finite.
-    fileprivate let read: (_ rows: Int) -> Bool
-    fileprivate let apply: (_ row: Int, _ stepSize: Float) -> Void
+    let read: (_ rows: Int) -> Bool
+    /// The part of the step that all rows take together.
+    var applyTogether: (_ rows: Int, _ stepSize: Float) -> Void = { _, _ in }
+    let apply: (_ some: Range<Int>, _ stepSize: Float) -> Void
+}
 
+extension MinibatchLoops {
     @inline(__always) init(_ step: some RowStep, of worker: SharedWorker) {
         let derivatives = unsafe worker.batchDerivatives.pointer
         read = { rows in
@@ -32,7 +36,9 @@ struct MinibatchLoops {
             }
             return areAllFinite
         }
-        apply = { row, stepSize in unsafe step.apply(row, derivatives + row &* step.outputCount, stepSize: stepSize) }
+        apply = { rows, stepSize in
+            for row in rows { unsafe step.apply(row, derivatives + row &* step.outputCount, stepSize: stepSize) }
+        }
     }
 }
 
@@ -168,6 +174,8 @@ struct MinibatchLoops {
             unsafe offsets.pointer[i &+ 1] = end
             unsafe labels.pointer[i] = data.labels[row]
         }
+        // Even a short minibatch must show where the nonzeros end, which limits prefetching.
+        unsafe offsets.pointer[offsets.count &- 1] = end
         rowCount = rows.count
         featureCount = Int(found)
     }
@@ -182,20 +190,23 @@ struct MinibatchLoops {
 
     /// Moves the gathered model row by row, and prefetches the cache lines that `write` changes.
     ///
-    /// With wide rows, each row prefetches a share. The lines then arrive from other cores during the arithmetic. If
+    /// With wide rows, each few rows prefetch a share. The lines then arrive from other cores during the arithmetic. If
     /// the prefetches came earlier, other workers would take the lines back. Narrow rows have too little arithmetic for
     /// this.
     private func applyRows(stepSize: Float) {
+        loops.applyTogether(rowCount, stepSize)
         guard width >= lineFloats else {
-            for row in 0..<rowCount { loops.apply(row, stepSize) }
+            loops.apply(0..<rowCount, stepSize)
             return claim(features: 0..<featureCount, dense: 0..<denseCount)
         }
         let featuresPerRow = (featureCount &+ rowCount &- 1) / rowCount
         let densePerRow = (denseCount &+ rowCount &- 1) / rowCount
-        for row in 0..<rowCount {
-            func share(_ each: Int, of all: Int) -> Range<Int> { min(all, row &* each)..<min(all, row &* each &+ each) }
+        for first in stride(from: 0, to: rowCount, by: 4) {
+            func share(_ each: Int, of all: Int) -> Range<Int> {
+                min(all, first &* each)..<min(all, (first &+ 4) &* each)
+            }
             claim(features: share(featuresPerRow, of: featureCount), dense: share(densePerRow, of: denseCount))
-            loops.apply(row, stepSize)
+            loops.apply(share(1, of: rowCount), stepSize)
         }
     }
 

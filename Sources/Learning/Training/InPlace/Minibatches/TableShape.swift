@@ -23,6 +23,7 @@ struct TableShape {
     /// Whether a `GatheredBatch` saves more in transfers of cache lines than its copies cost. With few workers, it must
     /// save at least a third of the accesses.
     func isWorthGathering(for worker: SharedWorker) -> Bool {
+        if worker.workers == 1 { return false }
         if worker.workers > Self.fewWorkers { return true }
         guard nonzerosPerRow <= Self.longestRow.nonzeros, nonzerosPerRow * width <= Self.longestRow.parameters else {
             return false

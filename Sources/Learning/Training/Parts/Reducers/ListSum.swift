@@ -63,7 +63,7 @@ struct ListSum: Reducer {
             changes?.allocate(entries: minibatches * entries)
             sum.allocate(entries: minibatches * entries, workers: terms)
         }
-        return Member(steps: steps, sum: sum, plain: plain)
+        return Member(steps: steps, sum: sum, plain: plain, mayRoundDifferently: isBetweenThreads)
     }
 
     private struct Member: Reduction {
@@ -71,6 +71,7 @@ struct ListSum: Reducer {
         let sum: SparseSum
         /// Sums other vectors than the rank's gradient and model.
         let plain: PlainSum
+        let mayRoundDifferently: Bool
 
         func reduce(
             _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
@@ -78,6 +79,8 @@ struct ListSum: Reducer {
             guard vector === worker.gradient else {
                 return try plain.reduce(vector, of: worker, step: t, stepSize: stepSize, over: communicator)
             }
+            // A single list does not travel, so its entries need not be sorted and merged.
+            if communicator.count == 1 && mayRoundDifferently { return }
             steps.gradient = try sum.sum(steps.own, over: communicator)
         }
 

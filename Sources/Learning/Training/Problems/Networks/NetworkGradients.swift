@@ -22,9 +22,31 @@ extension SparseNetworkProblem: SparseRowProblem {
         of chosen: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>?
     ) -> Bool {
-        let read = unsafe NetworkStep(self, on: parameterPointer(x))
-        return unsafe addGradients(chosen, read, to: NetworkStep(self, on: atomics(gradient)), outputs!)
+        let step = unsafe NetworkStep(self, on: parameterPointer(x))
+        return unsafe addGradient(rows: chosen.count, at: x, to: gradient, denseStart: network.tableCount) {
+            unsafe step.block(of: UnsafeBufferPointer(rebasing: chosen[$0]), in: outputs!)
+        }
     }
+
+    /// Adds the mean gradient of some rows, block by block.
+    @inline(__always) private func addGradient(
+        rows: Int, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>, denseStart: Int,
+        block makeBlock: (Range<Int>) -> SparseBlock
+    ) -> Bool {
+        let share = 1 / Float(max(1, rows))
+        var isFinite = true
+        for first in unsafe stride(from: 0, to: rows, by: SparseBlock.usualRows) {
+            let block = unsafe makeBlock(first..<min(rows, first + SparseBlock.usualRows))
+            if unsafe !block.pass(parameterPointer(x), parameterPointer(x + denseStart)) { isFinite = false }
+            unsafe block.addGradient(scale: share * denseShare, toDensePart: atomics(gradient + denseStart))
+            unsafe block.addGradient(of: 0..<block.rows, scale: share, toTable: atomics(gradient))
+        }
+        return isFinite
+    }
+
+    var gradientScratchCount: Int { scratchCount(rows: unsafe SparseBlock.usualRows) }
+    var hasDensePart: Bool { true }
+    var storedRows: SparseDataset? { train }
 
     var gatheredWidth: Int? { network.width }
 
@@ -32,8 +54,21 @@ extension SparseNetworkProblem: SparseRowProblem {
         of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        unsafe rows.addGradient(in: train.rows, intercept: true, at: x, to: gradient, outputs) {
-            unsafe NetworkStep(self, rows: $0, features: $1, on: $2)
+        let (all, chosen) = unsafe (train.rows, rows.chosen)
+        var places = unsafe rows.places
+        let features = unsafe all.rowOffsets[chosen[0] &+ 1] &- all.rowOffsets[chosen[0]]
+        return unsafe addGradient(rows: chosen.count, at: x, to: gradient, denseStart: features &* network.width) {
+            let block = unsafe SparseBlock(network.densePart, rows: $0.count, in: outputs)
+            for i in 0..<$0.count {
+                let row = unsafe chosen[$0.lowerBound &+ i]
+                let start = unsafe all.rowOffsets[row]
+                let count = unsafe all.rowOffsets[row &+ 1] &- start
+                unsafe block.nonzeros[i] = (places, all.values + start, count, places)
+                unsafe block.labels[i] = all.labels[row]
+                // The dense part is a row's last run.
+                unsafe places += count &+ 1
+            }
+            return unsafe block
         }
     }
 
@@ -56,21 +91,20 @@ extension SparseNetworkProblem: ListsGradients {
     /// The dense part is listed once for a minibatch, not for each row.
     var listShape: GradientListShape {
         GradientListShape(
-            width: network.width, entriesPerRow: nonzerosPerRow, scratchCount: outputCount + 2 * network.denseCount,
-            penalty: l2)
+            width: network.width, entriesPerRow: nonzerosPerRow,
+            scratchCount: gradientScratchCount + 2 * wholeLines(network.denseCount), penalty: l2)
     }
 
     func listGradient(
         of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
         _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
-        let part = unsafe network.densePart
-        let rows = unsafe train.rows
+        let step = unsafe NetworkStep(self, on: parameterPointer(x))
         let chosen = unsafe minibatch.chosen
         let (width, tableCount, denseCount) = (network.width, network.tableCount, network.denseCount)
-        let trace = unsafe scratch
-        let dense = unsafe scratch + part.traceCount
-        let ofDense = unsafe dense + denseCount
+        let dense = unsafe scratch
+        let ofDense = unsafe dense + wholeLines(denseCount)
+        let ofBlock = unsafe ofDense + wholeLines(denseCount)
         // The caller shrinks all parameters by the penalty. The list undoes that for the dense part, which has its own.
         let undoing = -Float(l2)
         for j in 0..<denseCount {
@@ -80,22 +114,17 @@ extension SparseNetworkProblem: ListsGradients {
         if undoing != 0 { unsafe addPenalty(ofDensePart: dense, to: ofDense) }
         let share = unsafe minibatch.sharePerRow
         var isFinite = true
-        for i in 0..<chosen.count {
-            if i &+ 3 < chosen.count { unsafe rows.prefetch(chosen[i &+ 3]..<chosen[i &+ 3] &+ 1) }
-            let row = unsafe chosen[i]
-            let start = unsafe rows.rowOffsets[row]
-            let count = unsafe rows.rowOffsets[row &+ 1] &- start
-            unsafe trace.update(repeating: 0, count: width)
-            unsafe addClassProducts(
-                to: trace, parameterPointer(x), isShared: false, rows.indices + start, rows.values + start, count,
-                classes: width)
-            for k in 0..<width { unsafe trace[k] = scale * trace[k] + dense[k] }
-            unsafe part.pass(trace, label: rows.labels[row], atomics(dense), isShared: false)
-            if unsafe !trace[part.scores].isFinite { isFinite = false }
-            unsafe part.addSteps(trace, scale: share * denseShare, to: atomics(ofDense), isShared: false)
-            let ofTable = unsafe trace + part.tableDerivatives
-            for k in 0..<width { unsafe ofTable[k] *= share }
-            unsafe list.appendProducts(rows.indices + start, rows.values + start, count: count, times: ofTable)
+        for first in unsafe stride(from: 0, to: chosen.count, by: SparseBlock.usualRows) {
+            let rows = unsafe UnsafeBufferPointer(rebasing: chosen[first...].prefix(SparseBlock.usualRows))
+            let block = unsafe step.block(of: rows, in: ofBlock)
+            if unsafe !block.pass(parameterPointer(x), scale: scale, atomics(dense)) { isFinite = false }
+            unsafe block.addGradient(scale: share * denseShare, toDensePart: atomics(ofDense))
+            for i in 0..<rows.count {
+                let ofTable = unsafe block.trace(i) + network.densePart.firstDerivatives
+                for k in 0..<width { unsafe ofTable[k] *= share }
+                let own = unsafe block.nonzeros[i]
+                unsafe list.appendProducts(own.features, own.values, count: own.count, times: ofTable)
+            }
         }
         unsafe list.append(ofDense, count: denseCount, at: tableCount)
         return isFinite

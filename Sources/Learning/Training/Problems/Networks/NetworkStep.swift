@@ -24,7 +24,7 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 }
 
-/// The step of a network on sparse rows. Its outputs are the row's trace: see `DensePart`.
+/// The step of a network on sparse rows. Its outputs are the row's trace: see `DenseLayers`.
 ///
 /// Backpropagation reads the model, too. So `predict` does all the work up to the write.
 @safe struct NetworkStep: SharedRowStep {
@@ -37,7 +37,7 @@ extension SparseNetworkProblem: InPlaceProblem {
 
     private let rows: CSRRows
     private let model: ParameterPointer
-    private let part: DensePart
+    private let part: DenseLayers
     /// The parameters of the dense part: those after the table, or a worker's copy of them.
     var dense: ParameterPointer
     private let features: Int
@@ -48,6 +48,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     /// Where the changes of the dense part and of the frequent features go; nil if they go to the model.
     var sums: ChangeSums?
     let outputCount: Int
+    /// Where a trace has the scores.
+    private let scores: Int
     let l2: Float
 
     /// A step without a penalty, for a model that only this thread uses. By default it takes the problem's own rows. The
@@ -60,6 +62,7 @@ extension SparseNetworkProblem: InPlaceProblem {
         unsafe dense = unsafe model + self.features &* part.width
         denseShare = problem.denseShare
         outputCount = unsafe part.traceCount
+        scores = unsafe part.scores
         l2 = Float(problem.l2)
     }
 
@@ -80,62 +83,43 @@ extension SparseNetworkProblem: InPlaceProblem {
         unsafe penalty = Penalty(weights: weights, dither: worker.dither.pointer, worker: .passUnretained(worker))
     }
 
-    @inline(__always) private func nonzeros(_ row: Int) -> SparseRow {
-        let start = unsafe rows.rowOffsets[row]
-        return unsafe SparseRow(
-            indices: rows.indices + start, values: rows.values + start, count: rows.rowOffsets[row &+ 1] &- start)
+    @inline(__always) private func nonzeros(_ row: Int) -> Nonzeros {
+        unsafe rows.nonzeros(of: row, prefetching: rows.rowOffsets[row] &+ weightPrefetch.distance)
     }
 
     func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
-        let own = unsafe nonzeros(row)
-        unsafe part.begin(outputs, dense, isShared: isShared)
-        if unsafe rows.rowOffsets[row &+ 1] < weightPrefetch.end {
-            unsafe addClassProducts(
-                to: outputs, model, isShared: isShared, own.indices, own.values, own.count, classes: part.width,
-                prefetching: own.indices + weightPrefetch.distance)
-        } else {
-            unsafe addClassProducts(
-                to: outputs, model, isShared: isShared, own.indices, own.values, own.count, classes: part.width)
-        }
-        unsafe part.pass(outputs, label: rows.labels[row], dense, isShared: isShared)
+        unsafe part.pass(nonzeros(row), label: rows.labels + row, model, dense, trace: outputs)
     }
 
-    /// A value that is not finite reaches all derivatives of the scores, and the last output is one of them.
+    /// A value that is not finite reaches all derivatives of the scores.
     func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
-        unsafe outputs[outputCount &- 1].isFinite
+        unsafe outputs[scores].isFinite
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        unsafe applyToDensePart(derivatives, stepSize: stepSize)
-        unsafe applyToTable(row, derivatives, stepSize: stepSize)
+        // The next row waits for the table first.
+        unsafe applyToTable(nonzeros(row), derivatives, stepSize: stepSize)
+        unsafe part.addGradient(ofTrace: derivatives, scale: -stepSize * denseShare, to: sums?.ofDensePart ?? dense)
+        shrinkDensePart(after: stepSize)
     }
 
-    @inline(__always) func applyToDensePart(_ derivatives: UnsafePointer<Float>, stepSize: Float) {
+    @inline(__always) private func applyToTable(_ row: Nonzeros, _ trace: UnsafePointer<Float>, stepSize: Float) {
+        var own = unsafe row
         if let sums = unsafe sums {
-            // The merge applies the penalty.
-            unsafe part.addSteps(derivatives, scale: -stepSize * denseShare, to: sums.ofDensePart, isShared: false)
-        } else {
-            unsafe part.addSteps(derivatives, scale: -stepSize * denseShare, to: dense, isShared: isShared)
-            if let share = dueShrinkage(stepSize) { shrinkDensePart(by: share) }
+            unsafe own = sums.addFrequent(of: own, trace + part.firstDerivatives, stepSize: stepSize)
         }
-    }
-
-    @inline(__always) func applyToTable(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        var own = unsafe nonzeros(row)
-        if let sums = unsafe sums {
-            unsafe own = sums.addFrequent(of: own, derivatives + part.tableDerivatives, stepSize: stepSize)
+        guard let penalty = unsafe penalty else {
+            return unsafe part.addTableGradient(of: own, trace: trace, scale: -stepSize, to: model)
         }
-        guard let penalty = unsafe penalty else { return unsafe add(derivatives, scale: -stepSize, toTable: own) }
         unsafe addDecayingClassSteps(
-            derivatives + part.tableDerivatives, scale: -stepSize, to: model, isShared: isShared, own.indices,
+            trace + part.firstDerivatives, scale: -stepSize, to: model, isShared: isShared, own.features,
             own.values, own.count, classes: part.width, decay: stepSize * l2, weights: penalty.weights,
             dither: penalty.dither)
     }
 
-    @inline(__always) private func add(_ trace: UnsafePointer<Float>, scale: Float, toTable row: SparseRow) {
-        unsafe addClassSteps(
-            trace + part.tableDerivatives, scale: scale, to: model, isShared: isShared, row.indices, row.values,
-            row.count, classes: part.width)
+    /// Applies the dense part's penalty for steps of this total size. With `sums`, the merge does that.
+    @inline(__always) private func shrinkDensePart(after stepSize: Float) {
+        if unsafe penalty != nil && sums == nil, let share = dueShrinkage(stepSize) { shrinkDensePart(by: share) }
     }
 
     private func dueShrinkage(_ stepSize: Float) -> Float? {
@@ -148,7 +132,7 @@ extension SparseNetworkProblem: InPlaceProblem {
 
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         unsafe applyToTableAtomically(row, derivatives, stepSize: stepSize)
-        unsafe part.forEachGradient(of: derivatives) {
+        unsafe part.forEachGradient(of: part.batch(UnsafeMutablePointer(mutating: derivatives))) {
             unsafe addProductAtomically(-stepSize * denseShare, $1, to: dense + $0)
         }
         guard let share = dueShrinkage(stepSize) else { return }
@@ -159,9 +143,9 @@ extension SparseNetworkProblem: InPlaceProblem {
 
     func applyToTableAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let own = unsafe nonzeros(row)
-        let ofTable = unsafe derivatives + part.tableDerivatives
+        let ofTable = unsafe derivatives + part.firstDerivatives
         for i in unsafe 0..<own.count {
-            let j = unsafe Int(own.indices[i])
+            let j = unsafe Int(own.features[i])
             let scale = unsafe -stepSize * own.values[i]
             for k in unsafe 0..<part.width {
                 let weight = unsafe model + (j &* part.width &+ k)
@@ -177,13 +161,14 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        unsafe part.addSteps(ones, scale: countedWrite, to: dense, isShared: isShared)
+        unsafe part.addGradient(ofTrace: ones, scale: countedWrite, to: dense)
         return unsafe addCountedWritesToTable(row, ones: ones) &+ part.parameterCount
     }
 
     func addCountedWritesToTable(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        let own = unsafe nonzeros(row)
-        unsafe add(ones, scale: countedWrite, toTable: SparseRow(indices: own.indices, values: ones, count: own.count))
+        var own = unsafe nonzeros(row)
+        unsafe own.values = ones
+        unsafe part.addTableGradient(of: own, trace: ones, scale: countedWrite, to: model)
         return unsafe own.count &* part.width
     }
 
@@ -203,7 +188,46 @@ extension SparseNetworkProblem: InPlaceProblem {
     /// Like `SoftmaxStep`, it prefetches at most 32 features.
     func prefetchWeights(of row: Int) {
         let own = unsafe nonzeros(row)
-        unsafe Kernels.prefetchWeights(model, own.indices, min(own.count, 32), classes: part.width)
+        unsafe Kernels.prefetchWeights(model, own.features, min(own.count, 32), classes: part.width)
+    }
+}
+
+// MARK: Minibatches
+
+extension NetworkStep {
+    /// Lists some rows in `memory`, which must have `scratchCount(rows:)` floats.
+    @inline(__always)
+    func block(of chosen: some RandomAccessCollection<Int>, in memory: UnsafeMutablePointer<Float>) -> SparseBlock {
+        let block = unsafe SparseBlock(part, rows: chosen.count, in: memory)
+        let (rows, all, labels) = unsafe (rows, block.nonzeros, block.labels)
+        var i = chosen.count
+        // Each row prefetches the weights of the row after the next.
+        var later = (next: 0, afterNext: 0)
+        for row in chosen.reversed() {
+            i &-= 1
+            let own = unsafe rows.nonzeros(of: row, prefetching: later.afterNext)
+            unsafe prefetchForReading(own.features)
+            unsafe prefetchForReading(own.values)
+            unsafe all[i] = own
+            unsafe labels[i] = rows.labels[row]
+            later = unsafe (rows.rowOffsets[row], later.next)
+        }
+        return unsafe block
+    }
+
+    /// Like `read(_:into:)` for all rows.
+    func read(_ block: SparseBlock) -> Bool { unsafe block.pass(model, dense) }
+
+    func applyToDensePart(_ block: SparseBlock, stepSize: Float) {
+        unsafe block.addGradient(scale: -stepSize * denseShare, toDensePart: sums?.ofDensePart ?? dense)
+        unsafe shrinkDensePart(after: stepSize * Float(block.rows))
+    }
+
+    func applyToTable(_ block: SparseBlock, _ range: Range<Int>, stepSize: Float) {
+        if unsafe penalty == nil && sums == nil {
+            return unsafe block.addGradient(of: range, scale: -stepSize, toTable: model)
+        }
+        for i in range { unsafe applyToTable(block.nonzeros[i], block.trace(i), stepSize: stepSize) }
     }
 }
 
@@ -213,8 +237,8 @@ extension NetworkStep: TableStep {
     func gradient(of row: Int, _ derivatives: UnsafePointer<Float>, dense: UnsafeMutablePointer<Float>) -> OuterProduct
     {
         unsafe dense.update(repeating: 0, count: part.parameterCount)
-        unsafe part.addSteps(derivatives, scale: denseShare, to: atomics(dense), isShared: false)
-        let factors = unsafe derivatives + part.tableDerivatives
+        unsafe part.addGradient(ofTrace: derivatives, scale: denseShare, to: atomics(dense))
+        let factors = unsafe derivatives + part.firstDerivatives
         return unsafe OuterProduct(row, of: rows, times: factors, width: part.width, weightPrefetch)
     }
 }

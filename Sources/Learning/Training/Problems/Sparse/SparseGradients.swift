@@ -24,7 +24,7 @@ internal import Platform
     /// The most runs that the rows of a minibatch have together.
     private let mostUses: Int
     private let hasSingleParameters: Bool
-    /// Lists a parameter only once, although several rows use it. Nil for single rows and for plain steps.
+    /// Lists a parameter only once, although several rows use it. Nil for single rows and for most plain steps.
     private let merger: RunMerger?
     /// The runs of rows before they are merged, or those of the row that `expect` was given.
     private let unmerged: PageBuffer<ParameterRun>
@@ -63,12 +63,12 @@ internal import Platform
         weight = Float(sampler?.weight ?? 1)
         let row = problem.largestRow
         let d = problem.parameterCount
-        let merges = batch > 1 && (optimizer != nil || clipNorm != nil)
+        let merges = batch > 1 && (optimizer != nil || clipNorm != nil || problem.hasDensePart)
         let limit = merges ? d + 1 : .max
         mostUses = batch * row.runs
         most = Counts(runs: min(mostUses, limit), parameters: min(batch * row.parameters, limit))
         hasSingleParameters = row.runs == row.parameters
-        outputs = try PageBuffer(count: problem.outputCount)
+        outputs = try PageBuffer(count: problem.gradientScratchCount)
         chosen = try PageBuffer(count: slots.multiplied(by: batch))
         runs = try PageBuffer(count: slots.multiplied(by: most.runs))
         values = try PageBuffer(count: slots.multiplied(by: most.parameters))
@@ -306,7 +306,7 @@ internal import Platform
             }
         }
         guard let penalty, optimizer == nil else { return }
-        let runs = unsafe runs(of: slot)
+        let runs = unsafe uses(of: slot)
         let size = stepSize * weight / Float(batch)
         for i in 0..<runs.count where unsafe penalty.isOfFeature(runs[i]) {
             unsafe penalty.shrink(runs[i], at: target + runs[i].first, stepSize: size)

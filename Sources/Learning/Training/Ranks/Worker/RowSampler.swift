@@ -9,7 +9,7 @@ public import Platform
 ///
 /// The rows depend only on the order, the seed, the rank and N.
 @_documentation(visibility: internal)
-public final class RowSampler: @unchecked Sendable {
+@safe public final class RowSampler: @unchecked Sendable {
     // Sendable: only the worker's thread uses it during a run, and only the coordinator between runs.
 
     private let schedule: RowSchedule
@@ -35,6 +35,8 @@ public final class RowSampler: @unchecked Sendable {
     private var dropsLast = false
     /// The worker's slowdown, which must not stretch the time for ordering the rows.
     var slowdown: Slowdown?
+    /// The sparse rows to prefetch. The data set keeps their memory alive.
+    @safe private var prefetched: (data: SparseDataset, rows: CSRRows)?
 
     /// The sampler for rank `rank` of `workers`, over `rowCount` rows of the data called `name`.
     ///
@@ -107,6 +109,7 @@ public final class RowSampler: @unchecked Sendable {
     func following(_ plan: RunPlan) -> RowSampler {
         plan.vary(schedule)
         dropsLast = plan.dropsLastRows
+        prefetched = unsafe plan.capabilities.sparseRows?.storedRows.map { unsafe ($0, $0.rows) }
         return self
     }
 
@@ -123,8 +126,31 @@ public final class RowSampler: @unchecked Sendable {
     public func advance() {
         if chosen.isEmpty { chosen.append(contentsOf: repeatElement(0, count: batchSize)) }
         if dropsLast && left < batchSize { left = 0 }
-        for i in chosen.indices { chosen[i] = nextRow() }
         minibatch.step += 1
+        if advanceByScatteredRows() { return }
+        for i in chosen.indices { chosen[i] = nextRow() }
+    }
+
+    /// Chooses B blocks of one row, unless the order ends soon. Prefetches the rows of a later minibatch, and the places
+    /// of still later ones, because the processor cannot predict them.
+    private func advanceByScatteredRows() -> Bool {
+        let count = chosen.count
+        let distance = max(8, count)
+        let reach = count &+ 2 &* distance
+        guard schedule.blockLength == 1, own == nil, rest.isEmpty, left > reach, block &+ reach < schedule.blockCount
+        else { return false }
+        let next = unsafe schedule.starts + (block &+ 1)
+        for i in 0..<count { chosen[i] = unsafe Int(next[i]) }
+        block &+= count
+        left &-= count
+        // Of a large minibatch, the first rows would leave the cache before their turn.
+        guard count <= 128, let rows = prefetched?.rows else { return true }
+        for i in 0..<count {
+            let soon = unsafe Int(next[i &+ distance])
+            unsafe rows.prefetch(soon..<soon &+ 1)
+            unsafe prefetchForReading(rows.rowOffsets + Int(next[i &+ 2 &* distance]))
+        }
+        return true
     }
 
     /// Chooses the next `rows` rows.

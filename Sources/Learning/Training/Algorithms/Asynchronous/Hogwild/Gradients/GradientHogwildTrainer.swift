@@ -124,6 +124,8 @@ private final class GradientLoop {
             gradient = rating
         } else if let problem = run.rule?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
+        } else if let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
+            gradient = batch
         } else {
             gradient = try DenseWorkerGradient(worker, run, isAtomic: isAtomic)
         }

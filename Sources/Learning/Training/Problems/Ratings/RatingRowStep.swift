@@ -1,184 +1,25 @@
-// Defines the problem of fitting a matrix factorisation to ratings, and its steps in shared memory. All workers share
-// one instance of the problem. Each worker has its own step.
+// Takes the step along one rating in shared memory. Each worker's thread has its own step.
 
-public import DataRows
+internal import DataRows
 internal import Kernels
-public import Losses
-internal import Measurement
-public import Platform
+internal import Losses
+internal import Platform
 internal import Synchronization
-
-/// A matrix factorisation on ratings. Its gradients contain all coordinates, most of them zero.
-public final class RatingsProblem: MinibatchProblem {
-    public let shape: MatrixFactorisation
-    let train: RatingsDataset
-    let test: RatingsDataset?
-    /// The number of training ratings of each user and each item.
-    let counts: (users: [Int], items: [Int])
-
-    /// `factors` is K, the number of factors per user and item. `test` must have the same users and items as `train`.
-    public init(
-        factors: Int, l2: Double = 0, train: RatingsDataset, test: RatingsDataset? = nil
-    ) throws(InputError) {
-        shape = try MatrixFactorisation(factors: factors, l2: l2, fitting: train)
-        self.train = train
-        self.test = test
-        counts = train.counts
-    }
-
-    init(
-        _ shape: MatrixFactorisation, train: RatingsDataset, test: RatingsDataset?, counts: (users: [Int], items: [Int])
-    ) {
-        self.shape = shape
-        self.train = train
-        self.test = test
-        self.counts = counts
-    }
-
-    /// The same problem, with the mean and the standard deviation of the ratings that a model of the shape `earlier`
-    /// was first trained on. A later file may be small, so its own statistics can be far off.
-    package func keepingScale(
-        of earlier: MatrixFactorisation, range: ClosedRange<Float>?, knowsDeviation: Bool
-    ) throws(InputError) -> RatingsProblem {
-        // Earlier versions did not save the deviation. On the usual scales, it is about a quarter of the range.
-        let guess = range.map { $0.upperBound / 4 - $0.lowerBound / 4 } ?? 0
-        let kept = try MatrixFactorisation(
-            users: shape.users, items: shape.items, factors: shape.factors, mean: earlier.mean,
-            deviation: knowsDeviation ? earlier.deviation : max(shape.deviation, guess), l2: shape.l2)
-        return RatingsProblem(kept, train: train, test: test, counts: counts)
-    }
-
-    /// The same problem, with its penalty, step size and biases scaled to suit ratings within `range`.
-    package func followingScale(within range: ClosedRange<Float>?) -> RatingsProblem {
-        RatingsProblem(shape.scaled(to: scaleOfRatings(within: range)), train: train, test: test, counts: counts)
-    }
-
-    /// The scale of the ratings: 1 for star ratings and others with a similar spread, otherwise the power of two
-    /// nearest to the standard deviation.
-    private func scaleOfRatings(within range: ClosedRange<Float>?) -> Float {
-        let areStars = range.map { $0.lowerBound >= 0 && (4...5).contains($0.upperBound) } ?? false
-        let deviation = shape.deviation
-        let isNearOne = deviation > 0.5 && deviation < 2
-        if areStars || isNearOne || !deviation.isFinite { return 1 }
-        return (deviation * Float(2).squareRoot()).binade
-    }
-
-    public var parameterCount: Int { shape.parameterCount }
-    public var parameterShapes: [[Int]] {
-        [[shape.users, shape.factors], [shape.items, shape.factors], [shape.users], [shape.items]]
-    }
-    public var rowCount: Int { train.rowCount }
-    public var dataChecksum: UInt64 { train.checksum }
-    public var hasSparseGradients: Bool { true }
-
-    /// 1 / (5 (s + sigma + l2)), where s is the scale and sigma the standard deviation of the ratings. The curvature of
-    /// one rating's loss is 2 s along the biases, and about 2 sigma along the factors.
-    public var automaticRowStepSize: Double { 1 / (5 * (Double(shape.scale) + Double(shape.deviation) + shape.l2)) }
-
-    /// 32 times the step size for a row. In a minibatch few ratings share a user or an item, so a coordinate's gradient
-    /// is one rating's gradient divided by B.
-    public var automaticStepSize: Double { 32 * automaticRowStepSize }
-
-    public func initialParameters(seed: UInt64) -> [Float] { shape.initialParameters(seed: seed) }
-
-    public func makeGradients(batchSize: Int) -> any MinibatchGradients { RatingGradients(problem: self) }
-
-    public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
-        let onTrain = try RatingsEvaluator(data: train, shape: shape)
-        let onTest = if let test { try RatingsEvaluator(data: test, shape: shape) } else { nil as RatingsEvaluator? }
-        return DatasetEvaluator(
-            train: { onTrain.evaluate($0, team: team, onSample: $1.contains(.sample)) },
-            test: onTest.map { test in { test.evaluate($0, team: team, onSample: $1.contains(.sample)) } },
-            gradient: { onTrain.gradient(of: $0, into: &$1) }, penalty: onTrain.penalty)
-    }
-
-    public func place(_ ranges: NodeRanges) { train.place(ranges) }
-
-    public var shuffledBytes: Int? { train.byteCount }
-
-    public func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
-        RatingsProblem(shape, train: try train.shuffled(seed: seed, team: team), test: test, counts: counts)
-    }
-
-    public var summary: ProblemSummary {
-        func size(_ data: RatingsDataset) -> ProblemSummary.Rows {
-            ProblemSummary.Rows(
-                name: data.name, rows: data.rowCount, features: shape.users + shape.items, nonzeros: 2 * data.rowCount)
-        }
-        return ProblemSummary(
-            objective: "ratings, \(shape.factors) factors", l2: shape.l2, intercept: false, train: size(train),
-            test: test.map(size))
-    }
-}
-
-extension RatingsProblem: InPlaceProblem {
-    var outputCount: Int { RatingRowStep.outputCount(factors: shape.factors) }
-    var parametersPerRow: Double { Double(2 + 2 * ((shape.factors + 7) / 8)) }
-
-    var sparseFeatures: (any SparseFeatures)? { RatingFeatures(shape: shape, data: train) }
-
-    /// The curvature of a rating's loss along its own step.
-    private var rowCurvature: Double { Double(2 * shape.scale + 2 * shape.deviation + Float(shape.l2)) }
-
-    /// The largest curvature of a single rating's loss. It is reached at the rating farthest from the mean. When the
-    /// model fits a rating, the squared norms of the user's factors and of the item's factors each grow to that
-    /// distance.
-    var steepestRating: Double {
-        let farthest = train.range.map { max(abs($0.lowerBound - shape.mean), abs($0.upperBound - shape.mean)) } ?? 0
-        return 2 * Double(shape.scale) + 2 * Double(farthest)
-    }
-
-    /// The curvature is largest along the parameters of the user or the item with the most ratings.
-    func largestCurvature() -> Double? {
-        rowCurvature * Double(max(counts.users.max() ?? 0, counts.items.max() ?? 0)) / Double(rowCount)
-    }
-
-    /// Computes how often replicas merge, from the curvature of each parameter: see `RatingFeatures.curvatures`.
-    func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
-        let curvatures = try PageBuffer<Float>(count: parameterCount)
-        let sigma = shape.deviation
-        let l2 = Float(shape.l2)
-        let target = unsafe curvatures.pointer
-        func add(_ counts: [Int], factors: Int, biases: Int) {
-            Blocks.forEach(of: counts.count, length: 1 << 12) { rows in
-                for row in rows {
-                    let share = Float(counts[row]) / Float(rowCount)
-                    let own = unsafe target + factors + row * shape.factors
-                    unsafe own.update(repeating: share * (sigma + l2), count: shape.factors)
-                    unsafe target[biases + row] = share * (shape.scale + l2)
-                }
-            }
-        }
-        add(counts.users, factors: 0, biases: shape.userBiases)
-        add(counts.items, factors: shape.itemFactors, biases: shape.itemBiases)
-        return try MergePeriod(
-            curvatures: curvatures, common: [],
-            mostSteps: MergePeriod.mostSteps(replicas: replicas, rowCurvature: rowCurvature), rows: rows)
-    }
-
-    /// `spreadsPenalty` is ignored: the step on a rating always includes the penalty on the parameters that it changes.
-    func makeSteps(spreadsPenalty: Bool) -> StepMaker {
-        { worker, parameters in
-            unsafe .rating(
-                RatingRowStep(self.shape, self.train.rows, count: self.rowCount, on: parameters.pointer, for: worker))
-        }
-    }
-}
 
 /// The step along one rating.
 ///
 /// The gradient depends on the factors themselves. In a minibatch, steps along other ratings may change them first, so
 /// the step uses a copy of the factors as they were read.
 @safe struct RatingRowStep: SharedRowStep {
-    private let step: RatingStep
-    private let shape: MatrixFactorisation
-    private let model: ParameterPointer
+    let step: RatingStep
+    let shape: MatrixFactorisation
+    let model: ParameterPointer
     private let penalty: Float
-    private let keepsRows: Bool
+    let keepsRows: Bool
     /// How many ratings ahead to prefetch an item.
-    private let ahead: Int
+    let ahead: Int
     /// The index of the last rating.
-    private let last: Int
+    let last: Int
     /// Whether the model exceeds the cache, so that all parameters of a later rating are prefetched.
     private let isLarge: Bool
 
@@ -248,10 +89,8 @@ extension RatingsProblem: InPlaceProblem {
     /// Prefetches the user's parameters and the item's remaining cache lines, which `prefetchItem` leaves out.
     @inline(__always) private func prefetchRest(_ row: Int) {
         let rating = unsafe step.ratings[row]
-        var user = UInt32(rating.user)
-        var item = UInt32(rating.item)
-        unsafe Kernels.prefetchWeights(model, &user, 1, classes: shape.factors)
-        unsafe Kernels.prefetchWeights(model + shape.itemFactors, &item, 1, classes: shape.factors)
+        unsafe Kernels.prefetchWeights(model, of: rating.user, classes: shape.factors)
+        unsafe Kernels.prefetchWeights(model + shape.itemFactors, of: rating.item, classes: shape.factors)
         unsafe prefetchForReading(model + biases(row).user)
     }
 
@@ -392,23 +231,6 @@ extension RatingsProblem: InPlaceProblem {
         for row in rows {
             unsafe prefetchForWriting(model + factors(row).user)
             prefetchItem(row)
-        }
-    }
-}
-
-private final class RatingGradients: MinibatchGradients {
-    private let problem: RatingsProblem
-
-    init(problem: RatingsProblem) { self.problem = problem }
-
-    func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        unsafe parameters.withUnsafeBufferPointer { parameters in
-            unsafe gradient.withUnsafeMutableBufferPointer { gradient in
-                unsafe gradient.update(repeating: 0)
-                return unsafe chosen.withUnsafeBufferPointer {
-                    unsafe problem.addGradient(of: $0, at: parameters.baseAddress!, to: gradient.baseAddress!, nil)
-                }
-            }
         }
     }
 }

@@ -1,12 +1,10 @@
-// Defines the problem of fitting linear models and multi-layer perceptrons to dense rows. It also has the in-place step
-// for models without hidden layers. All workers share the problem, and each has its own step.
+// Defines the problem of fitting linear models and multi-layer perceptrons to dense rows. All workers share it.
 
 public import DataRows
 internal import Kernels
 public import Losses
 internal import Measurement
 public import Platform
-internal import Synchronization
 
 /// A dense model on dense rows.
 public final class DenseProblem: MinibatchProblem {
@@ -16,8 +14,9 @@ public final class DenseProblem: MinibatchProblem {
     /// The inputs that vary only in the test rows, and that evaluations ignore there.
     let untested: [ConstantInput]
     let steepestRow = SteepestRow()
+    let layout: DenseLayers.Layout
     /// Larger minibatches are split into matrix products of at most this many rows.
-    private static let maximumBlockRows = 1_024
+    static let maximumBlockRows = 256
 
     /// Throws if the rows do not fit the model.
     public init(network: MultilayerPerceptron, train: DenseDataset, test: DenseDataset? = nil) throws(InputError) {
@@ -26,6 +25,7 @@ public final class DenseProblem: MinibatchProblem {
         self.train = train
         self.test = test
         untested = []
+        layout = network.layout()
     }
 
     init(_ other: DenseProblem, untested: [ConstantInput]) {
@@ -33,6 +33,7 @@ public final class DenseProblem: MinibatchProblem {
         train = other.train
         test = other.test
         self.untested = untested
+        layout = other.layout
     }
 
     public var parameterCount: Int { network.parameterCount }
@@ -116,7 +117,7 @@ extension DenseProblem: InPlaceProblem {
     var hasSparseSteps: Bool { false }
     /// The floats of scratch space per row: one per output, and one per feature if the data are stored as bytes or
     /// packed.
-    var outputCount: Int { network.outputs + (areUnpacked ? network.inputs : 0) }
+    var outputCount: Int { wholeLines(network.outputs) + (areUnpacked ? wholeLines(network.inputs) : 0) }
     /// The work per row, in parameters. Every row touches all parameters, but eight adjacent parameters count as one,
     /// because they are processed together.
     var parametersPerRow: Double { Double(parameterCount) / 8 }
@@ -153,119 +154,8 @@ extension DenseProblem: InPlaceProblem {
     func makeSteps(spreadsPenalty: Bool) -> StepMaker {
         { worker, parameters in
             unsafe .dense(
-                DenseStep(
-                    data: self.train, network: self.network, l2: spreadsPenalty ? self.network.l2 : 0,
-                    model: parameters.pointer, worker: worker))
+                DenseStep(self, l2: spreadsPenalty ? self.network.l2 : 0, model: parameters.pointer, worker: worker))
         }
-    }
-}
-
-/// The step of a model without hidden layers. The parameters are W, with a row of weights for each output, and then the
-/// biases b.
-@safe struct DenseStep: SharedRowStep {
-    /// Nil if the rows are packed.
-    private let rows: DenseRows?
-    private let packed: PackedRows?
-    private let labels: UnsafePointer<Float>
-    private let model: ParameterPointer
-    private let isShared: Bool
-    private let inputs: Int
-    private let outputs: Int
-    private let isSoftmax: Bool
-    private let worker: SharedWorker
-    /// The L2 coefficient that each single-row step applies; 0 if steps leave the penalty out.
-    private let ownL2: Double
-    let l2: Float
-    let outputCount: Int
-
-    /// The step is only valid while `data` is alive.
-    init(data: DenseDataset, network: MultilayerPerceptron, l2: Double, model: ParameterPointer, worker: SharedWorker) {
-        unsafe packed = unsafe data.packedRows
-        unsafe rows = unsafe data.packedRows == nil ? data.rows : nil
-        unsafe labels = unsafe data.labelPointer
-        unsafe self.model = unsafe model
-        self.worker = worker
-        isShared = !worker.isAlone
-        inputs = network.inputs
-        outputs = network.outputs
-        isSoftmax = network.loss == .softmax
-        ownL2 = l2
-        self.l2 = Float(network.l2)
-        outputCount = worker.outputs
-    }
-
-    private var biases: ParameterPointer { unsafe model + outputs &* inputs }
-
-    /// The row's values as floats. For byte or packed data, `predict` has stored the floats after the outputs.
-    private func features(_ row: Int, _ outputs: UnsafePointer<Float>) -> UnsafePointer<Float> {
-        if case .floats(let values) = unsafe rows?.values { return unsafe values + row &* inputs }
-        return unsafe outputs + self.outputs
-    }
-
-    func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
-        if let packed = unsafe packed {
-            unsafe packed.expand(row, into: outputs + self.outputs)
-        } else if case .bytes(let values, let divisor) = unsafe rows?.values {
-            unsafe expand(values + row &* inputs, divisor: divisor, into: outputs + self.outputs, count: inputs)
-        }
-        for k in 0..<self.outputs { unsafe outputs[k] = biases[k].load(ordering: .relaxed) }
-        unsafe addRowProducts(
-            to: outputs, model, isShared: isShared, features(row, outputs), width: inputs, outputs: self.outputs)
-    }
-
-    func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
-        let label = unsafe labels[row]
-        if isSoftmax { return unsafe softmaxDerivatives(outputs, label: Int(label), classes: self.outputs) }
-        unsafe outputs[0] -= label
-        return unsafe outputs[0].isFinite
-    }
-
-    func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        if let share = worker.dueShrinkage(adding: Double(stepSize) * ownL2) { shrink(by: share) }
-        unsafe add(derivatives, scale: -stepSize, features(row, derivatives))
-    }
-
-    /// Adds `scale` times the gradient that follows from `derivatives`, for a row with the values `x`.
-    @inline(__always) private func add(_ derivatives: UnsafePointer<Float>, scale: Float, _ x: UnsafePointer<Float>) {
-        unsafe addRowSteps(derivatives, scale: scale, to: model, isShared: isShared, x, width: inputs, outputs: outputs)
-        for k in 0..<outputs { unsafe addProduct(scale, derivatives[k], to: biases + k) }
-    }
-
-    func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        if let share = worker.dueShrinkage(adding: Double(stepSize) * ownL2) {
-            for j in 0..<inputs &* outputs { unsafe changeAtomically(model + j) { $0.addingProduct(-share, $0) } }
-        }
-        let x = unsafe features(row, derivatives)
-        for k in 0..<outputs {
-            let scale = unsafe -stepSize * derivatives[k]
-            for j in 0..<inputs { unsafe addProductAtomically(scale, x[j], to: model + (k &* inputs &+ j)) }
-            unsafe addProductAtomically(-stepSize, derivatives[k], to: biases + k)
-        }
-    }
-
-    func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        unsafe add(ones, scale: countedWrite, ones)
-        return outputs &* (inputs &+ 1)
-    }
-
-    func mark(_ row: Int, in marks: LineMarks) {
-        var all: UInt32 = 0
-        unsafe markClassLines(marks, &all, 1, classes: outputs &* (inputs &+ 1))
-    }
-
-    func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: inputs &* outputs) }
-
-    func prefetchRowOffset(of row: Int) {}
-
-    func prefetch(_ range: Range<Int>) {
-        guard let rows = unsafe rows else { return }
-        let (start, bytes): (UnsafeRawPointer, Int) =
-            switch unsafe rows.values {
-            case .floats(let values): unsafe (UnsafeRawPointer(values + range.lowerBound &* inputs), 4 &* inputs)
-            case .bytes(let values, _): unsafe (UnsafeRawPointer(values + range.lowerBound &* inputs), inputs)
-            }
-        for line in stride(from: 0, to: min(bytes, 4_096), by: 64) { unsafe prefetchForReading(start + line) }
-        unsafe prefetchForReading(rows.labels + range.lowerBound)
     }
 }
 

@@ -1,0 +1,26 @@
+// Makes Hogwild's plain updates on a dense network. The worker's thread uses this code.
+
+internal import Platform
+
+/// Lets a problem's `BatchStep` make the updates, which needs no copy of the model and no gradient.
+final class BatchWorkerGradient: UncopiedGradient {
+    private let worker: SharedWorker
+    private let step: any BatchStep
+
+    /// Nil unless the run takes plain steps, and its problem has such a step.
+    init?(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
+        guard run.rule == nil, run.plan.options.attached.gradientProbe == nil else { return nil }
+        let setup = BatchSetup(
+            worker: worker, model: run.model(of: worker.rank), spreadsPenalty: true, isAtomic: isAtomic)
+        guard let step = try run.problem.makeBatchStep(setup) else { return nil }
+        self.worker = worker
+        self.step = step
+    }
+
+    func read(rows: Int, upcoming: Int?) {
+        unsafe step.read(UnsafeBufferPointer(start: worker.batchRows.pointer, count: rows))
+    }
+
+    func compute(rows: Int, stepSize: Float) -> Bool { step.compute(rowStepSize: stepSize / Float(rows)) }
+    func write() { step.write() }
+}

@@ -1,0 +1,277 @@
+// Passes rows through the dense layers of a network, and adds their gradient. Every worker thread runs this code.
+// The parameters may be shared: see Strip.swift.
+
+internal import Platform
+
+#if arch(x86_64)
+    internal import KernelsAVX512
+
+    typealias WideKernels = KernelsAVX512.LayerKernels
+#else
+    typealias WideKernels = LayerKernels
+#endif
+
+/// The dense layers of a network, or the single one of a softmax.
+///
+/// Each layer has a row of weights for each output, and then its biases. On sparse rows the first layer has no inputs
+/// here: its weights are a table, which precedes these parameters.
+///
+/// The functions pass a row's values to each other in its trace, which has `traceCount` floats. For each hidden layer,
+/// the trace has the activations and the derivatives of the loss along the sums. It ends with the scores.
+@unsafe package struct DenseLayers {
+    package enum Activation: Sendable { case relu, tanh, gelu }
+
+    /// Owns the memory that `layers` refers to. Workers copy `layers`, so that they share no reference count.
+    @safe package final class Layout: @unchecked Sendable {
+        // Sendable: nothing changes after `init`.
+
+        package let layers: DenseLayers
+
+        /// `widths` begin with the number of inputs. Without a softmax, the loss is the squared error.
+        package init(widths: [Int], activation: Activation, isSoftmax: Bool) {
+            let all = UnsafeMutableBufferPointer<Layer>.allocate(capacity: widths.count - 1)
+            var parameters = 0
+            var trace = 0
+            func reserve(_ count: Int) -> Int {
+                defer { trace += wholeLines(count) }
+                return trace
+            }
+            for (k, (inputs, outputs)) in zip(widths, widths.dropFirst()).enumerated() {
+                let isHidden = k < all.count - 1
+                let sums = reserve(outputs)
+                // Only the derivative of a GELU needs the sums.
+                let values = isHidden && activation == .gelu ? reserve(outputs) : sums
+                let layer = Layer(
+                    inputs: inputs, outputs: outputs, weights: parameters, sums: sums, values: values,
+                    derivatives: isHidden ? reserve(outputs) : sums)
+                unsafe all.initializeElement(at: k, to: layer)
+                parameters += (inputs + 1) * outputs
+            }
+            unsafe layers = DenseLayers(
+                layers: all.baseAddress!, last: all.count - 1, activation: activation, isSoftmax: isSoftmax,
+                traceCount: oddLines(trace), parameterCount: parameters)
+        }
+
+        deinit { unsafe layers.layers.deallocate() }
+    }
+
+    /// Some rows on their way through the layers.
+    @unsafe package struct Batch {
+        /// The dense rows. A table has none.
+        package var inputs: Matrix
+        let traces: Matrix
+        /// The scores, and later the derivatives along them. By default they are in the traces.
+        package var scores: Matrix
+        package let rows: Int
+        /// Without scratch space, the rows pass one by one.
+        let scratch: UnsafeMutablePointer<Float>?
+
+        @inline(__always) func matrix(at place: Int) -> Matrix { unsafe (traces.first + place, traces.stride) }
+    }
+
+    /// A layer's places in the parameters and in a trace.
+    struct Layer {
+        let inputs, outputs, weights: Int
+        let sums, values, derivatives: Int
+
+        var biases: Int { weights &+ inputs &* outputs }
+
+        @inline(__always) func parameters(in x: ParameterPointer) -> LayerParameters {
+            unsafe (floats(x) + weights, inputs, outputs)
+        }
+    }
+
+    let layers: UnsafePointer<Layer>
+    let last: Int
+    private let activation: Activation
+    private let isSoftmax: Bool
+    package let traceCount: Int
+    package let parameterCount: Int
+    package var isWide = InstructionSet.bestForMatrices == .avx512
+
+    /// The outputs of the first layer.
+    package var width: Int { unsafe layers[0].outputs }
+    package var outputs: Int { unsafe layers[last].outputs }
+    /// Where a trace has the derivatives along the sums of the first layer, and the scores.
+    package var firstDerivatives: Int { unsafe layers[0].derivatives }
+    package var scores: Int { unsafe layers[last].sums }
+    private var firstWithInputs: Int { unsafe layers[0].inputs == 0 ? 1 : 0 }
+
+    /// The floats of scratch space for a batch of several rows.
+    package var scratchCount: Int {
+        let counts = unsafe (0...last).map {
+            unsafe LayerKernels.scratchCount(inputs: layers[$0].inputs, outputs: layers[$0].outputs)
+        }
+        return counts.max()!
+    }
+
+    @inline(__always) package func batch(
+        _ traces: UnsafeMutablePointer<Float>, rows: Int = 1, scratch: UnsafeMutablePointer<Float>? = nil
+    ) -> Batch {
+        unsafe Batch(
+            inputs: (traces, 0), traces: (traces, traceCount), scores: (traces + scores, traceCount), rows: rows,
+            scratch: scratch)
+    }
+
+    // MARK: Forward
+
+    /// Computes the scores. With a table, call `forwardTable` first.
+    package func forward(_ batch: Batch, _ x: ParameterPointer) {
+        for k in unsafe firstWithInputs...last { unsafe forward(layer: k, batch, x) }
+    }
+
+    @inline(__always) private func forward(layer k: Int, _ batch: Batch, _ x: ParameterPointer) {
+        let layer = unsafe layers[k].parameters(in: x)
+        let inputs = unsafe inputs(of: k, batch)
+        let sums = unsafe k == last ? batch.scores : batch.matrix(at: layers[k].sums)
+        let (rows, floor) = unsafe (batch.rows, floor(of: k))
+        if let scratch = unsafe batch.scratch {
+            unsafe isWide
+                ? WideKernels.forward(layer, inputs, rows: rows, floor: floor, into: sums, scratch: scratch)
+                : LayerKernels.forward(layer, inputs, rows: rows, floor: floor, into: sums, scratch: scratch)
+        } else {
+            for i in 0..<rows {
+                unsafe isWide
+                    ? WideKernels.forwardRow(layer, row(i, of: inputs), floor: floor, into: row(i, of: sums))
+                    : LayerKernels.forwardRow(layer, row(i, of: inputs), floor: floor, into: row(i, of: sums))
+            }
+        }
+        unsafe activate(layer: k, batch)
+    }
+
+    @inline(__always) private func inputs(of k: Int, _ batch: Batch) -> Matrix {
+        unsafe k == 0 ? batch.inputs : batch.matrix(at: layers[k &- 1].values)
+    }
+
+    /// The kernels apply a ReLU themselves, as a lower limit on the sums.
+    @inline(__always) func floor(of k: Int) -> Float { unsafe k < last && activation == .relu ? 0 : -.infinity }
+
+    /// Applies the other activations.
+    @inline(__always) func activate(layer k: Int, _ batch: Batch) {
+        guard unsafe k < last && activation != .relu else { return }
+        let layer = unsafe layers[k]
+        for i in unsafe 0..<batch.rows {
+            let trace = unsafe row(i, of: batch.traces)
+            if unsafe activation == .tanh {
+                unsafe tanh(into: trace + layer.values, trace + layer.sums, count: layer.outputs)
+            } else {
+                unsafe gelu(into: trace + layer.values, trace + layer.sums, count: layer.outputs)
+            }
+        }
+    }
+
+    // MARK: Backward
+
+    /// Passes the derivatives along the scores back to the sums of the first layer.
+    package func backward(_ batch: Batch, _ x: ParameterPointer) { unsafe backward(from: last, batch, x) }
+
+    @inline(__always) private func backward(from top: Int, _ batch: Batch, _ x: ParameterPointer) {
+        var k = top
+        while k > 0 {
+            defer { k &-= 1 }
+            let layer = unsafe layers[k].parameters(in: x)
+            let below = unsafe layers[k &- 1]
+            let later = unsafe derivatives(of: k, batch)
+            let earlier = unsafe batch.matrix(at: below.derivatives)
+            let gate = unsafe activation == .relu ? batch.matrix(at: below.values) : nil
+            unsafe isWide
+                ? WideKernels.backward(
+                    layer, later, rows: batch.rows, gate: gate, into: earlier, scratch: batch.scratch)
+                : LayerKernels.backward(
+                    layer, later, rows: batch.rows, gate: gate, into: earlier, scratch: batch.scratch)
+            if unsafe activation == .relu { continue }
+            for i in unsafe 0..<batch.rows {
+                let trace = unsafe row(i, of: batch.traces)
+                if unsafe activation == .tanh {
+                    unsafe tanhBackward(trace + below.derivatives, values: trace + below.values, count: below.outputs)
+                } else {
+                    unsafe geluBackward(trace + below.derivatives, trace + below.sums, count: below.outputs)
+                }
+            }
+        }
+    }
+
+    @inline(__always) private func derivatives(of k: Int, _ batch: Batch) -> Matrix {
+        unsafe k == last ? batch.scores : batch.matrix(at: layers[k].derivatives)
+    }
+
+    /// Does the work of `forward`, replaces the scores by the derivatives of each row's loss, and passes these back.
+    /// A class is its index, and -1 stands for class 0. Returns false if a derivative is not finite.
+    @inline(__always) func pass(_ batch: Batch, labels: UnsafePointer<Float>, _ x: ParameterPointer) -> Bool {
+        guard unsafe isSoftmax && outputs == 2 && activation == .relu && last > 0 else {
+            unsafe forward(batch, x)
+            var isFinite = true
+            for i in unsafe 0..<batch.rows where unsafe !differentiate(row(i, of: batch.scores), label: labels[i]) {
+                isFinite = false
+            }
+            unsafe backward(batch, x)
+            return isFinite
+        }
+        for k in unsafe firstWithInputs..<last { unsafe forward(layer: k, batch, x) }
+        let layer = unsafe layers[last].parameters(in: x)
+        let (inputs, scores, rows) = unsafe (inputs(of: last, batch), batch.scores, batch.rows)
+        let earlier = unsafe derivatives(of: last &- 1, batch)
+        let isFinite =
+            unsafe isWide
+            ? WideKernels.passTwoClasses(layer, inputs, labels: labels, rows: rows, scores: scores, into: earlier)
+            : LayerKernels.passTwoClasses(layer, inputs, labels: labels, rows: rows, scores: scores, into: earlier)
+        if unsafe last > 1 { unsafe backward(from: last &- 1, batch, x) }
+        return isFinite
+    }
+
+    /// Replaces a row's scores by the derivatives of its loss. Returns false if they are not finite.
+    @inline(__always) package func differentiate(_ scores: UnsafeMutablePointer<Float>, label: Float) -> Bool {
+        if unsafe isSoftmax { return unsafe softmaxDerivatives(scores, label: max(0, Int(label)), classes: outputs) }
+        unsafe scores[0] -= label
+        return unsafe scores[0].isFinite
+    }
+
+    // MARK: Gradients
+
+    /// Adds `scale` times the gradient of a batch that has passed to `x`, or overwrites `x` unless `isAdding`.
+    @inline(__always)
+    package func addGradient(_ batch: Batch, scale: Float, to x: ParameterPointer, isAdding: Bool = true) {
+        for k in unsafe 0..<last &+ 1 {
+            let layer = unsafe layers[k].parameters(in: x)
+            let (own, inputs, rows) = unsafe (derivatives(of: k, batch), inputs(of: k, batch), batch.rows)
+            if rows == 1 && isAdding {
+                unsafe isWide
+                    ? WideKernels.addRowGradient(own.first, inputs.first, scale, to: layer)
+                    : LayerKernels.addRowGradient(own.first, inputs.first, scale, to: layer)
+                continue
+            }
+            unsafe isWide
+                ? WideKernels.addGradient(own, inputs, rows: rows, scale: scale, to: layer, isAdding: isAdding)
+                : LayerKernels.addGradient(own, inputs, rows: rows, scale: scale, to: layer, isAdding: isAdding)
+        }
+    }
+
+    /// Calls `body` for each parameter, with its index and its gradient for the first row of a batch that has passed.
+    package func forEachGradient(of batch: Batch, _ body: (_ index: Int, _ gradient: Float) -> Void) {
+        for k in unsafe 0...last {
+            let layer = unsafe layers[k]
+            let (own, inputs) = unsafe (derivatives(of: k, batch).first, inputs(of: k, batch).first)
+            for output in 0..<layer.outputs {
+                let weights = layer.weights + output * layer.inputs
+                for j in 0..<layer.inputs { unsafe body(weights + j, own[output] * inputs[j]) }
+                unsafe body(layer.biases + output, own[output])
+            }
+        }
+    }
+
+    /// Calls `body` with the indices of each layer's weights. Only these have a penalty.
+    package func forEachWeightRange(_ body: (Range<Int>) -> Void) {
+        for k in unsafe firstWithInputs...last { unsafe body(layers[k].weights..<layers[k].biases) }
+    }
+}
+
+/// Rounds a number of floats up to whole cache lines.
+package func wholeLines(_ floats: Int) -> Int { (floats + 15) / 16 * 16 }
+
+/// Rounds a number of floats up to an odd number of cache lines. Rows with that stride use all sets of a cache.
+package func oddLines(_ floats: Int) -> Int { wholeLines(floats) | 16 }
+
+/// The kernels take plain pointers, but access them atomically.
+@inline(__always) func floats(_ parameters: ParameterPointer) -> UnsafeMutablePointer<Float> {
+    unsafe UnsafeMutableRawPointer(parameters).assumingMemoryBound(to: Float.self)
+}

@@ -1,0 +1,131 @@
+// Passes sparse rows through a network whose first layer is a table. Each worker's thread uses its own memory.
+
+#if arch(x86_64)
+    internal import KernelsAVX512
+#endif
+
+extension DenseLayers {
+    /// Completes the trace of a single row.
+    package func pass(
+        _ row: Nonzeros, label: UnsafePointer<Float>, _ table: ParameterPointer, _ x: ParameterPointer,
+        trace: UnsafeMutablePointer<Float>
+    ) {
+        var own = unsafe row
+        let batch = unsafe batch(trace)
+        unsafe forwardTable(table, &own, batch, x)
+        _ = unsafe pass(batch, labels: label, x)
+    }
+
+    /// Adds `scale` times the gradient of a single sparse row that has passed to `x`.
+    package func addGradient(ofTrace trace: UnsafePointer<Float>, scale: Float, to x: ParameterPointer) {
+        unsafe addGradient(batch(UnsafeMutablePointer(mutating: trace)), scale: scale, to: x)
+    }
+
+    /// Computes the first activations, with the weights `scale` times `table`.
+    @inline(__always) fileprivate func forwardTable(
+        _ table: ParameterPointer, scale: Float = 1, _ nonzeros: UnsafePointer<Nonzeros>, _ batch: Batch,
+        _ x: ParameterPointer
+    ) {
+        let own: Matrix = unsafe (floats(table), width)
+        let (biases, sums) = unsafe (floats(x), batch.matrix(at: layers[0].sums))
+        let (rows, floor) = unsafe (batch.rows, floor(of: 0))
+        unsafe isWide
+            ? WideKernels.forwardTable(
+                own, scale: scale, biases: biases, nonzeros, rows: rows, floor: floor, into: sums)
+            : LayerKernels.forwardTable(
+                own, scale: scale, biases: biases, nonzeros, rows: rows, floor: floor, into: sums)
+        unsafe activate(layer: 0, batch)
+    }
+
+    /// Adds `scale` times the gradient of a single row that has passed to `table`.
+    package func addTableGradient(
+        of row: Nonzeros, trace: UnsafePointer<Float>, scale: Float, to table: ParameterPointer
+    ) {
+        var own = unsafe row
+        unsafe addTableGradient(trace, &own, rows: 1, scale: scale, to: table)
+    }
+
+    @inline(__always) fileprivate func addTableGradient(
+        _ traces: UnsafePointer<Float>, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int, scale: Float,
+        to table: ParameterPointer
+    ) {
+        let own: Matrix = unsafe (floats(table), width)
+        let derivatives: Matrix = unsafe (UnsafeMutablePointer(mutating: traces) + firstDerivatives, traceCount)
+        unsafe isWide
+            ? WideKernels.addTableGradient(derivatives, nonzeros, rows: rows, scale: scale, to: own)
+            : LayerKernels.addTableGradient(derivatives, nonzeros, rows: rows, scale: scale, to: own)
+    }
+}
+
+/// Some sparse rows, and their traces. This is a view of memory that begins with the traces.
+@unsafe package struct SparseBlock {
+    /// The traces of this many rows stay in the cache between the passes, and their gradients sum well in floats.
+    package static var usualRows: Int { 128 }
+    private static var floatsOfNonzeros: Int { unsafe MemoryLayout<Nonzeros>.stride / 4 }
+
+    private let layers: DenseLayers
+    private let traces, scratch: UnsafeMutablePointer<Float>
+    /// The caller writes these for each of the `rows`.
+    package let nonzeros: UnsafeMutablePointer<Nonzeros>
+    package let labels: UnsafeMutablePointer<Float>
+    package let rows: Int
+
+    /// The floats that a block needs for this many rows.
+    package static func floatCount(_ layers: DenseLayers, rows: Int) -> Int {
+        unsafe rows * layers.traceCount + wholeLines(rows * (floatsOfNonzeros + 1)) + layers.scratchCount
+    }
+
+    package init(_ layers: DenseLayers, rows: Int, in memory: UnsafeMutablePointer<Float>) {
+        let end = unsafe memory + rows &* layers.traceCount
+        unsafe self.layers = layers
+        unsafe self.rows = rows
+        unsafe traces = memory
+        unsafe nonzeros = UnsafeMutableRawPointer(end).bindMemory(to: Nonzeros.self, capacity: rows)
+        unsafe labels = end + rows &* Self.floatsOfNonzeros
+        unsafe scratch = end + wholeLines(rows &* (Self.floatsOfNonzeros &+ 1))
+    }
+
+    package func trace(_ i: Int) -> UnsafeMutablePointer<Float> { unsafe traces + i &* layers.traceCount }
+
+    /// Writes the scores, row after row. Those of a row do not depend on the other rows.
+    package func predict(_ table: ParameterPointer, _ dense: ParameterPointer, into scores: UnsafeMutablePointer<Float>)
+    {
+        // All batches use the first traces, which stay in the first-level cache.
+        let most = 64
+        for first in unsafe stride(from: 0, to: rows, by: most) {
+            var batch = unsafe layers.batch(traces, rows: min(most, rows &- first), scratch: scratch)
+            unsafe batch.scores = (scores + first &* layers.outputs, layers.outputs)
+            unsafe layers.forwardTable(table, nonzeros + first, batch, dense)
+            unsafe layers.forward(batch, dense)
+        }
+    }
+
+    /// Completes the traces, at the weights `scale` times `table`. Returns false if a derivative is not finite.
+    package func pass(_ table: ParameterPointer, scale: Float = 1, _ dense: ParameterPointer) -> Bool {
+        var isFinite = true
+        unsafe forEachBatch { first, batch in
+            unsafe layers.forwardTable(table, scale: scale, nonzeros + first, batch, dense)
+            if unsafe !layers.pass(batch, labels: labels + first, dense) { isFinite = false }
+        }
+        return isFinite
+    }
+
+    /// Adds `scale` times the sum of the rows' gradients to the dense part.
+    package func addGradient(scale: Float, toDensePart dense: ParameterPointer) {
+        unsafe forEachBatch { unsafe layers.addGradient($1, scale: scale, to: dense) }
+    }
+
+    /// Adds `scale` times the gradients of some rows to the table.
+    package func addGradient(of range: Range<Int>, scale: Float, toTable table: ParameterPointer) {
+        unsafe layers.addTableGradient(
+            trace(range.lowerBound), nonzeros + range.lowerBound, rows: range.count, scale: scale, to: table)
+    }
+
+    @inline(__always) private func forEachBatch(_ body: (_ first: Int, DenseLayers.Batch) -> Void) {
+        for first in unsafe stride(from: 0, to: rows, by: Self.usualRows) {
+            let count = unsafe min(Self.usualRows, rows &- first)
+            // To transpose the weights does not pay for one or two rows.
+            unsafe body(first, layers.batch(trace(first), rows: count, scratch: count > 2 ? scratch : nil))
+        }
+    }
+}

@@ -1,0 +1,55 @@
+// Multiplies sparse rows with the table that is the first layer of a network, and updates this table. Every worker
+// thread runs this code.
+
+/// A sparse row. `later` has as many features as the row. Their weights are prefetched, so any values will do.
+@usableFromInline package typealias Nonzeros = (
+    features: UnsafePointer<UInt32>, values: UnsafePointer<Float>, count: Int, later: UnsafePointer<UInt32>
+)
+
+extension LayerKernels {
+    /// sums = max(`floor`, `scale` rows table + biases). The stride of the table is its width.
+    @inline(__always) package static func forwardTable(
+        _ table: Matrix, scale: Float, biases: UnsafePointer<Float>, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int,
+        floor: Float, into sums: Matrix
+    ) {
+        @inline(__always) func multiply(_ strip: Strip) {
+            let start = unsafe scale == 1 ? strip.load(biases) : strip.load(biases).times(1 / scale)
+            for i in 0..<rows {
+                let own = unsafe nonzeros[i]
+                var (sum, other) = (start, StripRow())
+                var k = 0
+                @inline(__always) func add(to sum: inout StripRow) {
+                    unsafe strip.prefetch(row(Int(own.later[k]), of: table))
+                    sum = unsafe sum.adding(own.values[k], times: strip.load(row(Int(own.features[k]), of: table)))
+                    k &+= 1
+                }
+                // A single vector has two partial sums, so that an addition need not wait for the one before it.
+                while unsafe strip.vectors == 1 && k &+ 2 <= own.count {
+                    add(to: &sum)
+                    add(to: &other)
+                }
+                while unsafe k < own.count { add(to: &sum) }
+                if strip.vectors == 1 { sum = sum.adding(other) }
+                if _slowPath(scale != 1) { sum = sum.times(scale) }
+                unsafe strip.store(sum.atLeast(floor), row(i, of: sums))
+            }
+        }
+        unsafe Strip.forEach(of: table.stride, multiply)
+    }
+
+    /// table += `scale` rows^T derivatives, one row after the other.
+    @inline(__always) package static func addTableGradient(
+        _ derivatives: Matrix, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int, scale: Float, to table: Matrix
+    ) {
+        @inline(__always) func add(_ strip: Strip) {
+            for i in 0..<rows {
+                let own = unsafe nonzeros[i]
+                let steps = unsafe strip.load(row(i, of: derivatives)).times(scale)
+                for k in unsafe Range(uncheckedBounds: (0, own.count)) {
+                    unsafe strip.add(own.values[k], times: steps, to: row(Int(own.features[k]), of: table))
+                }
+            }
+        }
+        unsafe Strip.forEach(of: table.stride, add)
+    }
+}
