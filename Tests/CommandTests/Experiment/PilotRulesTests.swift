@@ -60,7 +60,8 @@ import Testing
     {
         try writeIDs(rows: 400) { id, _ in Self.uniform(id, 0) < 0.5 }
         func trials(_ options: String) throws -> [[String: Any]] {
-            try workspace.runs("train rows --workers 1 --tune step-size:by=held-out" + options)[0]["tuning.trials"]
+            try workspace.runs("train rows --workers 1 --epochs 5 --tune step-size:by=held-out" + options)[0][
+                "tuning.trials"]
                 ?? []
         }
         #expect(try Set(trials("").map { $0["schedule"] as? String }) == ["auto*0.3^epoch"])
