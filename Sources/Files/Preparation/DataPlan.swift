@@ -37,6 +37,8 @@ public struct DataPlan: Sendable {
 
     public var loss: ModelLoss?
     public var hidden: [Int]?
+    /// Rules out hidden layers, which a staleness study of the bundled flights has by default.
+    public var isLinear = false
     public var activation: Activation?
     public var l2: Double?
     public var intercept: Bool?
@@ -74,6 +76,7 @@ public struct DataPlan: Sendable {
         if positive != nil, let loss, loss == .squared || loss == .softmax {
             throw InputError(at: .positive, "cannot be combined with \(Setting.objective) \(loss)")
         }
+        if hidden != nil && isLinear { throw InputError(at: .hidden, "cannot be combined with isLinear") }
         if hidden != nil, loss == .hinge {
             throw InputError(at: .hidden, "cannot be combined with \(Setting.objective) hinge")
         }
@@ -92,6 +95,9 @@ public struct DataPlan: Sendable {
     /// The widths of the hidden layers, and their activation function. Both default to the values in `network`.
     func layers(like network: MultilayerPerceptron?) throws(InputError) -> (hidden: [Int], activation: Activation) {
         let widths = hidden ?? network?.hidden ?? []
+        if isLinear && !widths.isEmpty {
+            throw InputError(at: .hidden, found: "none", expected: "the hidden layers of the saved model")
+        }
         if activation != nil, widths.isEmpty { throw InputError(at: .activation, "needs \(Setting.hidden)") }
         return (widths, activation ?? network?.activation ?? .relu)
     }

@@ -11,7 +11,7 @@ public final class ModelSection: OptionSection {
         OptionTraits(soughtAs: ["loss"]), example: "squared")
 
     public let hidden = text(
-        .hidden, "widths", "Widths of the hidden layers, such as 256,128.", .problems.union([.survey]),
+        .hidden, "widths", "Widths of the hidden layers, such as 256,128, or none.", .problems.union([.survey]),
         OptionTraits(soughtAs: ["layers", "hidden-layers"]), example: "4")
 
     public let activation = choice(

@@ -35,6 +35,9 @@ package struct ExperimentPlan {
         if requests.contains(where: \.hasUntimedCodec) {
             for index in requests.indices { requests[index].comparesUntimedCodec = true }
         }
+        if requests.allSatisfy(\.asksForExample) {
+            for index in requests.indices { requests[index].studyExample() }
+        }
         // All variants must train on the same features, and be judged by the same rows.
         if try requests.allSatisfy({ try $0.mayScaleFeatures() }) {
             for index in requests.indices { requests[index].data.scalesAsNeeded = true }

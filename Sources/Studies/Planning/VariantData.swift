@@ -226,6 +226,7 @@ package struct VariantData {
     /// The batch size that replaces a default of 1 in a study of a neural network. Single rows take up to ten times as
     /// long, and each would write all dense layers of a shared model.
     private var batchSizeOfStudy: Int? {
+        if request.isExample && request.batchSize == nil { return ExampleStudy.batchSize }
         let isNetwork = rows.networkRecord?.hidden.isEmpty == false || rows.problem is SparseNetworkProblem
         let isOpen = request.batchSize == nil && request.stepSizeChoice == nil
         return isNetwork && isOpen && request.algorithms.purpose == .staleness ? 32 : nil
@@ -255,6 +256,10 @@ package struct VariantData {
             let defaults =
                 automatic ?? AutomaticDefaults(rows.problem, rows: rowsOfAllProcesses, hasGlobalBatch: hasMinibatches)
             return defaults.epochs(usual: usual)
+        }
+        if request.isExample {
+            let workers = min(largestWorkerCount ?? 1, cores)
+            return ExampleStudy.epochs(rows: rows.rowCount, workers: workers, batchSize: batchSize)
         }
         return largestWorkerCount.map {
             rows.problem.epochsForStaleness(workers: min($0, cores), batchSize: batchSize, usual: usual)

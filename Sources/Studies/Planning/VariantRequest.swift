@@ -47,6 +47,8 @@ package struct VariantRequest {
     package var repeats: Int?
     /// Whether a staleness study measures only tau and the speeds.
     package var isQuick = false
+    /// Whether the model is that of `ExampleStudy`.
+    var isExample = false
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
     package var now: BudgetClock = realClock
     package var freeBytes: () -> Int? = { availableMemoryBytes() }

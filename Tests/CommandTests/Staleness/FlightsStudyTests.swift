@@ -18,6 +18,16 @@ import Testing
         #expect(outcome.output.contains("26,315 held out at random") == isHeldOut, "\(outcome.output)")
     }
 
+    @Test(arguments: [
+        ("", "16,256", 128), ("--batch-size 8", "16,256", 8), ("--step-size 0.1", "16,256", 128),
+        ("--hidden none", "", 1),
+        ("--l2 0.01", "", 1),
+    ]) func `the default model is a network`(options: String, hidden: String, batchSize: Int) throws {
+        _ = try workspace.relaxed("\(study) \(options)")
+        let run = try StoredRun.all(in: workspace.text("record"))[0]
+        #expect(run["identity.hidden", as: String.self] ?? "" == hidden && run["settings.batchSize"] == batchSize)
+    }
+
     @Test func `all seeds hold out the same rows, and a network takes minibatches`() throws {
         let runs = try [1, 2].map { seed in
             _ = try workspace.relaxed("\(study) --hidden 2 --seed \(seed)")

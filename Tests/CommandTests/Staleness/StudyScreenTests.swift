@@ -75,6 +75,7 @@ import Testing
                 "\(sharing) Hogwild with private copies is slower than one worker: 2 workers take 2.00 times as long."
             ),
             (race(speedUp: 1.03, noise: 1.01), "\(sharing) \(copies) take as long as one worker, within 10 percent."),
+            (race(speedUp: 1.04, noise: 1.05), "\(sharing) \(copies) take as long as one worker, within 20 percent."),
             (
                 race(speedUp: 1.2, noise: 1.3),
                 "\(undecided) speed varied too much between its timings. To decide it, repeat the study on an idle machine."
@@ -138,7 +139,7 @@ import Testing
             runs[index].train.name = "/data/flights-late.train.libsvm.gz"
             runs[index].identity?[.hidden] = hidden
         }
-        #expect(answer(runs).contains("--hidden 16,32 --epochs 1") == points)
+        #expect(answer(runs).contains("leave out --hidden none") == points)
     }
 
     @Test(arguments: [

@@ -53,7 +53,7 @@ import Testing
         let outcome = try workspace.relaxed("survey --workers 2 --budget 1ms")
         #expect(outcome.output.contains(". For a small neural network"), "\(outcome.output)\(outcome.errors)")
         let runs = try #require(try record("survey.json")["networkRuns"] as? [[String: Any]]).map(StoredRun.init)
-        #expect(runs.count == 4 && runs.allSatisfy { $0.text("identity.hidden") == "16,32" })
+        #expect(runs.count == 4 && runs.allSatisfy { $0.text("identity.hidden") == "16,256" })
         #expect(try workspace.text("survey.html").contains("What the workers gain, for the neural network"))
     }
 

@@ -39,7 +39,8 @@ extension DataPlan {
         activation = try Self.choice(given.activation, .activation)
         positive = given.positive?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         partition = try given.partition.map { text throws(InputError) in try PartitionRule(parsing: text) }
-        hidden = try given.hidden.map { text throws(InputError) in try Self.widths(text) }
+        isLinear = given.hidden == "none"
+        hidden = isLinear ? nil : try given.hidden.map { text throws(InputError) in try Self.widths(text) }
         holdOut = try given.holdOut.map { text throws(InputError) in
             if text.last == "%" {
                 if let percent = Double(text.dropLast()), percent > 0, percent < 100 { return .share(percent / 100) }
@@ -79,7 +80,7 @@ extension DataPlan {
             if let width = Int(part), width >= 1 { return width }
             throw InputError(
                 at: "\(Options.model.hidden)", found: "\"\(text)\"",
-                expected: "widths separated by commas, such as 256,128")
+                expected: "widths separated by commas, such as 256,128, or none")
         }
     }
 

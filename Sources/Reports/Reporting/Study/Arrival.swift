@@ -6,8 +6,6 @@ import Platform
 
 /// A ratio that is a product of independent measurements. Unlike a `MeanRatio`, it is not the mean of one sample.
 struct MeasuredRatio {
-    /// A ratio whose interval stays within this factor of 1 is reported as a tie.
-    private static let nearOne = 1.1
     /// Speeds on a real machine differ by this factor from one minute to the next.
     private static let leastDifference = 1.05
 
@@ -47,8 +45,14 @@ struct MeasuredRatio {
     /// The factor between the ends of that interval.
     var uncertainty: Double { exp(2 * errors[1]) }
 
-    /// Whether the whole interval lies within 10 percent of 1.
-    var isNearOne: Bool { abs(log(value)) + errors[1] < log(Self.nearOne) }
+    /// The percent by which the ends of the interval differ from 1 at most: 10, 15, 20 and so on.
+    var boundInPercent: Int {
+        let steps = (20 * (exp(abs(log(value)) + errors[1]) - 1)).rounded(.up)
+        return 5 * Int(steps < 1e6 ? max(2, steps) : 1e6)
+    }
+
+    /// Whether that bound is the answer: it is 10 percent, or up to 20 for a ratio that is within 5 percent of 1.
+    var isNearOne: Bool { boundInPercent <= (abs(log(value)) <= log(Self.leastDifference) ? 20 : 10) }
 
     /// Whether the ratio differs from 1 by over 5 percent, and its interval excludes 1. A lead needs the 99% interval,
     /// because a study compares many lines with its baseline, and reports the best.

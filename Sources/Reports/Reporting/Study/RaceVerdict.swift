@@ -179,7 +179,7 @@ struct RaceVerdict {
         let inPlace = Standing.all(of: lines).filter(\.line.writesInPlace)
         guard isLinearFlights, inPlace.first?.outcome == .later else { return nil }
         return "This linear model is the worst case for sharing: its updates are tiny, and write the same weights. "
-            + "To see workers pay, study a small neural network: \(Setting.hidden) 16,32 \(Setting.epochs) 1"
+            + "To see workers pay, study the default network: leave out \(Setting.hidden) none."
     }
 }
 

@@ -59,7 +59,7 @@ struct Standing {
     var text: String {
         switch outcome {
         case .sooner: "\(workers) reach the target \(times) sooner than one worker."
-        case .level: "\(workers) take as long as one worker, within 10 percent."
+        case .level: "\(workers) take as long as one worker, within \(sooner.boundInPercent) percent."
         case .later: "\(workers) take \(times) as long as one worker."
         case .undecided:
             "It is undecided whether \(workers) arrive sooner than one, because \(doubt.why). \(doubt.remedy)."

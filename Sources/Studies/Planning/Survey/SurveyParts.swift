@@ -51,7 +51,7 @@ struct SurveyParts {
     /// Training comes first, so that unusable data are refused at once.
     var all: [Part] {
         // A survey of the user's own data or model is about these alone.
-        let isOfExample = request.data.path == nil && request.data.hidden == nil
+        let isOfExample = request.data.path == nil && request.data.hidden == nil && !request.data.isLinear
         let ofNetwork =
             isOfExample ? [Part(name: "network", share: 0.4) { seconds, _ in network(within: seconds) }] : []
         return [Part(name: "training", share: 0.55, rounds: isShort ? 1 : 5, readsData: true, job: training)]
@@ -81,6 +81,7 @@ struct SurveyParts {
         let limit = rounded(seconds / Double(6 * counts.count + 24))
         var study = StalenessRequest(request.data)
         study.data.seed = UInt64(round + 1)
+        study.data.isLinear = study.data.hidden == nil
         study.algorithms = try SurveyFacts.algorithms.map { try Algorithm(parsing: $0) }
         study.includesDefaultTraining = true
         study.workers = counts
@@ -90,6 +91,7 @@ struct SurveyParts {
         study.now = request.now
 
         var options = request.dataOptions
+        if study.data.isLinear && study.data.path == nil { options[Setting.hidden.name] = "none" }
         options[Setting.algorithm.name] = SurveyFacts.algorithms.joined(separator: ",")
         options[Setting.workers.name] = counts.map { "\($0)" }.joined(separator: ",")
         options[Setting.seed.name] = "\(round + 1)"
@@ -109,14 +111,12 @@ struct SurveyParts {
         let budget = rounded(seconds, atLeast: 1e-3)
         let counts = WorkerCount.doubling(upTo: workers)
         var study = StalenessRequest(DataPlan(path: nil))
-        study.data.hidden = [16, 32]
         study.workers = counts
         study.budgetSeconds = budget.seconds
         study.isQuick = seconds < Self.leastSecondsOfNetwork
-        study.epochs = study.isQuick ? nil : 1
         study.now = request.now
         let words =
-            ["staleness", "--hidden", "16,32"] + (study.isQuick ? ["--quick"] : ["--epochs", "1"])
+            ["staleness"] + (study.isQuick ? ["--quick"] : [])
             + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--budget", budget.text + "s"]
         return Job(words: words) { [study] stop, _ in
             let record: JSONObject = ["networkRuns": try study.run(stop: stop).file.runs]
