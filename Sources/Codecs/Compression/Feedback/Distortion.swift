@@ -2,7 +2,6 @@
 
 internal import Kernels
 package import Platform
-internal import Synchronization
 
 /// A codec's error on vectors of standard normal elements. The seed is fixed, so the result depends only on the codec
 /// and the length.
@@ -83,7 +82,7 @@ package struct Distortion: Sendable {
 
     /// The results of one configuration by length. Thousands of ranks may ask for the same one.
     final class Cache: Sendable {
-        fileprivate let byCount = Mutex<[Int: Distortion]>([:])
+        fileprivate let byCount = Locked<[Int: Distortion]>([:])
     }
 }
 
