@@ -57,7 +57,7 @@ struct LogTable {
         }
     }
 
-    /// Throws unless the memory has room for so many bytes for each line, and for each further field in it.
+    /// Throws unless the memory has room for `bytesPerLine` per line, and `bytesPerField` per field after its first.
     func requireMemory(bytesPerLine: Int, bytesPerField: Int = 0) throws(InputError) {
         let fields = bytesPerField == 0 ? 0 : text.count { $0 == separator }
         try TextLines.requireMemory(bytesPerLine * TextLines.lineCount(of: text) + bytesPerField * fields, toRead: name)

@@ -54,7 +54,7 @@ struct OwnModelRule: PilotRule {
         return lengths.compactMap(\.self).max { ($0.trials, $0.rows) < ($1.trials, $1.rows) }
     }
 
-    /// The checked trial that trains on about so many rows; nil if the algorithm cannot make it.
+    /// Prepares a trial that trains on about `rows` rows. Returns nil if the algorithm cannot run it.
     private static func trial(of setup: PilotSetup, rows: Double) -> PreparedRun? {
         var request = setup.request
         let epochs = rows / Double(request.problem.rowCount)

@@ -25,7 +25,7 @@ struct PilotBudget {
         freeRows = Self.freeSeconds / trial.nominalSecondsPerRow
     }
 
-    /// The rows for each of so many trials on a sample. Together they take a third of the time of the training, which
+    /// The number of rows that each trial may train on. All `trials` together take a third of the training's time, which
     /// leaves a margin for the errors of the estimates.
     func rows(ofEach trials: Int) -> Double { max(freeRows, rowsOfRun / 3) / Double(trials) }
 }

@@ -32,7 +32,7 @@ struct PilotSetup {
         return setup
     }
 
-    /// Shortens the trials until so many of them fit into the budget: first to fewer epochs, then to a smaller sample.
+    /// Shortens the trials until all of them fit into the budget: first to fewer epochs, then to a smaller sample.
     /// Returns the share of the rows to sample, at most `wanted`; nil if the trials would be too short to judge.
     mutating func fit(share wanted: Double, trials: Int) -> Double? {
         let rows = Double(request.problem.rowCount)
