@@ -126,7 +126,7 @@ struct WrittenNumber {
     mutating func takeCurrency() -> WrittenNumber.Unit? {
         let before = unsafe text
         // Most fields have no currency.
-        guard let first = unsafe text.first, first >= 0xC2 || "$USEGCJANDPIBRKkz".utf8.contains(first) else {
+        guard let first = unsafe text.first, unsafe first >= 0xC2 || Self.currencyInitials[Int(first)] else {
             return nil
         }
         let isOne =
@@ -138,6 +138,8 @@ struct WrittenNumber {
         let mark = unsafe before[..<text.startIndex]
         return .currency(unsafe mark.reduce(0) { $0 << 8 | UInt64($1) })
     }
+
+    private static let currencyInitials = (0...UInt8.max).map("$USEGCJANDPIBRKkz".utf8.contains)
 
     /// Consumes a digit, which may be a full-width Unicode digit.
     private mutating func takeDigit() -> UInt8? {

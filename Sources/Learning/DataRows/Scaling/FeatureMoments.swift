@@ -45,10 +45,9 @@ package struct FeatureMoments {
                 }
                 unsafe own[Int(places[feature]) - 1].add(Double(value))
             }
-            own.sort { $0.feature < $1.feature }
-            return own
+            return unsafe tile.features.compactMap { unsafe places[$0] == 0 ? nil : own[Int(places[$0]) - 1] }
         }
-        if tiles.bands == 1 { return Array(found.joined()) }
+        if tiles.bands == 1 { return Blocks.concatenated(found) }
         var joined = [FeatureMoments?](repeating: nil, count: features)
         for later in found.joined() {
             joined[Int(later.feature)] = joined[Int(later.feature)]?.joined(with: later) ?? later
