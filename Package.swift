@@ -231,7 +231,8 @@ let package = Package(
             name: "DataTools", dependencies: ["Preparation", "Datasets", "Kernels", "Platform", "Reporting"],
             swiftSettings: strict),
         .target(
-            name: "Prediction", dependencies: ["Objectives", "Datasets", "Kernels", "Platform", "Reporting"],
+            name: "Prediction",
+            dependencies: ["Preparation", "Objectives", "Datasets", "Kernels", "Platform", "Reporting"],
             swiftSettings: strict),
         .target(
             name: "Planning",
@@ -252,7 +253,10 @@ let package = Package(
         // Not `hot`: it checks the processor. `Scripts/link-library` makes the shared library.
         .target(
             name: "CInterface",
-            dependencies: ["CRelaxed", "Command", "Training", "Compression", "MPILink", "Messaging", "Platform"],
+            dependencies: [
+                "CRelaxed", "Command", "Prediction", "Datasets", "Training", "Compression", "MPILink", "Messaging",
+                "Platform",
+            ],
             swiftSettings: strict),
         .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
         .target(

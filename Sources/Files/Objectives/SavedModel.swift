@@ -24,7 +24,11 @@ public enum SavedModel: Sendable {
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
     public init(contentsOf path: String) throws(InputError) {
         let file = try TextFile(path, expected: "a model in LIBLINEAR's or the safetensors format")
-        var bytes = try file.contents { Self.isDense($0) || Self.isText($0) }
+        try self.init(parsing: file.contents { Self.isDense($0) || Self.isText($0) }, path: path)
+    }
+
+    /// Parses the bytes of a model's file, which a zero byte must follow.
+    package init(parsing bytes: consuming [UInt8], path: String) throws(InputError) {
         let name = path == "-" ? "standard input" : path
         if Self.isDense(bytes) {
             let file = try SafeTensors(parsing: bytes.dropLast(), name: name)

@@ -5,7 +5,7 @@ package import Objectives
 internal import Platform
 
 extension SavedModel {
-    private static let sampledNonzeros = 10_000
+    package static let sampledNonzeros = 10_000
 
     /// A note if the features of `rows` do not seem to be the model's. A file without a feature 0 does not show where its
     /// numbers start, and hashed words rarely have that feature.
@@ -34,8 +34,9 @@ extension SavedModel {
             Double(features.count { !known.contains($0 + shift) || weights[($0 + shift) * stride] == 0 })
         }
         let given = untrained(shift: 0)
+        guard 2 * given > Double(features.count) else { return false }
         let moved = min(untrained(shift: -1), untrained(shift: 1))
         // The difference must exceed three standard deviations of the two counts.
-        return 2 * given > Double(features.count) && given - moved > max(0.2 * given, 3 * (given + moved).squareRoot())
+        return given - moved > max(0.2 * given, 3 * (given + moved).squareRoot())
     }
 }

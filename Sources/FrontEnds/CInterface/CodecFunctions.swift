@@ -100,7 +100,7 @@ public func residualOfCodec(_ handle: UInt64, _ residual: UnsafeMutablePointer<F
 @_cdecl("relaxed_codec_reset")
 public func resetCodec(_ handle: UInt64) -> Int32 { OpenCodec.with(handle) { $0.reset() } }
 
-private func extents(_ shape: UnsafePointer<Int64>?, _ dimensions: Int32) throws(InputError) -> [Int] {
+func extents(_ shape: UnsafePointer<Int64>?, _ dimensions: Int32) throws(InputError) -> [Int] {
     let count = try checked(dimensions, in: 0...RELAXED_MAX_DIMENSIONS, "dimensions")
     return unsafe Array(try buffer(shape, count: count, "shape")).map { Int($0) }
 }

@@ -78,7 +78,7 @@ public final class ToolSection: OptionSection {
 
     // For `relaxed predict` and `relaxed data info`.
     public let write = choice(
-        "write", "what", ["labels", "scores", "probabilities"],
+        .write, "what", ["labels", "scores", "probabilities"],
         "Output per row in --out: labels (default), scores or probabilities. Multiclass models write "
             + "one score per class, in label order.", [.predict])
     public let top = count(

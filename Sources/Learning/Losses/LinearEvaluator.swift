@@ -132,8 +132,9 @@ public final class LinearEvaluator {
             for part in parts {
                 let range = ranges[part]
                 if let model {
-                    unsafe score(
-                        rows, range, model: model, features: features, hasIntercept: hasIntercept, into: scores.pointer)
+                    unsafe linearScores(
+                        rows, range, weights: model.pointer, features: features,
+                        intercept: hasIntercept ? model[features] : 0, into: scores.pointer)
                 } else {
                     unsafe (scores.pointer + range.lowerBound).update(repeating: 0, count: range.count)
                 }
@@ -226,13 +227,12 @@ public final class LinearEvaluator {
     package init(_ pointer: UnsafeMutablePointer<Pointee>) { unsafe self.pointer = pointer }
 }
 
-private func score(
-    _ rows: CSRRows, _ range: Range<Int>, model: SharedParameters, features: Int, hasIntercept: Bool,
+/// Writes the score of row r of `range` to `scores[r]`. Features that the weights lack count as 0.
+package func linearScores(
+    _ rows: CSRRows, _ range: Range<Int>, weights: ParameterPointer, features: Int, intercept: Float,
     into scores: UnsafeMutablePointer<Float>
 ) {
-    let intercept = hasIntercept ? Double(model[features]) : 0
-    let weights = unsafe model.pointer
-    let prefetches = CoreCache.isExceeded(byParameters: model.count)
+    let prefetches = CoreCache.isExceeded(byParameters: features)
     for row in range {
         if prefetches, row + weightPrefetchRows < range.upperBound {
             let later = unsafe rows.rowOffsets + row + weightPrefetchRows
@@ -240,10 +240,9 @@ private func score(
         }
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row + 1] - start
-        unsafe scores[row] = Float(
-            intercept
-                + sparseDotInDouble(
-                    weights, dimension: features, rows.indices + start, rows.values + start, count))
+        let sum = unsafe sparseDotInDouble(
+            weights, dimension: features, rows.indices + start, rows.values + start, count)
+        unsafe scores[row] = Float(Double(intercept) + sum)
     }
 }
 

@@ -173,6 +173,27 @@ class CAnswer(ctypes.Structure):
     )
 
 
+class CArray(ctypes.Structure):
+    _fields_ = (
+        ("name", c_char_p),
+        ("type", c_char_p),
+        ("data", c_void_p),
+        ("shape", POINTER(c_int64)),
+        ("dimensions", c_int32),
+        ("is_column_major", c_int32),
+    )
+
+
+class CPredictions(ctypes.Structure):
+    _fields_ = (
+        ("handle", c_uint64),
+        ("rows", c_int64),
+        ("columns", c_int64),
+        ("has_classes", c_int32),
+        ("note_count", c_int32),
+    )
+
+
 _HANDLE = c_uint64
 _STRINGS = POINTER(c_char_p)
 _TEXT = (c_char_p, c_size_t, POINTER(c_size_t))
@@ -191,6 +212,14 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "run_record": (_HANDLE, c_int64, *_TEXT),
     "run_describe": (_HANDLE, c_int64, POINTER(CRunFacts)),
     "run_parameters": (_HANDLE, c_int64, c_void_p, c_int64),
+    "lend": (c_char_p, POINTER(CArray), c_int),
+    "take_back": (c_char_p,),
+    "model_open": (c_char_p, c_size_t, POINTER(_HANDLE)),
+    "model_close": (_HANDLE,),
+    "predict": (_HANDLE, c_char_p, c_int, c_int, _STRINGS, POINTER(CPredictions)),
+    "predictions_copy": (_HANDLE, c_void_p, c_int64),
+    "predictions_notes": (_HANDLE, *_TEXT),
+    "predictions_close": (_HANDLE,),
     "next_request": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
     "reply_gradient": (_HANDLE, c_uint64),
     "list_gradient": (_HANDLE, c_uint64, c_void_p, c_int64),

@@ -276,8 +276,9 @@ def _data_files(
             raise ValueError("test: give the test rows to the Problem or TorchProblem")
         yield "", {}, []
         return
-    with tempfile.TemporaryDirectory(prefix="relaxed-") as name:
-        path, files = paths_for_training(data, given, Path(name))
+    with contextlib.ExitStack() as stack:
+        name = stack.enter_context(tempfile.TemporaryDirectory(prefix="relaxed-"))
+        path, files = paths_for_training(data, given, Path(name), stack)
         yield name + os.sep, files, [] if path is None else ["--", path]
 
 

@@ -5,12 +5,13 @@ package import Platform
 package import Training
 
 extension Topology {
-    /// How many threads read these files: one for each MiB of text. Streams count as large.
-    package func threads(reading paths: [String?]) -> Int {
+    /// How many threads read these files: one for each MiB of text. Streams count as large. `inMemory` gives the
+    /// size of the data that are not in a file.
+    package func threads(reading paths: [String?], inMemory: (String) -> Int? = { _ in nil }) -> Int {
         let bytes = paths.compactMap(\.self).map { path -> Double in
             var file = stat()
             guard path != "-" else { return 0x1p24 }
-            guard unsafe stat(path, &file) == 0 else { return 0 }
+            guard unsafe stat(path, &file) == 0 else { return Double(inMemory(path) ?? 0) }
             guard file.st_mode & S_IFMT == S_IFREG else { return 0x1p24 }
             let isCompressed = [".gz", ".bz2", ".xz", ".zst", ".zip", ".npz"].contains(where: path.hasSuffix)
             return Double(file.st_size) * (isCompressed ? 6 : 1)

@@ -38,6 +38,8 @@ extension VariantData {
 extension DataPlan {
     /// The number of threads worth using to read these data.
     package func readers(on machine: Topology) -> Int {
-        machine.threads(reading: path == nil ? [try? BundledData.flightsLateTrain()] : inputs)
+        machine.threads(reading: path == nil ? [try? BundledData.flightsLateTrain()] : inputs) {
+            LentArrays.at($0)?.byteCount
+        }
     }
 }

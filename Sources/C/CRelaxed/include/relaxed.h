@@ -1,7 +1,7 @@
 // The C interface of RelaxedSGD, for C and C++. Any thread may call any function.
 //
-// Every function that returns `int` returns a `relaxed_result`, except `relaxed_command`. Texts are UTF-8. The library keeps
-// no pointer of the caller after a call has returned, and never calls the caller's code.
+// Every function that returns `int` returns a `relaxed_result`, except `relaxed_command`. Texts are UTF-8. Apart from
+// `relaxed_lend`, the library keeps no pointer of the caller after a call has returned. It never calls the caller's code.
 //
 // After a fork, the handles of the parent are invalid in the child. The child can make new ones, unless a job or a call
 // was in progress during the fork. In that case every function returns RELAXED_UNAVAILABLE.
@@ -165,6 +165,59 @@ int relaxed_run_describe(relaxed_job job, int64_t run, relaxed_run_facts *facts)
 
 /// Copies the parameters of the model that the run has kept. `count` must be its `parameter_count`.
 int relaxed_run_parameters(relaxed_job job, int64_t run, float *parameters, int64_t count);
+
+// MARK: Arrays and predictions
+
+/// An array without gaps.
+typedef struct relaxed_array {
+    /// Dense rows are the array "x". Compressed sparse rows are "data", "indices", "indptr" and "shape", as in SciPy.
+    /// Labels are "y". Those of sparse rows count only next to the array "relaxed-labels", which has the bytes of a JSON
+    /// object such as {"type": "int64"}.
+    const char *name;
+    /// NumPy's code of a type of number, such as "<f4" or "<i8".
+    const char *type;
+    const void *data;
+    const int64_t *shape;
+    int32_t dimensions;
+    int32_t is_column_major;
+} relaxed_array;
+
+/// Lets `path` stand for these arrays wherever the library reads a data file, as DATA and in --test. It hides a file of
+/// that name. Keep `data` unchanged until `relaxed_take_back`, and call that only when nothing reads the path any more.
+int relaxed_lend(const char *path, const relaxed_array *arrays, int count);
+int relaxed_take_back(const char *path);
+
+/// A handle of a model that stays loaded. Several threads may predict with it at once.
+typedef uint64_t relaxed_model;
+
+/// Loads a model from the bytes of its file.
+int relaxed_model_open(const void *bytes, size_t length, relaxed_model *model);
+int relaxed_model_close(relaxed_model model);
+
+/// The values of --write.
+enum relaxed_form { RELAXED_AS_LABELS = 0, RELAXED_AS_SCORES = 1, RELAXED_AS_PROBABILITIES = 2 };
+
+typedef struct relaxed_predictions {
+    /// For the three functions below.
+    uint64_t handle;
+    int64_t rows;
+    int64_t columns;
+    /// Whether each value is the index of a class as int64_t, in the order of the scores. The only score of a binary model
+    /// is that of class 1. Otherwise the values are doubles.
+    int32_t has_classes;
+    int32_t note_count;
+} relaxed_predictions;
+
+/// Predicts each row at `path`, on the calling thread and on spare cores. `form` is a `relaxed_form`. `words` are options
+/// of `relaxed predict` for reading the rows.
+int relaxed_predict(relaxed_model model, const char *path, int form, int count, const char *const *words,
+                    relaxed_predictions *predictions);
+
+/// Copies the values, row after row. `count` must be rows times columns.
+int relaxed_predictions_copy(uint64_t handle, void *values, int64_t count);
+/// Copies the notes, a line each, in the same way as `relaxed_describe`.
+int relaxed_predictions_notes(uint64_t handle, char *text, size_t capacity, size_t *length);
+int relaxed_predictions_close(uint64_t handle);
 
 // MARK: Requests
 

@@ -36,7 +36,16 @@ package struct TextFile: ~Copyable {
         self.expected = expected
     }
 
-    deinit { close(descriptor) }
+    /// No file, but only the name of data that are in memory.
+    init(standingFor name: String) {
+        self.name = name
+        descriptor = -1
+        status = stat()
+        isStandardInput = false
+        expected = ""
+    }
+
+    deinit { if descriptor >= 0 { close(descriptor) } }
 
     /// The size and the modification time of the file when it was opened.
     var stamp: SourceStamp { SourceStamp(status) }

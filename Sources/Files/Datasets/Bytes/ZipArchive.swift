@@ -48,14 +48,6 @@ internal import Platform
         head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6])
     }
 
-    /// The names of the NumPy arrays in the zip file, without `.npy`.
-    func arrayNames() throws(InputError) -> [String] {
-        let archive = try ZipArchive(self)
-        var names: [String] = []
-        while let name = try archive.nextArray() { names.append(name) }
-        return names
-    }
-
     /// Returns the only file in the zip file, with its name. Returns nil if the zip file holds NumPy arrays.
     ///
     /// Throws if there are several files, or if the zip file is a spreadsheet.

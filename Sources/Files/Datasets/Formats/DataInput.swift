@@ -3,7 +3,7 @@
 
 public import Platform
 
-/// An open file or standard input, decompressed and with its format recognised. It can be read only once.
+/// An open file, standard input or lent arrays, decompressed and with its format recognised. It can be read only once.
 public final class DataInput {
     /// The path as the user gave it; `-` for standard input.
     public let path: String
@@ -15,8 +15,8 @@ public final class DataInput {
     let decoder: HeadDecoder
     /// Whether the data come unchanged from a regular file, which can be memory-mapped instead of using `decoder`.
     let canBeMapped: Bool
-    /// The zip file, if the data are the arrays in it.
-    let zip: ZipFile?
+    /// The arrays of an NPZ file or of a program; nil for other data.
+    let arrays: (any NamedArrays)?
     /// Whether the data are the arrays of a sparse matrix. The rows are then like those of LIBSVM text, with labels in
     /// a file of their own unless the matrix has `declaredLabels`.
     public let isSparseMatrix: Bool
@@ -51,6 +51,17 @@ public final class DataInput {
     {
         self.path = path
         isFormatGiven = format != nil
+        if let lent = LentArrays.at(path) {
+            file = TextFile(standingFor: path)
+            decoder = HeadDecoder()
+            canBeMapped = false
+            arrays = lent
+            isSparseMatrix = SparseMatrix.isMatrix(try lent.arrayNames())
+            declaredLabels = try DeclaredLabels.read(lent)
+            recognisedFormat = isSparseMatrix ? .libsvm : .npz
+            self.format = declaredLabels == nil ? format ?? recognisedFormat : recognisedFormat
+            return
+        }
         file = try TextFile(path, expected: "a data file")
         let (decoder, canBeMapped) = try file.decoder()
         var head = try HeadDecoder(decoder, byteCount: Self.headBytes)
@@ -69,12 +80,11 @@ public final class DataInput {
                 isConverted = true
             } else {
                 zip = file
-                isSparseMatrix = SparseArchive.isMatrix(try file.arrayNames())
+                isSparseMatrix = SparseMatrix.isMatrix(try file.arrayNames())
             }
         }
-        self.zip = zip
-        let declaredLabels = try zip.flatMap(DeclaredLabels.read)
-        self.declaredLabels = declaredLabels
+        arrays = zip
+        declaredLabels = nil
         self.isSparseMatrix = isSparseMatrix
         let isArray = DataFormat.ofArray(head: head.head) != nil
         // A byte order mark of UTF-8 and the first line of a data frame from Python both state the encoding.
@@ -91,10 +101,7 @@ public final class DataInput {
         self.canBeMapped = canBeMapped && !isConverted
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
         if !isArray { try Self.requireText(head.head, name: file.name) }
-        if declaredLabels != nil {
-            recognisedFormat = isSparseMatrix ? .libsvm : .npz
-            self.format = recognisedFormat
-        } else if isSparseMatrix || format != nil && earlier == nil {
+        if isSparseMatrix || format != nil && earlier == nil {
             let known = format ?? .libsvm
             recognisedFormat = known
             self.format = known
@@ -181,8 +188,14 @@ public final class DataInput {
 @safe final class HeadDecoder: Decoder {
     /// The first bytes, at most `byteCount`.
     let head: [UInt8]
-    private let decoder: any Decoder
+    private let decoder: (any Decoder)?
     private var given = 0
+
+    /// A decoder without bytes.
+    init() {
+        head = []
+        decoder = nil
+    }
 
     init(_ decoder: any Decoder, byteCount: Int) throws(InputError) {
         self.decoder = decoder
@@ -198,7 +211,7 @@ public final class DataInput {
 
     func read(into target: UnsafeMutablePointer<UInt8>, capacity: Int) throws(InputError) -> Int {
         let count = min(capacity, head.count - given)
-        if count == 0 { return unsafe try decoder.read(into: target, capacity: capacity) }
+        if count == 0 { return unsafe try decoder?.read(into: target, capacity: capacity) ?? 0 }
         for k in 0..<count { unsafe target[k] = head[given + k] }
         given += count
         return count

@@ -177,29 +177,29 @@ public struct DenseReader: Sendable {
 
     /// The names of the arrays with the rows and the labels; nil for the usual names. Without an option, they are the
     /// names in the training file if this file has them, too.
-    private func arrays(in zip: ZipFile) throws(InputError) -> (rows: String?, labels: String?) {
+    private func arrays(in all: any NamedArrays) throws(InputError) -> (rows: String?, labels: String?) {
         guard let earlier = options.earlier, earlier.array != nil || earlier.labelArray != nil else {
             return (options.array, options.label)
         }
-        let names = try zip.arrayNames()
+        let names = try all.arrayNames()
         let rows = options.array ?? names.first { $0 == earlier.array }
         // The earlier labels belong to the earlier rows, as `y_train` does to `x_train`.
         return (rows, options.label ?? names.first { $0 == earlier.labelArray && rows == earlier.array })
     }
 
     private func readArchive(_ input: DataInput) throws(InputError) -> Result {
-        guard let zip = input.zip else {
+        guard let all = input.arrays else {
             throw InputError(at: input.name, found: "another kind of file", expected: "a zip file of NumPy arrays")
         }
-        let wanted = try arrays(in: zip)
-        let archive = try ZipArchive(zip)
+        let wanted = try arrays(in: all)
         var names: [String] = []
         var rows: NumberArray?
         var labels: NumberArray?
         var groups: NumberArray?
         var columnNames: NumberArray?
         var textBytes = 0
-        while let name = try archive.nextArray() {
+        try all.forEachArray { entry throws(InputError) in
+            let name = entry.key
             if names.contains(name) {
                 throw InputError(at: input.name, found: "two arrays \"\(name)\"", expected: "distinct names")
             }
@@ -207,14 +207,10 @@ public struct DenseReader: Sendable {
             let isRows = wanted.rows.map { $0 == name } ?? (name == "x" || name == "X")
             let isLabels = wanted.labels.map { $0 == name } ?? (name == "y" || name == "Y")
             let isGroups = !isRows && options.groups == name
-            if name == ArrayNames.key {
-                columnNames = try Self.array("\(input.name): \(name)", .npy, ByteReader(archive))
-                continue
-            }
-            if !isRows && !isLabels && !isGroups { continue }
-            let bytes = try ByteReader(archive)
-            let array = try Self.array("\(input.name): \(name)", .npy, bytes, asLabels: !isRows)
-            textBytes += bytes.count
+            if name == ArrayNames.key { columnNames = try entry.numbers() }
+            if !isRows && !isLabels && !isGroups { return }
+            let array = try entry.numbers(asLabels: !isRows)
+            textBytes += array.values.count * array.type.byteCount
             if isRows { rows = array } else if isLabels { labels = array }
             if isGroups { groups = array }
         }

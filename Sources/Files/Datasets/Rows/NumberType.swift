@@ -46,6 +46,28 @@ struct NumberType: Equatable {
         }
     }
 
+    /// Converts `count` integers, at any address. Returns whether all are from 0 to `limit`, which `Value` must hold.
+    func convert<Value: FixedWidthInteger>(
+        _ count: Int, at raw: UnsafeRawPointer, into target: UnsafeMutablePointer<Value>, atMost limit: Int
+    ) -> Bool {
+        func words<Word: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(_: Word.Type) -> Bool {
+            var largest: Word = 0
+            for k in 0..<count {
+                let word = unsafe word(Word.self, k, raw)
+                largest = max(largest, word)
+                unsafe target[k] = Value(truncatingIfNeeded: word)
+            }
+            return largest <= limit && (kind != .signed || largest.leadingZeroBitCount > 0)
+        }
+        if kind == .real { return false }
+        return switch byteCount {
+        case 1: words(UInt8.self)
+        case 2: words(UInt16.self)
+        case 4: words(UInt32.self)
+        default: words(UInt64.self)
+        }
+    }
+
     /// Returns the rounding errors (`Label.remainder`) of the integer labels that a Double cannot hold exactly. `raw`
     /// holds `count` labels, starting with row `first`, and need not be aligned.
     func remainders(_ count: Int, at raw: UnsafeRawPointer, firstRow first: Int) -> [LabelRemainder] {

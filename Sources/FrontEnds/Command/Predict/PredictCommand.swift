@@ -28,45 +28,13 @@ struct PredictCommand: VerbCommand {
 
     @OptionGroup var arguments: VerbArguments<Self>
 
-    /// The results for all rows.
-    struct Prediction {
-        let rows: Int
-        /// The name of the loss. Nil if the model has none, such as LIBLINEAR's one-versus-rest models without
-        /// probabilities.
-        let lossName: String?
-        /// Nil if the rows have no labels, or labels that the model does not have.
-        var evaluation: Evaluation?
-        /// The number of rows that `evaluation` covers; nil if it covers all.
-        var labelledRows: Int?
-        /// The mean squared error of a regression, in the squared unit of the targets.
-        var meanSquaredError: Double?
-        /// The classes of a softmax, in the order of its scores.
-        var classes: [String]?
-        /// The class that the scores of a binary model are for.
-        var positiveClass: String?
-        /// For ratings: how many users and items the model does not have.
-        var unknown: RatingsDataset.Unknown?
-        /// A line for each row; nil without `--out`.
-        let lines: BlockText?
-
-        /// Takes the scores of the rows that have labels.
-        mutating func takeScores(of labelled: Prediction) {
-            evaluation = labelled.evaluation
-            meanSquaredError = labelled.meanSquaredError
-            labelledRows = evaluation == nil ? nil : labelled.rows
-        }
-    }
-
-    var form: PredictionForm { given.write.flatMap(PredictionForm.init) ?? .labels }
+    private var form: PredictionForm { given.write.flatMap(PredictionForm.init) ?? .labels }
 
     private var writesCSV: Bool { given.out?.lowercased().hasSuffix(".csv") == true }
 
-    /// The separator between the numbers of a line. A regression with several outputs always uses blanks.
-    var separator: Unicode.Scalar { writesCSV ? "," : " " }
-
     /// Formats a name for `--out`. In a CSV file it is escaped, so that it stays one field and no spreadsheet reads it
     /// as a formula.
-    func field(_ name: String) -> String {
+    private func field(_ name: String) -> String {
         writesCSV ? CSVCell(name: name).csvField : name
     }
 
@@ -74,39 +42,33 @@ struct PredictCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: [model, data])
         let plan = try DataPlan(given, path: data)
         let workers = try given.workerCount()
-        let model = try Stage.reading.time { try SavedModel(contentsOf: self.model) }
-        if form == .probabilities, let loss = model.lossWithoutProbabilities {
-            throw InputError(
-                at: "\(Options.tools.write)", found: "probabilities for a \(loss) model", expected: "labels or scores")
-        }
+        let predictor = Predictor(try Stage.reading.time { try SavedModel(contentsOf: model) }, name: model)
+        try predictor.check(form)
         // With --top, use all cores, because ranking all items for each user takes far longer than reading.
         let usual = given.top == nil ? try plan.readers(on: .ignoringLoad()) : nil
         let placement = try given.place(workers: workers ?? usual).placement
-        let isRatings = if case .ratings = model { true } else { false }
-        for option in [Options.tools.top.facts, Options.tools.user.facts] where given.has(option) && !isRatings {
+        let ratings: RatingsModel? = if case .ratings(let model) = predictor.model { model } else { nil }
+        for option in [Options.tools.top.facts, Options.tools.user.facts] where given.has(option) && ratings == nil {
             throw InputError(at: option.description, "needs a model of ratings")
         }
-        let input = try plan.open(as: isRatings ? .ratings : nil, after: model.reading)
-        input.keepsText = given.top == nil && (isRatings || given.out != nil)
-        let reader = DataReader(plan, team: try WorkerTeam(placement: placement), after: model.reading)
-        let found: Prediction
-        if case .ratings(let model) = model {
-            if let top = given.top {
-                try Stage.predicting.time { try list(top, of: input, by: model, reader, output) }
-                return output.showStages()
-            }
-            found = try Stage.predicting.time { try predict(input, by: model, reader) }
-        } else {
-            found = try Stage.predicting.time { try predict(input, by: model, reader) }
+        let input = try predictor.open(plan)
+        let reader = DataReader(plan, team: try WorkerTeam(placement: placement), after: predictor.reading)
+        if let ratings, let top = given.top {
+            try Stage.predicting.time { try list(top, of: input, by: ratings, reader, output) }
+            return output.showStages()
         }
-        if model.history?.unfinished != nil { given.note("the last run of this model did not finish") }
-        if let out = given.out, var text = found.lines {
+        let found = try Stage.predicting.time {
+            defer { for note in reader.notes { given.note(note) } }
+            return try predictor.score(input, for: given.out == nil ? .evaluating : .both, reader)
+        }
+        if let out = given.out, let predictions = found.predictions {
+            var text = predictions.lines(as: form, separator: writesCSV ? "," : " ", field: field)
             text.head = head(of: found)
             try Stage.writing.time { try text.write(to: console.file(out), option: "\(Options.output.out)") }
         }
         output.show(table(found).rendered())
         let record: JSONObject = [
-            "model": self.model, "data": data, "rows": found.rows, "evaluation": found.evaluation,
+            "model": model, "data": data, "rows": found.rows, "evaluation": found.evaluation,
             "meanSquaredError": found.meanSquaredError, "classes": found.classes, "unknown": found.unknown,
             "labelledRows": found.labelledRows,
         ]
@@ -114,15 +76,40 @@ struct PredictCommand: VerbCommand {
         output.showStages()
     }
 
+    /// Lists the `count` items with the highest predicted ratings for each user, without those that the user has rated
+    /// in `input`. Prints a table, or with `--out` writes lines with user, item and rating, separated by tabs.
+    private func list(
+        _ count: Int, of input: DataInput, by model: RatingsModel, _ reader: DataReader, _ output: OutputPlan
+    ) throws {
+        guard count >= 1 else {
+            throw InputError(at: "\(Options.tools.top)", found: "\(count)", expected: "at least 1")
+        }
+        let data = try reader.ratings(input, like: (model.users, model.items), needsValues: false).dataset
+        for note in reader.notes { given.note(note) }
+        let user = try given.user.map { user throws(InputError) in
+            let number = model.users.numbers(ofAnySpelling: NameTable([user]))[0]
+            if number != Rating.unknown { return Int(number) }
+            throw InputError(
+                at: "\(Options.tools.user)", found: user.printable, expected: "a user of the training data")
+        }
+        let best = Recommendations(count, by: model, without: data, for: user)
+        if let out = given.out {
+            try AtomicFile.write(best.lines(field), to: console.file(out), option: "\(Options.output.out)")
+        } else {
+            output.show(best.table.rendered())
+        }
+        try output.writeJSON(best)
+    }
+
     /// The header line of the output. In a CSV file it names the class of each score or probability.
-    private func head(of found: Prediction) -> String {
+    private func head(of found: ScoredRows) -> String {
         guard writesCSV, form != .labels, let names = found.classes ?? found.positiveClass.map({ [$0] }) else {
             return ""
         }
         return CSVRow.text(names.map { CSVCell(name: $0.printable) })
     }
 
-    private func table(_ found: Prediction) -> TextTable {
+    private func table(_ found: ScoredRows) -> TextTable {
         let figures = found.evaluation
         func fixed(_ figure: Double?) -> String? { figure.map { Quantity.fixed($0, decimals: 5) } }
         let unknown = found.unknown.flatMap { $0.ratings > 0 ? $0 : nil }
@@ -139,17 +126,5 @@ struct PredictCommand: VerbCommand {
         return TextTable(
             lines.filter { $0.1 != nil },
             [.text("rows") { $0.0 }, .number(Quantity.grouped(found.rows)) { $0.1 ?? "" }])
-    }
-}
-
-extension SavedModel {
-    /// The loss of a model that gives no probabilities; nil for one that does.
-    fileprivate var lossWithoutProbabilities: String? {
-        switch self {
-        case .linear(let model): model.loss == .logistic ? nil : model.loss.rawValue
-        case .softmax(let model): model.oneVersusRest.flatMap { $0 == .logistic ? nil : $0.rawValue }
-        case .dense(let model): model.network.loss == .softmax ? nil : model.network.loss.rawValue
-        case .ratings: "ratings"
-        }
     }
 }

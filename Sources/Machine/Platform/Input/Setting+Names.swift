@@ -120,6 +120,7 @@ extension Setting {
     public static var quiet: Setting { "quiet" }
     public static var details: Setting { "details" }
     public static var out: Setting { "out" }
+    package static var write: Setting { "write" }
 
     // MARK: Graphs
 

@@ -63,6 +63,14 @@ public final class WorkerTeam: Sendable {
         try pinWorkers()
     }
 
+    /// A team whose only worker is the calling thread, for work that takes less time than starting a thread. `run` then
+    /// returns 0.
+    package init(onCallingThread: Void) {
+        placement = .unpinned(workers: 1)
+        state = TeamState(count: 1)
+        threads = []
+    }
+
     /// Lets each worker pin itself to its CPU and prefer its memory node. Throws for the lowest rank that the kernel
     /// refuses.
     private func pinWorkers() throws(InputError) {
@@ -126,7 +134,9 @@ public final class WorkerTeam: Sendable {
 
     /// Starts `body(rank)` on every worker and returns at once. Call `awaitEnd` afterwards. Has the same restrictions
     /// as `run`.
-    public func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) { state.begin(body) }
+    public func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) {
+        threads.isEmpty ? body(0) : state.begin(body)
+    }
 
     /// Waits for the body that `start` has started. Returns true when all workers have finished it, or false as soon as
     /// one of them has called `callBack`. Calls `whileWaiting` about every `seconds` seconds.

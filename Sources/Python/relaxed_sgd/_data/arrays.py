@@ -1,15 +1,18 @@
-"""Writes arrays and sparse matrices as NPZ files, in which numbers keep their values."""
+"""Lends arrays and sparse matrices to the library, which reads them in place of a file."""
 
 from __future__ import annotations
 
+import ctypes
 import json
+import os
 import re
 from collections.abc import Mapping
-from pathlib import Path
+from contextlib import ExitStack
 from typing import Any
 
 import numpy as np
 
+from .. import _library as c
 from .._arrays import as_numbers, as_numpy
 from .frames import is_frame
 
@@ -35,50 +38,37 @@ def numbers_of(rows: Any, keyword: str) -> Any:
 
 
 def arrays_of(rows: Any, keyword: str) -> dict[str, Any]:
-    """The arrays that stand for the result of `numbers_of`. See SparseArchive.swift."""
+    """The arrays that stand for the result of `numbers_of`. See SparseMatrix.swift."""
     if not is_matrix(rows):
         return {"x": rows}
-    values = as_numbers(rows.data[: rows.nnz], keyword)
-    if (odd := np.flatnonzero(~(np.abs(values) <= np.finfo(np.float32).max))).size:
-        row = np.searchsorted(rows.indptr, odd[0], "right")
-        raise ValueError(
-            f"{keyword}: found {values[odd[0]]} in row {row}, column"
-            f" {rows.indices[odd[0]] + 1}, expected finite 32-bit floats"
-        )
+    count = rows.nnz
     return {
-        "indices": rows.indices[: rows.nnz],
+        "indices": rows.indices[:count],
         "indptr": rows.indptr,
         "shape": np.array(rows.shape),
-        "data": with_nine_digits(values).astype(np.float32, copy=False),
+        "data": as_numbers(rows.data[:count], keyword),
     }
-
-
-def with_nine_digits(values: Any) -> Any:
-    """Rounds doubles as the text of a LIBSVM file does, and leaves integers exact.
-
-    Saved runs and models recognise a matrix by a checksum of the floats that result.
-    """
-    if values.dtype.kind != "f" or values.itemsize < 8:
-        return values
-    scales = 10 ** (8 - np.floor(np.log10(np.abs(values).clip(1e-50, 1e50))))
-    rounded = np.rint(values * scales) / scales
-    return np.where(values == np.rint(values), values, rounded).astype(np.float64)
 
 
 def as_json(value: Any) -> Any:
     return np.frombuffer(json.dumps(value).encode(), np.uint8)
 
 
-def write_arrays(arrays: Mapping[str, Any], file: Path) -> None:
-    contiguous: Any = {name: np.ascontiguousarray(own) for name, own in arrays.items()}
-    try:
-        with file.open("wb") as stream:
-            np.savez(stream, **contiguous)
-    except ValueError as error:
-        # After Ctrl-C, NumPy can fail to close its archive, which hides the interrupt.
-        if isinstance(error.__context__, KeyboardInterrupt):
-            raise error.__context__ from None
-        raise
+def lend(arrays: Mapping[str, Any], path: str, stack: ExitStack) -> None:
+    """Lets `path` stand for the arrays until the stack is closed."""
+    kept = [own if own.flags.forc else own.copy() for own in arrays.values()]
+    described = (c.CArray * len(kept))()
+    for entry, name, own in zip(described, arrays, kept):
+        entry.name, entry.type = name.encode(), own.dtype.str.encode()
+        entry.data = own.ctypes.data
+        entry.shape = (ctypes.c_int64 * own.ndim)(*own.shape)
+        entry.dimensions, entry.is_column_major = own.ndim, not own.flags.c_contiguous
+    library, encoded = c.library(), os.fsencode(path)
+    # The callbacks run in reverse order, so the arrays outlive their loan.
+    stack.callback(kept.clear)
+    stack.callback(library.relaxed_take_back, encoded)
+    result = library.relaxed_lend(encoded, described, len(kept))
+    c.check(result, lambda line: without_files(line, os.path.dirname(path) + os.sep))
 
 
 def without_files(message: str, folder: str) -> str:

@@ -1,9 +1,11 @@
-"""Writes arrays and data frames to temporary files, which the library then reads."""
+"""Gives the library a path for any data: it lends arrays, and writes frames to a file."""
 
 from __future__ import annotations
 
 import contextlib
 import os
+import tempfile
+import threading
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -11,27 +13,20 @@ from typing import Any
 import numpy as np
 
 from .._arrays import as_numpy
-from .arrays import (
-    arrays_of,
-    as_json,
-    is_matrix,
-    numbers_of,
-    with_nine_digits,
-    write_arrays,
-)
+from .arrays import arrays_of, as_json, is_matrix, lend, numbers_of
 from .frames import is_frame, names_of, with_zeros, write_frame
 from .labels import encoded
 from .model_file import ModelFile
 
-# The array of an NPZ file that names its columns. See ArrayNames.swift.
+# The array that names the columns. See ArrayNames.swift.
 _NAMES = "relaxed-frame"
-# The array that declares its labels, which must come first. See DeclaredLabels.swift.
+# The array that declares the labels. See DeclaredLabels.swift.
 _LABELS = "relaxed-labels"
 _FOR_TABLES = "label ignore category missing sparse hash factors columns format".split()  # noqa: SIM905
 
 
 def paths_for_training(
-    data: Any, given: Mapping[str, Any], folder: Path
+    data: Any, given: Mapping[str, Any], folder: Path, stack: contextlib.ExitStack
 ) -> tuple[str | None, dict[str, Any]]:
     """The path of the data, and the keywords to add or replace, such as `test`."""
     label: Any = given.get("label")
@@ -91,8 +86,8 @@ def paths_for_training(
         # A new model ends with the last feature that a row has, as for a LIBSVM file.
         if "indices" in arrays and keyword == "data" and start is None:
             arrays["shape"][1] = arrays["indices"].max(initial=0) + 1
-        # The file is named after the keyword, which the library's messages then show.
-        write_arrays(arrays, file)
+        # The path ends in the keyword, which the library's messages then show.
+        lend(arrays, str(file), stack)
         return str(file)
 
     if test is not None:
@@ -101,24 +96,24 @@ def paths_for_training(
 
 
 def path_for_predicting(
-    rows: Any, model: ModelFile, given: Mapping[str, Any], folder: Path
-) -> tuple[str, dict[str, Any]]:
-    """The path of the rows, and the keywords with which to read it."""
-    options = dict(given)
+    rows: Any, model: ModelFile, options: dict[str, Any], stack: contextlib.ExitStack
+) -> tuple[str, str]:
+    """The path of the rows, and its folder unless the user gave it. May add `options`."""
     # Two rows of numbers are no pair.
     if _is_pair(rows) and np.ndim(rows[0]) > 1:
         rows = rows[0]
     if _is_path(rows):
-        return _checked_path(rows, "rows"), options
+        return _checked_path(rows, "rows"), ""
     if is_matrix(rows) and rows.ndim == 1:
         rows = rows.reshape(1, -1)
     rows = _suiting(model, rows, "rows")
-    file = folder / "rows"
     # A model has no rules for tables if it was trained on arrays.
     if is_frame(rows) and (model.columns or model.reading.get("table")):
         if model.columns and set(model.columns) <= set(names_of(rows)):
             rows = rows.loc[:, np.isin(names_of(rows), model.columns)]
-        decimal = _decimal(given, model, options)
+        decimal = _decimal(options, model, options)
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="relaxed-"))
+        file = Path(folder, "rows")
         write_frame(
             rows, "rows", file, decimal=decimal, keeps_blanks=model.keeps_categories
         )
@@ -127,8 +122,9 @@ def path_for_predicting(
             f"rows: found the shape {numbers.shape}, expected (rows, columns)"
         )
     else:
-        write_arrays(arrays_of(numbers, "rows"), file)
-    return str(file), options
+        folder = f"/relaxed-thread-{threading.get_ident()}"
+        lend(arrays_of(numbers, "rows"), folder + "/rows", stack)
+    return folder + "/rows", folder + "/"
 
 
 def _suiting(model: ModelFile | None, rows: Any, keyword: str) -> Any:
@@ -314,7 +310,7 @@ def _arrays_of_pair(
             f" {labels.shape}, expected one label for each row"
         )
     arrays = {_LABELS: as_json(declared), **arrays_of(rows, keyword)}
-    arrays["y"] = (with_nine_digits(labels) if is_matrix(rows) else labels).ravel()
+    arrays["y"] = labels.ravel()
     if has_names:
         names = {
             "columns": names_of(data[0]),

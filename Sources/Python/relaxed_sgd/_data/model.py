@@ -1,35 +1,19 @@
-"""Predicts with a built-in model, through the library's verb predict."""
+"""Holds a trained built-in model."""
 
 from __future__ import annotations
 
 import functools
 import os
-import re
-import tempfile
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from .. import _library as c
-from .. import _options
-from .._job import Job
-from .._keywords import respell
-from .._notes import warn
-from .arrays import without_files
-from .files import path_for_predicting
 from .labels import typed
 from .model_file import ModelFile
+from .predictor import FORMS, Predictor
 from .stored import StoredBytes
-
-_FORMS = "labels", "scores", "probabilities"
-# The library's notes that cast doubt on the predictions.
-_DOUBTS = re.compile(
-    "does not know|model lacks|was empty|is left out|numbering may|did not finish"
-)
-# How the library writes a character that a terminal cannot show.
-_ESCAPE = re.compile(r"\\x([0-9a-f]{2})|\\u\{([0-9a-f]{1,5})\}")
 
 
 class Model:
@@ -38,6 +22,8 @@ class Model:
     Raises:
         ValueError: The file is not a model of `model_out`, `--model-out` or LIBLINEAR.
     """
+
+    _predictor: Predictor | None = None
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
         if not isinstance(path, (str, os.PathLike)):
@@ -67,7 +53,9 @@ class Model:
     @functools.cached_property
     def classes(self) -> NDArray[Any] | None:
         """The classes in the order of their scores. None if the model predicts numbers."""
-        return _classes(self._file())
+        file = self._file()
+        declared = file.reading.get("labels", {})
+        return typed(file.classes, declared) if file.classes else None
 
     @property
     def weights(self) -> dict[str, Any]:
@@ -97,6 +85,8 @@ class Model:
     ) -> NDArray[Any]:
         """Returns what `relaxed predict --out` writes, with an element for each row.
 
+        The model stays loaded after the first call.
+
         Args:
             rows: A data frame, a path, an array or a sparse matrix. The labels of a pair
                 (rows, labels) are not used. The columns of a table may be in any order.
@@ -108,49 +98,11 @@ class Model:
         Raises:
             ValueError: The rows do not suit the model.
         """
-        if write not in _FORMS:
-            raise ValueError(f"write: found {write!r}, expected {', '.join(_FORMS)}")
-        with tempfile.TemporaryDirectory(prefix="relaxed-") as name, Job() as job:
-            folder = Path(name)
-            model, out = folder / "model", folder / "predictions"
-            content = self._content.read()
-            model.write_bytes(content)
-            file = ModelFile.of(content)
-            path, options = path_for_predicting(rows, file, options, folder)
-            words = [f"--write={write}", f"--out={out}", "--", str(model), path]
-            job.start(["predict", *_options.words("train", options), *words])
-            try:
-                while not job.has_ended():
-                    pass
-            except ValueError as error:
-                raise ValueError(without_files(str(error), name + os.sep)) from None
-            notes = respell(without_files(job.text(c.NOTES), name + os.sep))
-            lines = out.read_text(encoding="utf-8").split("\n")[:-1]
-        for note in filter(_DOUBTS.search, _sentences(notes)):
-            warn(note)
-        return _array(lines, write, file)
-
-
-def _classes(file: ModelFile) -> NDArray[Any] | None:
-    return typed(file.classes, file.reading.get("labels", {})) if file.classes else None
-
-
-def _array(lines: list[str], write: str, file: ModelFile) -> NDArray[Any]:
-    classes = _classes(file)
-    if write != "labels" or classes is None:
-        numbers = np.array(" ".join(lines).split(), np.float64)
-        is_single = numbers.size == len(lines)
-        return numbers if is_single else numbers.reshape(len(lines), -1)
-    places = {name: place for place, name in enumerate(file.classes)}
-    unescaped = {_unescaped(name): place for name, place in places.items()}
-    for line in set(lines) - places.keys():
-        places[line] = unescaped[_unescaped(line)]
-    return classes[[places[line] for line in lines]]
-
-
-def _unescaped(name: str) -> str:
-    return _ESCAPE.sub(lambda found: chr(int(found[1] or found[2], 16)), name)
-
-
-def _sentences(notes: str) -> list[str]:
-    return [" ".join(note.split()) for note in re.split(r"(?m)^note: ", notes)]
+        if write not in FORMS:
+            raise ValueError(f"write: found {write!r}, expected {', '.join(FORMS)}")
+        if self._predictor is None or self._predictor.process != os.getpid():
+            self._predictor = Predictor(self._content.read())
+        values = self._predictor.predict(rows, write, options)
+        if write != "labels" or self.classes is None:
+            return values
+        return self.classes.take(values)

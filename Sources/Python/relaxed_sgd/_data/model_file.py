@@ -81,6 +81,12 @@ class ModelFile:
     def linear(self) -> Linear:
         raise NotImplementedError
 
+    def without_weights(self) -> ModelFile:
+        """A copy that has only the attributes, and so takes little memory."""
+        copy = ModelFile()
+        vars(copy).update({k: v for k, v in vars(self).items() if k[0] != "_"})
+        return copy
+
     def _read_trailer(self, lines: list[str], labels: list[str]) -> None:
         """Reads how sparse rows were prepared. `labels` are those of the classes."""
         notes = dict(line.split(" ", 1) for line in lines)

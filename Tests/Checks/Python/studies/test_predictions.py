@@ -37,7 +37,9 @@ def test_a_run_predicts_as_the_command(labels, storage, tmp_path):
     (run,) = rs.train((ROWS, LABELS[labels]), model_out=model, **storage, **OPTIONS)
     ROWS.to_csv(file, index=False)
     lines = command("predict", model, file, "--out", "-").stdout.splitlines()
-    expected = [float(line) for line in lines] if labels == "numbers" else lines
+    # Models of sparse rows compute in single precision.
+    number = np.float32 if {"sparse", "hash"} & storage.keys() else float
+    expected = [float(number(s)) for s in lines] if labels == "numbers" else lines
     assert len(expected) == len(ROWS)
     for rows in (ROWS, ROWS.iloc[:, ::-1], (ROWS, LABELS[labels]), file):
         assert run.predict(rows).tolist() == expected

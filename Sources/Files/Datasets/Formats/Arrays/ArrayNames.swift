@@ -1,4 +1,4 @@
-// Reads the names that an NPZ file gives to its columns. The reading thread uses this code.
+// Reads the names that a program gives to the columns of its array. The reading thread uses this code.
 
 internal import FoundationEssentials
 internal import Platform
@@ -47,13 +47,15 @@ extension LabelSummary {
 }
 
 extension DeclaredLabels {
-    /// Reads the declaration of an NPZ file, which is its first array. Nil if it has none.
-    static func read(_ zip: ZipFile) throws(InputError) -> DeclaredLabels? {
-        let archive = try ZipArchive(zip)
-        guard try archive.nextArray() == key else { return nil }
-        let json = try DenseReader.array(zip.name, .npy, ByteReader(archive))
-        if let found = DeclaredLabels(json: json.bytes) { return found }
-        throw InputError(at: zip.name, found: "unusable classes", expected: "a distinct name for each class")
+    /// Reads the declaration among a program's arrays. Nil if they have none.
+    static func read(_ arrays: LentArrays) throws(InputError) -> DeclaredLabels? {
+        var json: Data?
+        try arrays.forEachArray { array throws(InputError) in
+            if array.key == key { json = try array.numbers().bytes }
+        }
+        guard let json else { return nil }
+        if let found = DeclaredLabels(json: json) { return found }
+        throw InputError(at: arrays.name, found: "unusable classes", expected: "a distinct name for each class")
     }
 }
 

@@ -65,6 +65,25 @@ struct NPYHeader {
         self.shape = shape
     }
 
+    /// The header of an array in memory. `code` is NumPy's, such as `<f8`.
+    init(name: String, code: String, shape: [Int], isColumnMajor: Bool) throws(InputError) {
+        type = try Self.type("'\(code)'", name: name)
+        self.shape = shape
+        self.isColumnMajor = isColumnMajor
+        alias = nil
+    }
+
+    /// The size of the numbers. Throws unless it is one that memory could have.
+    func byteCount(name: String) throws(InputError) -> Int {
+        if shape.allSatisfy({ $0 >= 0 }), case let bytes = shape.reduce(type.byteCount, { $0.multiplied(by: $1) }),
+            bytes < .max
+        {
+            return bytes
+        }
+        throw InputError(
+            at: name, found: "an array of \(NumberArray.text(shape))", expected: "an array that fits into memory")
+    }
+
     /// The text after `'key':`; nil unless the key occurs exactly once.
     private static func value(of key: String, in header: String) -> Substring? {
         var values: [Substring] = []

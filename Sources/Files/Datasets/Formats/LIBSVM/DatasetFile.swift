@@ -92,7 +92,7 @@ public struct DatasetFile: Sendable {
     }
 
     private func cacheFile() throws(InputError) -> DatasetCache? {
-        if cache == .none || countsFromZero || labels != nil { return nil }
+        if cache == .none || countsFromZero || labels != nil || LentArrays.at(path) != nil { return nil }
         if !isRegularFile {
             throw InputError(
                 at: .cache,

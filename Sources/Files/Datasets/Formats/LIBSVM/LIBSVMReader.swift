@@ -43,8 +43,7 @@ public struct LIBSVMReader: Sendable {
     /// Reads rows, and keeps `fieldCount` fields of libffm apart. If it is nil, the rows decide.
     func read(_ input: DataInput, fieldCount: Int?) throws(InputError) -> ParsedRows {
         try input.unchanged { () throws(InputError) in
-            if input.isSparseMatrix, let zip = input.zip {
-                let rows = try SparseArchive.read(zip, labels: labels, fromZero: countsFromZero, team: team)
+            if let rows = try SparseMatrix(input)?.dataset(labels: labels, fromZero: countsFromZero, team: team) {
                 return ParsedRows(dataset: rows, textBytes: rows.byteCount)
             }
             let source = try input.source(roundBytes: roundBytes)

@@ -1,0 +1,110 @@
+// Turns the scores of rows into labels and probabilities. One thread calls it, and all cores work.
+
+import Datasets
+import Glibc
+import Kernels
+import Platform
+
+/// The kind of prediction for each row, as chosen by `--write`.
+package enum PredictionForm: String, CaseIterable, Sendable {
+    /// The predicted label, or the predicted value of a regression.
+    case labels
+    /// <w, x> + b. A softmax has a score for each class, in the order of the model.
+    case scores
+    /// The probability of the positive label. A softmax has a probability for each class.
+    case probabilities
+}
+
+/// The scores that a model gives to rows, row after row.
+package struct Predictions: Sendable {
+    enum Meaning {
+        /// The scores are the predicted values.
+        case values
+        /// The only score is that of the second class.
+        case binary
+        case softmax
+        /// LIBLINEAR's probabilities are 1 / (1 + exp(-score)), divided by their sum.
+        case oneVersusRest
+    }
+
+    let meaning: Meaning
+    /// The number of scores of a row.
+    let outputs: Int
+    /// The names of the classes; empty for a regression.
+    let classes: [String]
+    /// One of the two has the scores, and the other is empty.
+    var floats: [Float] = []
+    var doubles: [Double] = []
+
+    package var rowCount: Int { (floats.count + doubles.count) / outputs }
+
+    /// Whether this form has a class for each row, instead of numbers.
+    package func hasClasses(as form: PredictionForm) -> Bool { form == .labels && meaning != .values }
+
+    package func columnCount(as form: PredictionForm) -> Int { hasClasses(as: form) ? 1 : outputs }
+
+    /// Writes the index of each row's class.
+    package func copyClasses(to target: UnsafeMutablePointer<Int>) {
+        Blocks.forEach(of: rowCount, length: Blocks.length(forRowsOf: outputs)) { rows in
+            for row in rows { unsafe target[row] = chosenClass(ofRow: row) }
+        }
+    }
+
+    /// Writes the numbers of all rows.
+    package func copyNumbers(as form: PredictionForm, to target: UnsafeMutablePointer<Double>) {
+        Blocks.forEach(of: rowCount, length: Blocks.length(forRowsOf: outputs)) { rows in
+            for row in rows { unsafe writeNumbers(ofRow: row, as: form, to: target + row * outputs) }
+        }
+    }
+
+    @inline(__always) private func score(_ row: Int, _ output: Int) -> Double {
+        doubles.isEmpty ? Double(floats[row * outputs + output]) : doubles[row * outputs + output]
+    }
+
+    @inline(__always) func chosenClass(ofRow row: Int) -> Int {
+        if meaning == .binary { return score(row, 0) > 0 ? 1 : 0 }
+        return (0..<outputs).reduce(0) { score(row, $1) > score(row, $0) ? $1 : $0 }
+    }
+
+    /// Writes the `outputs` scores or probabilities of a row.
+    @inline(__always) func writeNumbers(
+        ofRow row: Int, as form: PredictionForm, to numbers: UnsafeMutablePointer<Double>
+    ) {
+        if form != .probabilities || meaning == .values {
+            for k in 0..<outputs { unsafe numbers[k] = score(row, k) }
+        } else if meaning == .binary {
+            unsafe numbers[0] = sigmoid(score(row, 0))
+        } else {
+            let sum = unsafe writePowers(ofRow: row, to: numbers).sum
+            for k in 0..<outputs { unsafe numbers[k] /= sum }
+        }
+    }
+
+    /// The logarithm of an unnormalised probability.
+    private func logarithm(_ row: Int, _ output: Int) -> Double {
+        meaning == .oneVersusRest ? -softplus(-score(row, output)) : score(row, output)
+    }
+
+    /// Writes the unnormalised probabilities of a row, divided by the largest. Returns their sum, and the logarithm of
+    /// the largest.
+    private func writePowers(ofRow row: Int, to powers: UnsafeMutablePointer<Double>) -> (sum: Double, largest: Double)
+    {
+        for k in 0..<outputs { unsafe powers[k] = logarithm(row, k) }
+        let all = unsafe UnsafeBufferPointer(start: powers, count: outputs)
+        let largest = unsafe all.max() ?? 0
+        for k in 0..<outputs { unsafe powers[k] = exp(powers[k] - largest) }
+        return unsafe (all.reduce(0, +), largest)
+    }
+
+    /// The mean of -log p over the rows, where p is the probability of the row's label.
+    func logLoss(of rows: SparseDataset) -> Double {
+        let sum = Blocks.sum(of: rows.rowCount, length: 4_096) { block in
+            var powers = [Double](repeating: 0, count: outputs)
+            return block.reduce(0.0) { sum, row in
+                let (total, largest) = unsafe writePowers(ofRow: row, to: &powers)
+                return sum + largest + log(total) - logarithm(row, Int(rows.label(ofRow: row)))
+            }
+        }
+        return sum / Double(max(1, rows.rowCount))
+    }
+}
