@@ -161,60 +161,53 @@ import Testing
 
     // MARK: Mailboxes
 
-    /// The sender and the receiver of a ring. They call `failed` with a description of any error.
-    private func ring(
-        _ seed: UInt64, _ pair: Int, _ failed: @escaping @Sendable (String) -> Void
-    ) throws -> [() ->
-        Void]
+    /// The sender and the receiver of a link. They call `failed` with a description of any error.
+    private func link(_ seed: UInt64, _ pair: Int, _ failed: @escaping @Sendable (String) -> Void) throws
+        -> [() -> Void]
     {
         var dice = Dice(seed, 500 + pair)
-        let ring = try RingMailbox<UInt64>(capacity: 1 + dice.roll(9), slotCount: 1 + dice.roll(30), threads: 8)
+        let link = try MailboxLink()
         let count = dice.roll(600)
-        // With a value above `count`, the receiver never closes the mailbox.
-        let closedByReceiver = dice.roll(2) == 0 ? dice.roll(count + 1) : count + 1
+        let messages = (0..<count).map { [UInt8](repeating: UInt8($0 % 251), count: dice.roll(1_500)) }
+        // With a value above `count`, the receiver never leaves first.
+        let wanted = dice.roll(2) == 0 ? dice.roll(count + 1) : count + 1
         let sender = {
             var dice = Dice(seed, 600 + pair)
+            var end = link.end(0)
             do {
-                for i in 0..<count {
+                for message in messages {
                     dice.pause()
-                    let slot = try ring.waitToClaim()
-                    for j in 0..<ring.slotCount { slot[j] = UInt64(i * 64 + j) }
-                    ring.publish()
+                    try message.withUnsafeBytes { try end.send(bytes: $0) }
                 }
-                ring.close()
             } catch {
-                if closedByReceiver > count { failed("ring: closed before item \(count)") }
+                if wanted > count { failed("closed before message \(count)") }
             }
         }
         let receiver = {
             var dice = Dice(seed, 700 + pair)
+            var end = link.end(1)
             var received = 0
             do {
-                while received < closedByReceiver {
+                while received < wanted {
                     dice.pause()
-                    let slot = try ring.waitToPeek()
-                    for j in 0..<ring.slotCount where slot[j] != UInt64(received * 64 + j) {
-                        failed("ring: \(slot[j]) in item \(received)")
-                    }
-                    ring.release()
+                    if try end.receive({ Array($0) }) != messages[received] { failed("message \(received) is wrong") }
                     received += 1
                 }
-                ring.close()
             } catch {
-                if received != count { failed("ring: \(received) of \(count) items before the close") }
+                if received != count { failed("\(received) of \(count) messages before the end") }
             }
         }
         return [sender, receiver]
     }
 
-    @Test func `rings neither lose nor tear messages, whichever side closes them and when`()
+    @Test func `mailboxes neither lose nor tear messages, whichever side leaves and when`()
         throws
     {
         try fuzz(15) { seed in
             let failures = Locked<[String]>([])
             let failed: @Sendable (String) -> Void = { failure in failures.withLock { $0.append(failure) } }
             nonisolated(unsafe) let ends = try (0..<1 + Int(seed % 4)).flatMap { pair in
-                try ring(seed, pair, failed)
+                try link(seed, pair, failed)
             }
             try WorkerTeam(placement: .unpinned(workers: ends.count)).run { rank in ends[rank]() }
             #expect(failures.withLock { $0 } == [], "seed \(seed)")

@@ -101,22 +101,20 @@ import Testing
     }
 
     @Test func `a thread that waits at a mailbox sleeps once, however long it waits`() throws {
-        let ring = try RingMailbox<Int>(capacity: 2)
-        let slot = try OneSlotMailbox<Int>()
         let sleeps = Locked<[Int]>([])
         let most = try mostSleeps {
+            let link = try MailboxLink()
             try WorkerTeam(placement: .unpinned(workers: 2)).run { rank in
+                var end = link.end(rank)
                 if rank == 0 {
                     Self.pause(milliseconds: 100)
-                    try! ring.waitToClaim().pointee = 5
-                    ring.publish()
+                    try! end.send(5)
                     Self.pause(milliseconds: 100)
-                    try! slot.send(6)
+                    try! end.send(6)
                     return
                 }
                 let before = Self.sleeps
-                _ = try! ring.waitToPeek()
-                _ = try! slot.receive()
+                for _ in 0..<2 { _ = try! end.receive(Int.self) }
                 let found = Self.sleeps - before
                 sleeps.withLock { $0.append(found) }
             }

@@ -13,6 +13,8 @@ internal import Messaging
     let termScale: Float
     /// The factor that turns the sum into the mean; nil if the sum is already the mean.
     let resultScale: Float?
+    /// A vector to which a multiple of the result is added, instead of storing the result; nil to store it.
+    var target: (vector: FloatVector, factor: Float)?
 
     var elements: Int { unsafe vector.count }
 
@@ -37,7 +39,7 @@ internal import Messaging
         try unsafe average.receive(by: codec, from: peer, communicator, releasing: releasing) { bytes in
             if arrival == .passedResult { unsafe average.messages.store(bytes, in: chunk.site) }
             return average.coding.time(floats.count, &seconds, communicator) { () throws(CodecError) in
-                try unsafe decode(bytes, by: codec, into: floats, as: arrival)
+                try unsafe decode(bytes, by: codec, into: chunk, as: arrival)
             }
         }
         try average.coding.charge(floats.count, seconds, communicator)
@@ -47,13 +49,17 @@ internal import Messaging
         let floats = unsafe floats(chunk)
         let codec = average.sites.codec(of: chunk.site, count: floats.count)
         try average.code(floats.count, communicator) { () throws(CodecError) in
-            try unsafe decode(average.messages[chunk.site], by: codec, into: floats, as: arrival)
+            try unsafe decode(average.messages[chunk.site], by: codec, into: chunk, as: arrival)
         }
     }
 
     private func decode(
-        _ message: UnsafeRawBufferPointer, by codec: SiteCodec, into floats: FloatVector, as arrival: Arrival
+        _ message: UnsafeRawBufferPointer, by codec: SiteCodec, into chunk: Chunk, as arrival: Arrival
     ) throws(CodecError) {
+        if arrival == .result, let (target, factor) = unsafe target {
+            return try unsafe codec.decode(message, adding: factor, to: FloatVector(rebasing: target[chunk.range]))
+        }
+        let floats = unsafe floats(chunk)
         switch arrival {
         case .term: try unsafe codec.decode(message, adding: termScale, to: floats)
         case .firstTerm: try unsafe codec.decode(message, scale: termScale, into: floats)

@@ -180,20 +180,42 @@ public final class CompressedAverage: CodedMessages {
         sites.begin(iteration)
         try unsafe run(vector, over: communicator) {
             switch scheme {
-            case .multiServer:
-                let payload = unsafe payload(vector, iteration, communicator)
-                try payload.sendToServers()
-                try payload.receiveFromServers()
-            case .parameterServer:
-                let payload = unsafe payload(vector, iteration, communicator)
-                try payload.sendToServer()
-                try payload.receiveFromServer()
+            case .multiServer, .parameterServer:
+                try unsafe averageThroughServers(payload(vector, iteration, communicator))
             case .ring: try unsafe payload(vector, iteration, communicator).runRingSteps(0..<2 * (workers - 1))
             case .gathered: try unsafe gather(vector, iteration, communicator)
             case .sums(let sums): try unsafe average(vector, iteration, communicator, by: sums)
             case .halves(let adder, let sum):
                 try unsafe average(vector, iteration, communicator, with: adder, over: sum)
             }
+        }
+    }
+
+    /// Whether `descend` can be used. With `sign`, adding a decoded message rounds like adding its floats.
+    package var canDescend: Bool { collective.hasServers && sites.codec(of: 0).codec is SignCodec }
+
+    /// Like `average`, but subtracts `stepSize` times the mean from `x`. That saves two passes over memory. The vector
+    /// is useless afterwards.
+    package func descend(
+        _ x: FloatVector, alongMeanOf vector: FloatVector, step: UInt64, stepSize: Float,
+        over communicator: Communicator
+    ) throws {
+        let iteration = Iteration(step: step, stepSize: Double(stepSize))
+        sites.begin(iteration)
+        try unsafe run(vector, over: communicator) {
+            var payload = unsafe payload(vector, iteration, communicator)
+            unsafe payload.target = (x, -stepSize)
+            try averageThroughServers(payload)
+        }
+    }
+
+    private func averageThroughServers(_ payload: CodedPayload) throws {
+        if collective == .multiServer {
+            try payload.sendToServers()
+            try payload.receiveFromServers()
+        } else {
+            try payload.sendToServer()
+            try payload.receiveFromServer()
         }
     }
 

@@ -67,8 +67,6 @@ public final class Fabric: Sendable {
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
     private let synchronizationMemory: PageBuffer<UInt8>
     private let arenas: [Arena]
-    /// The address of each receiver's block in `arenas`. They are stored as integers, to avoid reference counting.
-    private let blocks: PageBuffer<UInt>
 
     private struct WindowKey: Hashable {
         let name: WindowName
@@ -82,7 +80,7 @@ public final class Fabric: Sendable {
         init(senders: Int, node: Int?) throws(InputError) {
             // The pages stay untouched until they are used, because most ranks have only a few peers. See
             // `memoryBytes`.
-            block = try unsafe PageBuffer(count: senders * Mailbox.blockBytes, touching: 0)
+            block = try unsafe PageBuffer(count: senders * MailboxSlots.blockBytes, touching: 0)
             if let node { block.bind(0..<block.count, toNode: node) }
         }
     }
@@ -133,8 +131,6 @@ public final class Fabric: Sendable {
             }
         }
         self.arenas = arenas
-        blocks = try PageBuffer(count: arenas.count)
-        for (rank, arena) in arenas.enumerated() { unsafe blocks.pointer[rank] = UInt(bitPattern: arena.block.pointer) }
         // The virtual clock needs no information about cores, because its ranks never spin or sleep.
         cores =
             clock.isVirtual
@@ -314,20 +310,9 @@ public final class Fabric: Sendable {
         return NativeTransport(fabric: self, rank: rank)
     }
 
-    /// The mailboxes between ranks; there are none on the virtual clock.
-    var mailboxes: MailboxTable { unsafe MailboxTable(blocks: UnsafePointer(blocks.pointer)) }
-}
-
-/// The addresses of all mailboxes. This is only a view. The fabric owns the memory, which outlives the view.
-@safe struct MailboxTable {
-    private let blocks: UnsafePointer<UInt>
-
-    init(blocks: UnsafePointer<UInt>) { unsafe self.blocks = unsafe blocks }
-
-    func mailbox(from sender: Int, to receiver: Int) -> Mailbox {
-        unsafe Mailbox(
-            block: UnsafeMutableRawPointer(bitPattern: blocks[receiver]).unsafelyUnwrapped + sender
-                &* Mailbox.blockBytes)
+    /// The memory for the messages from one rank to another; there is none on the virtual clock.
+    func slots(from sender: Int, to receiver: Int) -> MailboxSlots {
+        unsafe MailboxSlots(block: arenas[receiver].block.pointer + sender * MailboxSlots.blockBytes)
     }
 }
 
@@ -355,5 +340,6 @@ extension Fabric {
         clock.isVirtual ? ranks.multiplied(by: FiberRanks.bytesPerRank + (56 << 10)) : 0
     }
 
-    private static var mailboxBytes: Int { unsafe Mailbox.blockBytes }
+    /// The slots and the `Mailbox` of one ordered pair.
+    private static var mailboxBytes: Int { unsafe MailboxSlots.blockBytes + 256 }
 }

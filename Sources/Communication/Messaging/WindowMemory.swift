@@ -1,5 +1,17 @@
 internal import Platform
-internal import Synchronization
+public import Synchronization
+
+/// The data that a window's lock protects, besides its vectors.
+@usableFromInline struct GuardedCounts: ~Copyable {
+    /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other data.
+    @usableFromInline let version = Atomic<UInt64>(0)
+    /// The smallest `endsBefore` of all ranks that have used this window.
+    var endsBefore = UInt64.max
+    /// The window takes no more updates after this many.
+    @usableFromInline var lastVersion = UInt64.max
+    /// Whether a `TrackedState` exists.
+    var isTracked = false
+}
 
 /// The storage of a window, in memory that all ranks share: its vector, its lock and its update counts.
 @safe final class WindowMemory: @unchecked Sendable {
@@ -12,26 +24,14 @@ internal import Synchronization
     let signals: FailureSignals
     /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already
     /// waiting. It is behind a pointer, because each call would otherwise copy it to the stack.
-    private let lock: UnsafeMutablePointer<FairLock>
+    let lock: UnsafeMutablePointer<FairLock>
     /// The number of updates that each rank has made. Each count has its own cache line, and only its rank writes it.
     private let updates: PageBuffer<UInt64>
-    private static let stride = 128 / MemoryLayout<UInt64>.stride
+    private static var stride: Int { DirectWindow.countStride }
 
     /// The data that the lock protects. It shares a cache line with the lock, so that one transfer between cores brings
     /// both.
-    private let guarded: UnsafeMutablePointer<Guarded>
-
-    private struct Guarded: ~Copyable {
-        /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other
-        /// data.
-        let version = Atomic<UInt64>(0)
-        /// The smallest `endsBefore` of all ranks that have used this window.
-        var endsBefore = UInt64.max
-        /// The window takes no more updates after this many.
-        var lastVersion = UInt64.max
-        /// Whether `tracked` exists.
-        var isTracked = false
-    }
+    let guarded: UnsafeMutablePointer<GuardedCounts>
 
     /// Whether `Communicator.newestVersion` counts this window's updates.
     let isCounted: Bool
@@ -76,9 +76,11 @@ internal import Synchronization
         self.vector = vector
         self.serverState = serverState
         self.signals = signals
-        precondition(MemoryLayout<Guarded>.size <= FairLock.heldByteCount, "\(MemoryLayout<Guarded>.size) bytes held")
-        unsafe guarded = lock.held.assumingMemoryBound(to: Guarded.self)
-        unsafe guarded.initialize(to: Guarded(lastVersion: lastVersion))
+        precondition(
+            MemoryLayout<GuardedCounts>.size <= FairLock.heldByteCount, "\(MemoryLayout<GuardedCounts>.size) bytes held"
+        )
+        unsafe guarded = lock.held.assumingMemoryBound(to: GuardedCounts.self)
+        unsafe guarded.initialize(to: GuardedCounts(lastVersion: lastVersion))
         unsafe self.lock = .allocate(capacity: 1)
         unsafe self.lock.initialize(to: lock)
         unsafe tracked = UnsafeMutableRawPointer.allocate(byteCount: 128, alignment: 128)
@@ -101,14 +103,7 @@ internal import Synchronization
     /// Like `withLock`, but uses the ticket that `lineUp` has reserved for `rank`, if there is one. Only the thread of
     /// `rank` may call this.
     @inline(__always) func withLock<Result>(for rank: Int, _ body: () -> Result) -> Result {
-        // Relaxed: the ticket is only a number, and publishes no other data.
-        let ticket = unsafe reservedTicket(of: rank).pointee.load(ordering: .relaxed)
-        if ticket == 0 {
-            unsafe lock.pointee.lock()
-        } else {
-            unsafe reservedTicket(of: rank).pointee.store(0, ordering: .relaxed)
-            unsafe lock.pointee.lock(at: ticket)
-        }
+        unsafe lock.pointee.lock(reserved: reservedTicket(of: rank))
         defer { unsafe lock.pointee.unlock() }
         return body()
     }
@@ -124,8 +119,11 @@ internal import Synchronization
         }
     }
 
+    /// The number of updates that a rank has made.
+    func updateCount(of rank: Int) -> UnsafeMutablePointer<UInt64> { unsafe updates.pointer + rank &* Self.stride }
+
     /// The ticket that is reserved for a rank, or 0. It is stored right after the rank's update count.
-    @inline(__always) private func reservedTicket(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
+    @inline(__always) func reservedTicket(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe UnsafeMutableRawPointer(updates.pointer + rank &* Self.stride + 1)
             .assumingMemoryBound(to: Atomic<UInt64>.self)
     }
@@ -165,10 +163,7 @@ internal import Synchronization
 
     @inline(__always) func advanceVersion(updatedBy rank: Int) {
         unsafe guarded.pointee.version.store(version &+ 1, ordering: .relaxed)
-        // Writes through a local pointer. ThreadSanitizer would treat a write to `updates.pointer[...]` as a write to
-        // `updates` itself, and report a race between the ranks.
-        let rankUpdates = unsafe updates.pointer + rank &* Self.stride
-        unsafe rankUpdates.pointee &+= 1
+        unsafe updateCount(of: rank).pointee &+= 1
         if unsafe guarded.pointee.isTracked { track(updateBy: rank) }
     }
 

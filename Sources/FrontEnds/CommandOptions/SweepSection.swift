@@ -59,10 +59,6 @@ public final class SweepSection: OptionSection {
         "mailbox", "list", "What to measure, separated by commas. Default: communicator,round-trip,window.",
         [.benchMailboxes], example: "window")
 
-    public let capacity = count(
-        "capacity", in: 1...1 << 20, "Number of slots in the ring mailbox. Default: 1024.", [.benchMailboxes],
-        OptionTraits(rare: true))
-
     public var rules: [OptionRule] {
         [
             OptionRule(Options.run.maxSeconds.facts, excludes: n.facts, verbs: [.benchCodecs, .benchCollectives]),

@@ -101,6 +101,20 @@ public final class SparsePenalty: Sendable {
         unsafe weightPrefetch = WeightPrefetch()
     }
 
+    /// The same model and objective for other rows, and for the random state of another worker.
+    @inlinable @inline(__always) package init(_ other: LinearStep, rows: CSRRows, dither: UnsafeMutablePointer<UInt64>?)
+    {
+        unsafe loss = other.loss
+        unsafe features = other.features
+        unsafe self.rows = rows
+        unsafe model = other.model
+        unsafe interceptIndex = other.interceptIndex
+        unsafe penaltyWeights = other.penaltyWeights
+        unsafe l2 = other.l2
+        unsafe self.dither = dither
+        unsafe weightPrefetch = WeightPrefetch()
+    }
+
     /// Returns the target y of a row.
     @inlinable @inline(__always) public func target(_ row: Int) -> Float { unsafe rows.labels[row] }
 

@@ -37,8 +37,6 @@ public struct BenchmarkRequest: Sendable {
     public var ownCollectives: [String: AllReduce] = [:]
     /// Names as for `relaxed bench mailboxes --mailbox`.
     public var mailboxes: [String] = []
-    /// The number of slots in the ring mailbox.
-    public var mailboxCapacity: Int?
     /// The largest relative squared error with which a codec may win.
     public var maxError: Double?
 
@@ -99,7 +97,7 @@ public struct BenchmarkRequest: Sendable {
     public var maxSeconds: Double?
     /// The memory that the benchmark may take besides its input, if that is less than the free memory.
     public var memoryLimitBytes: Int?
-    /// Whether codecs are timed at many sizes, and all kinds of mailboxes are timed, by default.
+    /// Whether codecs are timed at many sizes by default.
     public var isExhaustive = false
     /// Whether the result's description has all rows and columns.
     public var isDetailed = false

@@ -44,14 +44,6 @@ final class MailboxBatches: Sendable {
         }
     }
 
-    /// Runs all batches through a standalone mailbox, and returns them by rank.
-    func run(_ traffic: MailboxTraffic, on team: WorkerTeam) throws -> [[Batch]] {
-        let barrier = Barrier(count: 2)
-        return try team.results { rank in
-            try run(rank: rank, barrier: { barrier.wait(rank: rank) }, rank == 0 ? traffic.send : traffic.receive)
-        }
-    }
-
     private func includes(_ batch: Int) -> Bool {
         let hasTime = batch <= untimed || monotonicNanoseconds() < deadline
         return batch - untimed < timed && hasTime && !stop.isRequested

@@ -14,27 +14,17 @@ package enum MailboxContest: String, CaseIterable, Sendable {
     case roundTrip = "round-trip"
     /// One rank pushes to a window (a shared vector) and the other reads it, as in asynchronous training.
     case window
-    // The library's standalone mailboxes, which training runs do not use.
-    case ring
-    case ringRoundTrip = "ring-round-trip"
-    case oneSlotRoundTrip = "one-slot-round-trip"
-    case latestValue = "latest-value"
-
-    package static let usedByRuns: [Self] = [.communicator, .roundTrip, .window]
 
     package var name: String { rawValue }
-    package var isRoundTrip: Bool { [.roundTrip, .ringRoundTrip, .oneSlotRoundTrip].contains(self) }
 
-    /// The memory for messages of `bytes`, and for the memcpy next to them. `ringBytes` is the size of the ring.
-    package func memoryBytes(bytes: Int, ringBytes: Int) -> Int {
+    /// The memory for messages of `bytes`, and for the memcpy next to them.
+    package func memoryBytes(bytes: Int) -> Int {
         // A rank has a vector, and each direction a buffer for every message in flight.
         let buffers = Communicator.messagesUnderWay
         return switch self {
         case .communicator: (2 + buffers) * bytes
         case .roundTrip: (2 + 2 * buffers) * bytes
-        case .ring: max(2 * bytes, 2 * ringBytes)
-        case .ringRoundTrip: 4 * bytes
-        case .window, .latestValue, .oneSlotRoundTrip: 3 * bytes
+        case .window: 3 * bytes
         }
     }
 
@@ -42,23 +32,15 @@ package enum MailboxContest: String, CaseIterable, Sendable {
     ///
     /// All batches use one mailbox. A batch through a new one would mostly time the page faults of its buffers.
     package func measure(
-        bytes: Int, capacity: Int, batches: Int, warmUps: Int, team: WorkerTeam, stop: StopRequest,
+        bytes: Int, batches: Int, warmUps: Int, team: WorkerTeam, stop: StopRequest,
         deadline: UInt64 = .max
     ) throws -> MailboxRound {
         // The receiver of a stream ends a batch one message after the sender, which must be a small part of the time.
-        let fewest = self == .communicator || self == .ring ? 16 : 4
+        let fewest = self == .communicator ? 16 : 4
         let plan = MailboxBatches(
-            messages: min(isRoundTrip ? 3_000 : 50_000, max(fewest, Self.batchBytes / bytes)), untimed: warmUps,
+            messages: min(self == .roundTrip ? 3_000 : 50_000, max(fewest, Self.batchBytes / bytes)), untimed: warmUps,
             timed: batches, stop: stop, deadline: deadline)
-        let capacity = min(capacity, max(1, Self.batchBytes / bytes))
-        let found =
-            switch self {
-            case .communicator, .roundTrip, .window: try communicate(bytes: bytes, plan, team: team)
-            case .ring: try plan.run(.ringStream(bytes / 4, capacity), on: team)
-            case .ringRoundTrip: try plan.run(.ringRoundTrip(bytes / 4), on: team)
-            case .oneSlotRoundTrip: try plan.run(.oneSlotRoundTrip(), on: team)
-            case .latestValue: try plan.run(.latestValue(bytes / 4), on: team)
-            }
+        let found = try communicate(bytes: bytes, plan, team: team)
         if stop.isRequested { throw CancellationError() }
         let seconds = zip(found[0], found[1]).dropFirst(warmUps).map {
             max($0.seconds, $1.seconds) / Double(plan.messages)
@@ -69,8 +51,8 @@ package enum MailboxContest: String, CaseIterable, Sendable {
             copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
     }
 
-    /// The most bytes of a batch and of the ring, unless the messages are huge.
-    package static let batchBytes = 64 << 20
+    /// The most bytes of a batch, unless the messages are huge.
+    private static let batchBytes = 64 << 20
 
     private func communicate(bytes: Int, _ batches: MailboxBatches, team: WorkerTeam) throws -> [[MailboxBatches.Batch]]
     {
@@ -87,7 +69,8 @@ package enum MailboxContest: String, CaseIterable, Sendable {
         }
     }
 
-    @inline(__always) private func content(_ number: Int) -> Float { Float(MailboxTraffic.content(number)) }
+    /// The content of the message with this number. A float holds it exactly.
+    @inline(__always) private func content(_ number: Int) -> Float { Float(number & 0xFF_FFFF) }
 
     /// Rank 0 sends. In a round trip, rank 1 answers each message. Like the collectives, a rank sends its next message
     /// before it releases and checks the last one.

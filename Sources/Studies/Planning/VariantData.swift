@@ -328,6 +328,7 @@ package struct VariantData {
         run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
             && !request.hasOtherVariants
+        run.options.attached.takesFastestLock = request.purpose == .training && request.parts.isEmpty
         run.isOfStudy = request.purpose == .staleness
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)

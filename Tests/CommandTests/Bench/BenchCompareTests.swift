@@ -66,7 +66,7 @@ struct BenchCompareTests {
         let found = try compare()
         #expect(found.warnings.count == 1 && found.warnings[0].contains("different methods (1, then 2)"))
         #expect(found.copyTimeRatio == nil)
-        _ = try workspace.relaxed("bench mailboxes --mailbox ring -b 64 -e 64 -n 1 --json new", on: .idle())
+        _ = try workspace.relaxed("bench mailboxes --mailbox window -b 64 -e 64 -n 1 --json new", on: .idle())
         try workspace.write("old", workspace.text("new"))
         #expect(try compare().warnings == [] && workspace.text("new").contains("timingMethod"))
     }

@@ -162,8 +162,21 @@ struct BenchTests {
         let outcome = try Workspace().relaxed(
             "bench mailboxes -b 64 -e 4K -f 64 -n 1 -w 0 --quiet --json -", on: .idle())
         let rows = try JSONDecoder().decode(Record.self, from: Data(outcome.output.utf8)).rows
-        #expect(outcome.code == 0 && rows.count == 13 && rows.allSatisfy { $0.wrong == 0 })
-        #expect(outcome.output.contains("latestValueWrites"))
+        #expect(outcome.code == 0 && rows.count == 6 && rows.allSatisfy { $0.wrong == 0 })
+    }
+
+    @Test(arguments: ["mailboxes -b 64 -e 64", "codecs --codec sign --draws 2", "collectives --clock virtual"])
+    func `saving a record adds no contestant and no size`(options: String) throws {
+        func timings(_ more: String) throws -> [String] {
+            let found = Locked<[String]>([])
+            let machine = BenchMachine.idle { timing in
+                found.withLock { $0.append(timing.name) }
+                return 1e-6
+            }
+            let outcome = try Workspace().relaxed("bench \(options) -n 1 -w 0 \(more)", on: machine)
+            return found.withLock { $0 } + outcome.output.split(separator: "\n").map { String($0.prefix(4)) }.prefix(3)
+        }
+        #expect(try timings("--json saved.json") == timings(""))
     }
 
     private struct Codecs: Decodable {
@@ -255,7 +268,8 @@ struct BenchTests {
         ("collectives -b 1024G -e 1024G -n 1", "of memory"), ("mailboxes -b 1024G -e 1024G -n 1", "of memory"),
         ("collectives --clock wall --workers 4 --latency 1e9", "at most 1 h 00 min"),
         ("collectives --clock virtual --workers 64 -b 1K -e 1K -n 1000000", "messages"),
-        ("collectives --algorithm direct,direct", "direct twice"), ("mailboxes --mailbox ring,ring", "ring twice"),
+        ("collectives --algorithm direct,direct", "direct twice"),
+        ("mailboxes --mailbox window,window", "window twice"),
         ("collectives --clock virtual --transfer-per-mb -2", "--transfer-per-mb: found \"-2\""),
         ("collectives --clock wall --ports both", "\"both\""), ("collectives --compute 1", "needs --clock virtual"),
         ("collectives --clock virtual --compute -1", "--compute: found \"-1\""),
@@ -264,7 +278,7 @@ struct BenchTests {
         ("collectives --clock virtual --compute 1 --straggler lognormal:-1", "\"lognormal:-1\""),
         ("collectives --clock virtual --compute 1 --workers 2 --straggler constant:2:3", "rank \"2\""),
         ("collectives --clock virtual --compute 1 --seed 2", "--seed"), ("mailboxes --mailbox post", "\"post\""),
-        ("mailboxes --capacity 0", "--capacity: found 0"), ("mailboxes --json missing/record.json", "missing"),
+        ("mailboxes --json missing/record.json", "missing"),
     ])
     func `bad options are refused in one line`(options: String, fragment: String) throws {
         let outcome = try Workspace().relaxed("bench \(options)")

@@ -78,7 +78,7 @@ struct LawOfInstrumentsTests {
         BenchmarkResult, Record
     ) {
         var request = BenchmarkRequest(subject)
-        let names = subject == .mailboxes ? ["round-trip", "ring-round-trip"] : ["direct", "ring-allreduce"]
+        let names = subject == .mailboxes ? ["round-trip", "window"] : ["direct", "ring-allreduce"]
         if subject == .mailboxes { request.mailboxes = names } else { request.collectives = names }
         request.workers = 2
         request.sizes = [4 << 20]
@@ -114,7 +114,9 @@ struct LawOfInstrumentsTests {
         #expect(record.rows.map(\.roundSeconds.count) == [4, 2] && record.rows.map(\.wrong) == [0, 0])
         #expect(record.rows.map { ($0.otherDistanceSeconds ?? 0) * 1e9 }.map { $0.rounded() } == [250, 500])
         #expect(record.cacheLineSeconds == 100e-9 && record.otherCacheLineSeconds == 25e-9)
-        #expect(result.answer[0].hasPrefix("fastest for 4.00 MiB: \(result.rows[0].name), by a factor of 2.0"))
+        // The mailboxes do different jobs, so none of them wins.
+        let winner = "fastest for 4.00 MiB: \(result.rows[0].name), by a factor of 2.0"
+        #expect(result.answer.contains { $0.hasPrefix(winner) } == (subject == .collectives))
         let note = try #require(result.notes.last)
         #expect(note.contains("CPUs 3 and 7 changed") && note.contains("6 of 10 timings") && result.warnings == [])
         #expect(note.contains(/In 4, it took 25(\.0)? ns, and \S+ at 4.00 MiB took (250|500) ns instead of/), "\(note)")
@@ -125,7 +127,8 @@ struct LawOfInstrumentsTests {
     ) throws {
         // A tie between the states goes to the nearer one, which only the second contestant had.
         let (result, record) = try run(subject) { !$0.isMultiple(of: 2) }
-        #expect(record.rows.map(\.isAtUsualDistance) == [false, nil] && result.answer[0].hasPrefix("undecided"))
+        #expect(record.rows.map(\.isAtUsualDistance) == [false, nil])
+        #expect(subject == .mailboxes ? result.answer.isEmpty : result.answer[0].hasPrefix("undecided"))
         #expect(result.warnings.count == 1 && result.warnings[0].contains(result.rows[0].name))
     }
 

@@ -90,7 +90,7 @@ import Training
             for (factor, bytes) in [(1.0, 4), (2, 1_024), (10, 1 << 20)] {
                 entries.append(
                     .init(
-                        name: "one-slot-round-trip", bytes: bytes, distance: distance.rawValue,
+                        name: "communicator", bytes: bytes, distance: distance.rawValue,
                         seconds: factor * seconds))
             }
             entries.append(.init(name: "barrier", bytes: 0, distance: distance.rawValue, seconds: seconds))
@@ -103,7 +103,7 @@ import Training
 
     @Test func `the summary of mailboxes fits a screen`() {
         let rows = MailboxContest.allCases.flatMap { contest in
-            (contest == .oneSlotRoundTrip ? [8] : (1...10).map { 1 << (2 * $0) }).map { bytes in
+            (1...10).map { 1 << (2 * $0) }.map { bytes in
                 let round = MailboxRound(messages: 9, seconds: [1e-4, 2e-4, 9e-4], wrong: 0, copyBytesPerSecond: 13e9)
                 return MailboxRow(contest, bytes: bytes, [round], isChecked: true)
             }

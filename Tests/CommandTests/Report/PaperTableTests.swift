@@ -29,7 +29,7 @@ struct PaperTableTests {
 
     @Test(arguments: [
         "codecs --codec bf16;sign -b 4K -e 16K -n 1 --draws 2",
-        "mailboxes --mailbox ring,window -b 256K -e 1M -n 1 -w 0 --rounds 1 --placement none",
+        "mailboxes --mailbox communicator,window -b 256K -e 1M -n 1 -w 0 --rounds 1 --placement none",
         "collectives --clock virtual --workers 2,4 -b 4 -e 1K -f 16 --algorithm ring-allreduce,tree-allreduce",
         "collectives --clock virtual --workers 4 -b 16 -e 1K --algorithm ring-allreduce -n 1000",
         "collectives --clock virtual --workers 4 -b 4K -e 4K --codec sign --codec-time none",

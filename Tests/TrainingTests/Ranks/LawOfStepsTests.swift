@@ -113,8 +113,8 @@ import Testing
     }
 
     @Test func `a penalty adds no pass, with any partition into equal shares`() throws {
-        for algorithm in ["gradient-aggregation", "local-sgd", "delayed-sgd"] {
-            let found = try run(algorithm, clock: "native", l2: 1e-5) {
+        for algorithm in ["gradient-aggregation", "local-sgd", "fedavg", "delayed-sgd"] {
+            let found = try run(algorithm, clock: "native", l2: 1e-3) {
                 if algorithm != "delayed-sgd" { $0.partitioning = .iid }
             }
             #expect(found?.passes.passes == 0, "\(algorithm)")
@@ -139,10 +139,7 @@ import Testing
         let momentum = try run("gradient-aggregation", clock: "virtual") { $0.stepRule.momentum = 0.9 }
         let lazy = "--optimizer momentum:lazy=yes changes only the coordinates of the rows"
         #expect(momentum?.plan.remedyForPasses == "--momentum makes every step dense; " + lazy)
-        for algorithm in ["fedavg", "dc-asgd"] {
-            #expect(
-                try run(algorithm, clock: "virtual", l2: 0.1)?.plan.remedyForPasses == "--l2 makes every step dense")
-        }
+        #expect(try run("dc-asgd", clock: "virtual", l2: 0.1)?.plan.remedyForPasses == "--l2 makes every step dense")
     }
 
     @Test(arguments: ["gradient-aggregation", "fedavg", "asgd", "delayed-sgd"])

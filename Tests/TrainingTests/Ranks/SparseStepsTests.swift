@@ -222,7 +222,10 @@ struct WithDenseSteps: MinibatchProblem {
         let rows = try skewedRows(97, features: 1 << 18)
         var options = try options(algorithm, clock: clock)
         options.epochs = 2
-        try compare(LinearProblem(objective: LinearObjective(), train: rows), workers: 4, options)
+        // The largest penalty shrinks the model so fast that its factor must be multiplied in.
+        for l2 in [0, 1e-2, 2] {
+            try compare(LinearProblem(objective: LinearObjective(l2: l2), train: rows), workers: 4, options)
+        }
     }
 
     @Test func `delayed lists with a small penalty give nearly the dense model`() throws {

@@ -28,7 +28,7 @@ internal import SwitchModel
 
     /// The maximum number of unread messages to one peer. At this limit, `post` and `send` wait. The virtual clock has
     /// no limit.
-    public static let messagesUnderWay = unsafe Mailbox.slotCount
+    public static let messagesUnderWay = unsafe MailboxSlots.count
 
     /// A message that `post` has sent. The peer may still read it in the sender's memory.
     public struct Posted: Sendable {

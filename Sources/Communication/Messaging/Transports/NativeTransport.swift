@@ -59,12 +59,10 @@ internal import Synchronization
     func send(
         byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
-        if unsafe byteCount <= Mailbox.inlineBytes {
-            return try unsafe messages.sendInline(byteCount: byteCount, to: peer, fill)
-        }
-        let mailbox = unsafe messages.mailbox(to: peer)
-        try unsafe messages.waitToSend(mailbox, to: peer)
-        let key = unsafe peer * Mailbox.slotCount + Int(mailbox.nextNumber % UInt64(Mailbox.slotCount))
+        let mailbox = unsafe messages.mailbox(for: peer)
+        unsafe try mailbox.pointee.awaitFreeSlot()
+        if unsafe messages.trySendInline(byteCount: byteCount, to: peer, fill) { return }
+        let key = unsafe peer * MailboxSlots.count + Int(mailbox.pointee.nextNumber % UInt64(MailboxSlots.count))
         let buffer: SendBuffer
         do {
             if let known = sendBuffers[key] {
@@ -80,7 +78,7 @@ internal import Synchronization
         } catch { throw .rankFailed(rank: rank, reason: "\(error)") }
         let bytes = unsafe UnsafeMutableRawBufferPointer(start: buffer.bytes.pointer, count: byteCount)
         unsafe fill(bytes)
-        unsafe messages.sendAddress(UnsafeRawBufferPointer(bytes), through: mailbox, to: peer)
+        unsafe mailbox.pointee.sendAddress(UnsafeRawBufferPointer(bytes), endsBefore: endsBefore)
     }
 
     func complete(_ posted: Communicator.Posted) throws(FabricError) { try messages.complete(posted) }

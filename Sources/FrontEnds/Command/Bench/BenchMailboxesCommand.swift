@@ -12,8 +12,7 @@ struct BenchMailboxesCommand: VerbCommand {
         more: """
             communicator: messages in one direction, as in collectives. round-trip: a message there and back. window: \
             updates of a vector that the other worker reads, as in asynchronous algorithms. rate is size / time. \
-            --placement distances compares cores that are near and far apart. Records and CSV files also have the library's \
-            standalone mailboxes: ring, ring-round-trip, one-slot-round-trip and latest-value.
+            --placement distances compares cores that are near and far apart.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>

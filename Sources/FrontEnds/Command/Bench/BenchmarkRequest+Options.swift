@@ -15,7 +15,6 @@ extension BenchmarkRequest {
         codecs = try given.codecList() ?? []
         collectives = given.algorithm.map { SettingTree.items(of: $0) } ?? []
         mailboxes = given.mailbox.map { Self.split($0) } ?? []
-        mailboxCapacity = given.capacity
         maxError = given.maxError
 
         if let text = given.b { smallestBytes = try Self.bytes(text, option: "\(Options.sweep.b)") }
@@ -49,8 +48,7 @@ extension BenchmarkRequest {
         checksResults = given.c != 0
         maxSeconds = given.maxSeconds
         isDetailed = given.details != nil
-        // Programs that read the files expect all sizes of codecs, and all mailboxes.
-        isExhaustive = given.json != nil || given.csv != nil || isDetailed && subject == .codecs
+        isExhaustive = isDetailed && subject == .codecs
     }
 
     private static func split(_ list: String) -> [String] {

@@ -80,7 +80,7 @@ final class RankPlan: Sendable {
             canBeMissed: !isVirtual || options.replay != nil)
         recording = RankRecording(
             run, exchange, steps, windows: chunks.count, isFederated: federation != nil,
-            hasMutex: gradientServer?.layout.hasFairLock == false)
+            hasMutex: gradientServer?.layout.lock == .mutex)
         workerFloats = gradientServer?.needsOwnVectors ?? true ? d : 0
         startSpread = try run.startSpread()
         preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }

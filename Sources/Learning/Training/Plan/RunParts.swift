@@ -27,6 +27,14 @@ struct RunParts {
     /// Whether an update is a whole round of a server and its clients.
     var updatesAreRounds: Bool { if case .ranks(let plan) = workers { plan.hasRounds } else { false } }
 
+    /// The settings of the algorithm whose values depend on the run.
+    var chosenSettings: [String: String] {
+        guard case .ranks(let plan) = workers, run.options.algorithm.facts.hasSetting("lock"),
+            let lock = plan.gradientServer?.layout.lock
+        else { return [:] }
+        return ["lock": lock.rawValue]
+    }
+
     /// Tells a host program that the run begins. Call this before the first gradient or evaluation.
     func announceBeginning() { run.capabilities.host?.beginRun(announcing: beginning) }
 

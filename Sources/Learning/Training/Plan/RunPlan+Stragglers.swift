@@ -19,7 +19,7 @@ extension RunPlan {
         needsLogs && options.algorithm.type is any LoggedAlgorithm.Type
     }
 
-    private var needsLogs: Bool { options.keptEvents > 0 || hasStragglers || paddedSeconds != nil }
+    var needsLogs: Bool { options.keptEvents > 0 || hasStragglers || paddedSeconds != nil }
 
     /// The slowdown for the thread of `rank`; nil if it has its full speed, or if a modelled clock charges the extra
     /// time instead.

@@ -28,6 +28,18 @@ protocol ListsGradients: Sendable {
     /// A further weight for each row of the data; nil if all are 1. Only linear models can have them.
     var weightOfRow: UnsafePointer<Float>?
 
+    /// The first rows of the next minibatch, which are only prefetched.
+    var upcoming = unsafe UnsafeBufferPointer<Int>(start: nil, count: 0)
+
+    /// How many rows ahead the prefetching begins.
+    static var lookahead: Int { 12 }
+
+    /// Row i of this minibatch and the next; nil if it is not known.
+    @inline(__always) subscript(i: Int) -> Int? {
+        if unsafe i < chosen.count { return unsafe chosen[i] }
+        return unsafe i &- chosen.count < upcoming.count ? upcoming[i &- chosen.count] : nil
+    }
+
     var sharePerRow: Float { unsafe weight / Float(max(1, chosen.count)) }
 }
 
@@ -110,7 +122,7 @@ extension SparseDataset {
         let sharePerRow = unsafe minibatch.sharePerRow
         var isFinite = true
         for i in 0..<chosen.count {
-            unsafe prefetch(after: i, of: chosen)
+            unsafe prefetch(after: i, of: minibatch)
             let row = unsafe chosen[i]
             unsafe step.predict(row, into: outputs)
             for k in 0..<width { unsafe outputs[k] *= scale }
@@ -130,10 +142,10 @@ extension SparseDataset {
 
     /// Prefetches the position of a far row, the features of a nearer one, and the weights of a still nearer one. Each
     /// of these needs the one before.
-    @inline(__always) private func prefetch(after i: Int, of chosen: UnsafeBufferPointer<Int>) {
-        if i &+ 8 < chosen.count { unsafe step.prefetchRowOffset(of: chosen[i &+ 8]) }
-        if i &+ 5 < chosen.count { unsafe step.prefetch(chosen[i &+ 5]..<chosen[i &+ 5] &+ 1) }
-        if unsafe isLarge, i &+ 2 < chosen.count { unsafe step.prefetchWeights(of: chosen[i &+ 2]) }
+    @inline(__always) private func prefetch(after i: Int, of rows: WeightedRows) {
+        if let row = unsafe rows[i &+ WeightedRows.lookahead] { unsafe step.prefetchRowOffset(of: row) }
+        if let row = unsafe rows[i &+ 8] { unsafe step.prefetch(row..<row &+ 1) }
+        if unsafe isLarge, let row = unsafe rows[i &+ 4] { unsafe step.prefetchWeights(of: row) }
     }
 }
 

@@ -245,7 +245,7 @@ public final class TrainingRun {
             batchSize: result.batchSize,
             stepSize: step.size.description, epochs: options.epochs, seed: options.seed, targetLoss: options.targetLoss,
             maxSeconds: options.maxSeconds, patience: options.patience)
-        settings.algorithmSettings = options.algorithm.values
+        settings.algorithmSettings = options.algorithm.values.merging(plan.chosenSettings) { $1 }
         // If a signal or a real-time limit ended the run, the seed does not determine its length.
         let end: RunRecord.Variation? =
             if status == .interrupted {

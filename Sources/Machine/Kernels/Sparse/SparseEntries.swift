@@ -95,6 +95,7 @@
         @inline(__always) func visit(_ entry: Int) {
             unsafe body(x + Int(words[2 &* entry]), Float(bitPattern: words[2 &* entry &+ 1]))
         }
+        for entry in unsafe 0..<min(count, Self.ahead) { unsafe prefetchWeight(x, words[2 &* entry]) }
         for entry in 0..<prefetched {
             unsafe prefetchWeight(x, words[2 &* (entry &+ Self.ahead)])
             visit(entry)

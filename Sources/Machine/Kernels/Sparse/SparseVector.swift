@@ -9,9 +9,9 @@ internal import Glibc
     /// The number of floats in an entry.
     package let width: Int
     /// The number of entries.
-    package internal(set) var count = 0
-    private var capacity = 0
-    private(set) var words: UnsafeMutablePointer<UInt32>
+    @safe @exclusivity(unchecked) package internal(set) var count = 0
+    @safe @exclusivity(unchecked) private var capacity = 0
+    @exclusivity(unchecked) private(set) var words: UnsafeMutablePointer<UInt32>
 
     package init(width: Int) {
         self.width = width

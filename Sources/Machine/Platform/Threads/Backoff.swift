@@ -20,6 +20,9 @@ package enum Spinning: UInt8, Sendable, BitwiseCopyable {
     package init(threads: Int) { self = threads <= Affinity.processCPUCount ? .long : .never }
 }
 
+/// Lets another thread have this CPU, if one waits for it.
+@usableFromInline func yieldProcessor() { sched_yield() }
+
 /// The state of one wait. The waiting thread calls `pause` or `pauseBriefly` between two checks of its condition. The
 /// first calls spin, and later ones yield the CPU or sleep.
 @_documentation(visibility: internal)

@@ -1,7 +1,7 @@
 // Implements a fair lock for workers that take it again and again.
 
 internal import CPlatformShims
-internal import Synchronization
+public import Synchronization
 
 /// A fair ticket lock: threads get it in the order in which they ask for it. It is not recursive. An unfair lock would
 /// mostly go back to the thread that has just released it, because other cores learn of the release later.
@@ -159,6 +159,24 @@ internal import Synchronization
     /// Takes the lock. Acquires what the last holder wrote: pairs with the releases in `unlock`.
     @inlinable @inline(__always) public func lock() {
         if usesTickets { lockWithTicket() } else { unfairLock.lock() }
+    }
+
+    /// Like `lock`, but uses and clears the ticket in `reserved`, unless that is 0.
+    @inlinable @inline(__always) package func lock(reserved: UnsafeMutablePointer<Atomic<UInt64>>) {
+        if usesTickets { unsafe lockWithTicket(reserved) } else { unfairLock.lock() }
+    }
+
+    @usableFromInline func lockWithTicket(_ reserved: UnsafeMutablePointer<Atomic<UInt64>>) {
+        // Relaxed: the ticket is only a number, and publishes no other data.
+        let ticket = unsafe reserved.pointee.load(ordering: .relaxed)
+        if ticket != 0 { unsafe reserved.pointee.store(0, ordering: .relaxed) }
+        lock(at: ticket == 0 ? drawTicket() : ticket)
+    }
+
+    /// Takes the lock if it is free. It must have no tickets.
+    @inlinable package func tryLock() -> Bool {
+        precondition(!usesTickets, "a lock with tickets")
+        return unfairLock.tryLock()
     }
 
     @usableFromInline func lockWithTicket() { lock(at: drawTicket()) }

@@ -30,6 +30,13 @@ public struct FutexLock: ~Copyable, Sendable {
         if !taken { lockContended() }
     }
 
+    /// Takes the lock if it is free, like `lock`.
+    @inlinable func tryLock() -> Bool {
+        // Relaxed: the load only saves a cache-line transfer if the lock is taken.
+        unsafe futex.word.pointee.load(ordering: .relaxed) == 0
+            && futex.word.pointee.compareExchange(expected: 0, desired: 1, ordering: .acquiring).exchanged
+    }
+
     /// Releases the lock and what the holder wrote: pairs with every acquire in `lock`.
     @inlinable
     public func unlock() {

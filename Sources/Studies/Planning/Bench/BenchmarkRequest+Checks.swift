@@ -32,7 +32,7 @@ extension BenchmarkRequest {
         let counts: [(place: String, value: Int?, range: ClosedRange<Int>)] =
             [
                 ("--rounds", givenRounds, 1...1_000), ("-n", iterations, 1...1_000_000), ("-w", warmUps, 0...1_000_000),
-                ("--draws", draws, 2...100_000), ("--capacity", mailboxCapacity, 1...1 << 20),
+                ("--draws", draws, 2...100_000),
                 ("-b", smallestBytes, 0...1 << 40), ("-e", largestBytes, 0...1 << 40),
                 ("--ranks-per-process", ranksPerProcess, 1...65_536), ("timelineEvents", timelineEvents, 0...1 << 30),
             ] + workerCounts.map { ("--workers", $0, 1...65_536) }
@@ -52,8 +52,7 @@ extension BenchmarkRequest {
             subject == .collectives || !ofCollectives, "collectives, clocks and several worker counts",
             "need the subject collectives")
         try require(
-            subject == .mailboxes || mailboxes.isEmpty && mailboxCapacity == nil, "--mailbox and --capacity",
-            "need the subject mailboxes")
+            subject == .mailboxes || mailboxes.isEmpty, "--mailbox", "needs the subject mailboxes")
         try require(
             subject != .mailboxes || !ofCodecs && workers ?? 2 == 2, "mailboxes",
             "have two workers, and take no codec or input")

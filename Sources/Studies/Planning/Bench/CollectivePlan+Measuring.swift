@@ -166,7 +166,7 @@ extension CollectivePlan: PlannedBenchmark {
         do {
             // Limit the total time, because on a busy machine each message can wait for a whole time slice.
             let round = try MailboxContest.roundTrip.measure(
-                bytes: 8, capacity: 1, batches: 5, warmUps: 0, team: team, stop: stop,
+                bytes: 8, batches: 5, warmUps: 0, team: team, stop: stop,
                 deadline: monotonicNanoseconds(in: min(0.2, (request.maxSeconds ?? .infinity) / 10)))
             return Samples(round.seconds).p50Seconds
         } catch is CancellationError { return nil }

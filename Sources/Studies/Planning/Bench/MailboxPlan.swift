@@ -12,7 +12,6 @@ struct MailboxPlan: PlannedBenchmark {
     private let mailboxes: [MailboxContest]
     private let sizes: [Int]
     private let placements: [Placement]
-    private let capacity: Int
 
     /// The placement, unless several are compared.
     private var single: Placement? { request.comparesPlacements ? nil : placements[0] }
@@ -23,10 +22,8 @@ struct MailboxPlan: PlannedBenchmark {
         mailboxes = try Self.mailboxes(of: request)
         let contestants = mailboxes.count * max(1, request.placements.count)
         sizes = request.sizesInTime(asked, contestants: contestants)
-        capacity = request.mailboxCapacity ?? 1_024
         let largest = sizes.max() ?? 0
-        let ringBytes = min(capacity.multiplied(by: max(128, largest)), max(MailboxContest.batchBytes, largest))
-        let memory = mailboxes.map { $0.memoryBytes(bytes: largest, ringBytes: ringBytes) }
+        let memory = mailboxes.map { $0.memoryBytes(bytes: largest) }
         try request.requireMemory(memory.max() ?? 0, at: largest)
         (placements, notes) = try request.place(workers: 2)
         if sizes.count < asked.count { notes.append(BenchmarkRequest.note(onEndOf: sizes)) }
@@ -34,12 +31,8 @@ struct MailboxPlan: PlannedBenchmark {
         notes += request.notesOnTime(bytes: max(largest, 1 << 20), contestants: contestants)
     }
 
-    /// By default, only the mailboxes that training uses are timed.
     private static func mailboxes(of request: BenchmarkRequest) throws(InputError) -> [MailboxContest] {
-        if request.mailboxes.isEmpty {
-            return request.isExhaustive || request.mailboxCapacity != nil
-                ? MailboxContest.allCases : MailboxContest.usedByRuns
-        }
+        if request.mailboxes.isEmpty { return MailboxContest.allCases }
         if let twice = request.mailboxes.grouped(by: \.self).first(where: { $0.count > 1 }) {
             throw InputError(at: "--mailbox", found: "\(twice[0]) twice", expected: "each mailbox once")
         }
@@ -51,15 +44,7 @@ struct MailboxPlan: PlannedBenchmark {
 
     func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {
         let rows = try rows(in: &harness)
-        var writes: LatestValueWrites?
-        if let single, mailboxes.contains(.latestValue), harness.isComplete, !harness.isOverdue {
-            let seconds = min(0.2, (request.maxSeconds ?? .infinity) / 4)
-            writes = try LatestValueWrites(bytes: sizes[0], seconds: seconds, team: WorkerTeam(placement: single))
-        }
-        let contest = Contest(rows.map(\.contestant))
         var result = BenchmarkResult()
-        result.answer = contest.lines
-        if harness.isComplete { result.extras = contest.extras }
         result.tables = "median time of a message, round trip or update between two workers:\n"
         if let single {
             result.tables += MailboxOutline(rows).text + single.distanceLine(in: harness)
@@ -70,13 +55,13 @@ struct MailboxPlan: PlannedBenchmark {
         if request.isDetailed {
             var fields = MailboxRow.fields(mailboxes)
             if single == nil { fields.insert(MailboxRow.distanceField, at: 1) }
-            result.tables += "\n" + RowTable(fields).rendered(rows) + (writes?.text ?? "")
+            result.tables += "\n" + RowTable(fields).rendered(rows)
         } else {
             result.tables += "--details shows all sizes, percentiles and message rates\n"
         }
-        result.body = ["placement": single, "capacity": capacity, "latestValueWrites": writes]
+        result.body = ["placement": single]
         result.addDistances(of: harness.distanceLogs, rows: rows)
-        return (contest.judging(rows), result)
+        return (rows, result)
     }
 
     /// Measures a row for each placement, mailbox and size. By default, all rounds together have 5 warm-up batches and
@@ -88,9 +73,7 @@ struct MailboxPlan: PlannedBenchmark {
         let all = try placements.flatMap { placement in
             let log = try harness.distanceLog(of: placement)
             return mailboxes.flatMap { mailbox in
-                (mailbox == .oneSlotRoundTrip ? [8] : sizes).map {
-                    (placement: placement, log: log, mailbox: mailbox, bytes: $0)
-                }
+                sizes.map { (placement: placement, log: log, mailbox: mailbox, bytes: $0) }
             }
         }
         let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * all.count)
@@ -98,7 +81,7 @@ struct MailboxPlan: PlannedBenchmark {
             let one = all[index]
             var (times, span) = try one.log.timing {
                 try one.mailbox.measure(
-                    bytes: one.bytes, capacity: capacity, batches: request.iterations ?? max(4, 20 / rounds),
+                    bytes: one.bytes, batches: request.iterations ?? max(4, 20 / rounds),
                     warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: one.placement),
                     stop: stop, deadline: monotonicNanoseconds(in: secondsEach))
             }
@@ -106,22 +89,14 @@ struct MailboxPlan: PlannedBenchmark {
             times.seconds = machine.seconds(times.seconds, of: one.mailbox.name, bytes: one.bytes, round: round)
             return times
         }
-        var found = try harness.measure(
+        let found = try harness.measure(
             Array(all.indices), on: placements.last, label: { all[$0].mailbox.name },
             { index, number in try round(number, of: index) })
-        func rows() -> [MailboxRow?] {
-            zip(all, found).map { one, times in
-                if times.isEmpty { return nil }
-                var row = MailboxRow(
-                    one.mailbox, bytes: one.bytes, times, in: one.log, isChecked: request.checksResults)
-                row.compared = single == nil ? one.placement : nil
-                return row
-            }
+        return zip(all, found).compactMap { one, times in
+            if times.isEmpty { return nil }
+            var row = MailboxRow(one.mailbox, bytes: one.bytes, times, in: one.log, isChecked: request.checksResults)
+            row.compared = single == nil ? one.placement : nil
+            return row
         }
-        func undecided() -> [Int] { Contest(rows().map { $0?.contestant }).undecided }
-        try harness.measureFurther(undecided) { cases, number in
-            for index in cases { found[index].append(try round(number, of: index)) }
-        }
-        return rows().compactMap(\.self)
     }
 }

@@ -15,7 +15,7 @@ internal import SwitchModel
 /// If the port of a single server is saturated, workers queue before they read, and tau is about (2 m + t_compute) / h.
 /// Here m is the time of a message, and h is the time for which it holds a port.
 @_documentation(visibility: internal)
-public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
+public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
     public static let facts = AlgorithmFacts.server(
         name: "asgd", summary: "workers send gradients to a server without waiting",
         section: "4.1", theorem: .asynchrony,
@@ -39,14 +39,10 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         delayed = try DelayedStep(&settings, workers: run.workers)
         plan = run
-        layout = try ModelServers(&settings)
-        optimizer = try ServerOptimizer(for: run, layout)
-        store = run.gradientStore(for: layout)
-        if !layout.hasFairLock && !run.hasLockedWindows {
-            throw InputError(
-                at: settings.place, found: "lock=mutex",
-                expected: "\(Setting.clock) native: on the other clocks, the network decides the order")
-        }
+        let servers = try ModelServers(&settings)
+        optimizer = try ServerOptimizer(for: run, servers)
+        store = run.gradientStore(for: servers)
+        layout = try servers.locked(for: run, store, at: settings.place)
         enum Moment: String, CaseIterable { case sent, asked }
         copiesWhenAsked = try settings.choice("read", Moment.self) == .asked
         if copiesWhenAsked && !(layout.isSingleWindow && run.hasPorts) {
@@ -73,8 +69,11 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
 
     public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
-        let server = try connect(worker, gradients, over: communicator)
-        while try worker.nextStep() != nil {
+        try runLoop(worker, gradients, over: communicator)
+    }
+
+    @inline(__always) func loop(_ server: inout some ServerConnection) throws {
+        while try server.nextStep() {
             try server.pull(beforePorts: copiesWhenAsked)  // x_D(t); in shared memory the last push has read it
             try server.computeGradient()  // outside every lock
             try server.push()  // x_(t+1) = x_t - gamma g

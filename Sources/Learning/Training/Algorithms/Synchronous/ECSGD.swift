@@ -36,8 +36,7 @@ public struct ECSGD: StatefulAlgorithm {
     public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            try state.mean.reduceGradient(worker, step, over: communicator)
-            worker.descend(step.size)
+            try state.mean.descendAlongResult(worker, step, over: communicator)  // x -= gamma Q(mean of Q(g_n))
         }
     }
 }

@@ -102,14 +102,15 @@ final class Uplink: @unchecked Sendable {
 
     /// The size of a list without duplicates under the codec `nonzeros`.
     func price(of list: SparseVector) -> Int {
-        unsafe NonzerosCodec.encodedBytes(count: elements, nonzeros: list.entries.nonzeroCount)
+        unsafe codec == nil
+            ? 4 * elements : NonzerosCodec.encodedBytes(count: elements, nonzeros: list.entries.nonzeroCount)
     }
 
     /// Sends a list in place of the codec's message, and counts it as that message.
     func send(_ list: SparseVector, seat: Int, to server: Int, over communicator: Communicator) throws {
         let bytes = unsafe list.entries.bytes
         let price = price(of: list)
-        seatEnds[seat].countUpload(encodedBytes: price)
+        if codec != nil { seatEnds[seat].countUpload(encodedBytes: price) }
         try unsafe communicator.send(byteCount: bytes.count, pricedAs: price, to: server) {
             unsafe $0.copyMemory(from: bytes)
         }

@@ -108,6 +108,15 @@ extension CompressedAverage: Reduction {
         try unsafe average(vector.floats, step: t, stepSize: Double(stepSize), over: communicator)
     }
 
+    func descendAlongResult(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        guard canDescend && worker.descendsPlainly else {
+            try reduceGradient(worker, step, over: communicator)
+            return worker.descend(step.size)
+        }
+        try unsafe descend(
+            worker.x.floats, alongMeanOf: worker.gradient.floats, step: step.t, stepSize: step.size, over: communicator)
+    }
+
     func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try unsafe reduceToServers(
             worker.gradient.floats, step: step.t, stepSize: Double(step.size), over: communicator)

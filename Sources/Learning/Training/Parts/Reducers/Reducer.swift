@@ -64,6 +64,9 @@ protocol Reduction {
         _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator)
         throws
 
+    /// Moves x by one step along the result for the workers' gradients. By default it first stores that result.
+    func descendAlongResult(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
+
     /// Replaces x by the mean of the workers' models. All workers must have made `step` from the same model. An exact
     /// reducer applies `RankWorker.modelWeights`.
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
@@ -73,6 +76,11 @@ extension Reduction {
     /// Replaces the worker's gradient by the combined gradient of all workers.
     func reduceGradient(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try reduce(worker.gradient, of: worker, step: step.t, stepSize: step.size, over: communicator)
+    }
+
+    func descendAlongResult(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try reduceGradient(worker, step, over: communicator)
+        worker.descend(step.size)
     }
 
     func computeAndReduce(

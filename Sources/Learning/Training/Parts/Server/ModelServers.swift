@@ -21,7 +21,8 @@ struct ModelServers: Sendable {
         SettingFacts("pieces", default: nil, "with `atomic=no`: pieces of each server's chunk. Default: 8"),
         SettingFacts(
             "lock", default: "fifo",
-            "order in which waiting workers get the server: `fifo` (as they asked) or `mutex` (the fastest first)"),
+            "order in which waiting workers get the server: `fifo` (as they asked), `mutex` (the fastest first) or "
+                + "`delegate` (in turn, through one worker). `train` takes `delegate` where it is faster"),
     ]
 
     let servers: Int
@@ -30,8 +31,9 @@ struct ModelServers: Sendable {
     let pipelined: Int
     /// The number of pieces of each server's chunk; 1 if updates are atomic.
     let pieces: Int
-    /// Whether workers get the lock of a window in the order in which they ask for it.
-    let hasFairLock: Bool
+    private(set) var lock = ServerLock.fifo
+    /// The requests of the workers, if they delegate their updates.
+    private(set) var board: RequestBoard?
 
     /// One server with atomic updates, and no pipelining.
     init() {
@@ -39,7 +41,6 @@ struct ModelServers: Sendable {
         split = [1]
         pipelined = 1
         pieces = 1
-        hasFairLock = true
     }
 
     init(_ settings: inout NamedSettings) throws(InputError) {
@@ -68,8 +69,17 @@ struct ModelServers: Sendable {
                 at: place, found: "pieces=\(pieces ?? "")", expected: "pieces from 2 to 1024")
         }
         self.pieces = isAtomic ? 1 : count
-        enum Lock: String, CaseIterable { case fifo, mutex }
-        hasFairLock = try settings.choice("lock", Lock.self) == .fifo
+        lock = try settings.choice("lock", ServerLock.self)
+    }
+
+    /// The same servers with the lock that suits the run.
+    func locked(for run: RunPlan, _ store: GradientStore, at place: String) throws(InputError) -> ModelServers {
+        var servers = self
+        servers.lock = try run.lock(of: self, store, at: place)
+        if servers.lock == .delegate, run.workers > 1, case .derivatives(let problem) = store {
+            servers.board = try DelegatedRowLock.board(workers: run.workers, longestRow: problem.train.longestRow)
+        }
+        return servers
     }
 
     /// Whether this is the asgd of section 4.1 of the book: one server, atomic updates, and no pipelining.

@@ -130,7 +130,7 @@ internal import Platform
 
     /// Applies the gradient under the server's lock, as update t of the model, and records its staleness tau = t -
     /// D(t). The server drops the gradient if tau is `bound` or more.
-    func push(below bound: UInt64 = .max) throws {
+    func push(below bound: UInt64) throws {
         var part = 0
         var readsNow = false
         let nextSlot = hasChosenRows ? 1 - slot : slot

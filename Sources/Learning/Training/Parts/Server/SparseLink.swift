@@ -4,7 +4,7 @@ internal import Messaging
 
 /// The link of linear models on sparse rows in shared memory. Only the coordinates that a minibatch needs are sent.
 final class SparseLink: ServerLink {
-    private let steps: SparseSteps
+    let steps: SparseSteps
     private let sampler: RowSampler
     private let windows: [Window]
     private let pipelined: Int
@@ -63,21 +63,6 @@ final class SparseLink: ServerLink {
 
     override func push(below bound: UInt64) throws {
         if !isSingleWindow { return try pushParts() }
-        guard steps.isSingleRow, bound == .max, readCondition == nil, gradientProbe == nil else {
-            return try pushMinibatch(below: bound)
-        }
-        // The default of `asgd`. The code under the lock is kept short, because it limits the speed of all workers.
-        let waitStamp = worker.beginWait(for: server)
-        let t = try server.post(byteCount: 4 * steps.coordinateCount) { _, t in
-            worker.endWait(waitStamp)
-            steps.descendRowAndReadNext(delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion))
-            return true
-        }.t
-        worker.recordUpdate(read: readVersion, t: t)
-        readVersion = t + 1
-    }
-
-    @inline(never) private func pushMinibatch(below bound: UInt64) throws {
         let readVersion = readVersion
         let hasCondition = readCondition != nil
         var readsNow = true

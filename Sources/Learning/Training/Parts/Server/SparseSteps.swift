@@ -31,22 +31,22 @@ internal import Synchronization
     /// The batch size B.
     private let count: Int
     /// The divisor of the sum of the gradients: B, divided by the weight of the worker's partition.
-    private let divisor: Float
+    let divisor: Float
     /// Whether other workers change the model, too. If so, an update first prefetches all cache lines that it and the
     /// next update will change. Waiting for these lines takes most of an update's time, and prefetching lets the waits
     /// overlap.
     private let isShared: Bool
     /// Whether the weights of later rows are prefetched, so that the holder of the lock does not wait for memory.
-    private let prefetchesWeights: Bool
+    let prefetchesWeights: Bool
     /// The number of coordinates that the next minibatch reads.
     private(set) var coordinateCount = 0
-    /// Whether the fast path applies: one row per minibatch, one chunk, and one gradient in flight. This is the default
-    /// case. It has its own methods, because the general loops over rows and chunks would take a sixth of the time.
+    /// Whether the fast path applies: one row per minibatch, one chunk, and one gradient in flight. It has its own
+    /// methods, because the general loops over rows and chunks would take a sixth of the time.
     let isSingleRow: Bool
     /// The prediction for the next row, if the last update has computed it instead of copying `coordinates`.
     private var readPrediction: Float?
     /// A copy of `targets[0]` for the fast path (`isSingleRow`).
-    private var target: LinearStep
+    private(set) var target: LinearStep
     /// A step that is only used to access the rows. Its model is never read.
     private let view: LinearStep
     /// The chunk of the model in each window, and the step on the window's vector.
@@ -101,6 +101,15 @@ internal import Synchronization
     }
 
     // MARK: Single rows
+
+    /// The next row, and its prediction at the coordinates that were read.
+    var firstRow: (row: Int, prediction: Float) {
+        unsafe (rows.pointer[next], view.prediction(rows.pointer[next], from: coordinates.pointer))
+    }
+
+    /// Room for the coordinates of any row.
+    var coordinateMemory: UnsafeMutablePointer<Float> { unsafe coordinates.pointer }
+    var longestRow: Int { problem.train.longestRow }
 
     /// The fast path for `isSingleRow`: does the work of `computeDerivatives` and then of `chooseNext`.
     @inline(__always) func computeRowAndChooseNext(_ sampler: RowSampler) -> Bool {

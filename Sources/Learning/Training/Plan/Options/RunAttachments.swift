@@ -35,6 +35,8 @@ package struct RunAttachments: Sendable {
     package var scalesAsNeeded = false
     /// Whether the step size is the one that a pilot has found. A recorded order remembers this, too.
     package var hasPilotedStep = false
+    /// Whether `asgd` may use another lock than `fifo`, unless its settings name one.
+    package var takesFastestLock = false
     /// The cores of the workers, if they are threads of one process on the native clock.
     var places: [Placement.Worker]?
     /// Receives the gradients of sampled updates, when `RunExplainer` measures the gradient error.

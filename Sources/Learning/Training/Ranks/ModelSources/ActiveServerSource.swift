@@ -10,5 +10,5 @@ final class ActiveServerSource: EvaluatedModelSource {
     init(_ ranks: LocalRanks) { server = ranks.workers[ranks.plan.run.workers] }
 
     var steps: UInt64 { server.ended }
-    func parameters(_ own: OwnModels?) -> [Float] { server.x.elements }
+    func parameters(_ own: OwnModels?) -> [Float] { server.pauses.parameters(in: server.x) }
 }

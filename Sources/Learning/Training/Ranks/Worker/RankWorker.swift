@@ -35,6 +35,7 @@ public final class RankWorker: @unchecked Sendable {
     let sparse: SparseDescent?
     /// The optimizer of this rank's own dense steps; nil if it makes none.
     private let optimizer: (any Optimizer)?
+    private let hasPlainOptimizer: Bool
     let recorder: UpdateRecorder
     let pauses: EvaluationPauses
 
@@ -128,6 +129,8 @@ public final class RankWorker: @unchecked Sendable {
         optimizer =
             d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
+        hasPlainOptimizer =
+            optimizer != nil && !plan.run.options.stepRule.needsOptimizer && !plan.run.keepsRoundingErrors
         if let optimizer { plan.run.keepingState(of: optimizer, for: 0..<d) }
         completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d, sparse) : nil
         recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
@@ -204,6 +207,29 @@ public final class RankWorker: @unchecked Sendable {
         return Step(t: t, size: stepSize)
     }
 
+    /// Steps that a worker may begin without asking whether the run pauses or ends.
+    struct Steps {
+        fileprivate var count: UInt64 = 0
+        /// The version of the model at which the next evaluation is due.
+        fileprivate var endVersion: UInt64 = 0
+    }
+
+    /// Like `nextStep()`, but also hands out the following steps, so that there are at most `count` in all. Their number
+    /// never depends on time. Only for a model in a window, and for steps that nothing logs.
+    func nextSteps(atMost count: Int) throws -> Steps? {
+        guard try nextStep() != nil else { return nil }
+        return Steps(count: min(UInt64(count - 1), min(run.endsBefore, horizon) - begun), endVersion: pauses.next)
+    }
+
+    /// Begins the next of these steps at a `version` of the model. Returns false if none is left.
+    @inline(__always) func take(from steps: inout Steps, at version: UInt64) -> Bool {
+        guard steps.count > 0, version < steps.endVersion else { return false }
+        steps.count &-= 1
+        ended = begun
+        begun &+= 1
+        return true
+    }
+
     /// Records that this worker computes nothing in step `t`.
     func noteAbsence(at t: UInt64) {
         stoppedSteps += 1
@@ -213,6 +239,9 @@ public final class RankWorker: @unchecked Sendable {
     /// The step size gamma_t for update t of a model in a window. Call it while applying the update, because t is not
     /// known earlier.
     @inline(__always) public func stepSize(ofUpdate t: UInt64) -> Float { stepSizes.size(ofUpdate: t) }
+
+    /// The same, but faster if this thread applies one update after the other.
+    @inline(__always) func stepSize(ofNextUpdate t: UInt64) -> Float { stepSizes.size(ofNext: t) }
 
     // MARK: Gradients and steps
 
@@ -295,6 +324,9 @@ public final class RankWorker: @unchecked Sendable {
         }
         optimizer?.descend(x, along: gradient, stepSize, share: share, in: range ?? 0..<x.count)
     }
+
+    /// Whether `descend` would only add a multiple of the dense gradient to x.
+    var descendsPlainly: Bool { !isStopped && hasPlainOptimizer }
 
     /// Combines `computeGradient` and `descend`, using a gradient buffer that all ranks share on the virtual clock. It
     /// makes the step before the modelled time passes, because other ranks then overwrite the buffer.

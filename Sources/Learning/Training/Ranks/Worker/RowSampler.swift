@@ -35,8 +35,9 @@ public import Platform
     private var dropsLast = false
     /// The worker's slowdown, which must not stretch the time for ordering the rows.
     var slowdown: Slowdown?
-    /// The sparse rows to prefetch. The data set keeps their memory alive.
-    @safe private var prefetched: (data: SparseDataset, rows: CSRRows)?
+    /// The sparse rows to prefetch, and the data set that keeps their memory alive.
+    private var prefetched: CSRRows?
+    private var prefetchedData: SparseDataset?
 
     /// The sampler for rank `rank` of `workers`, over `rowCount` rows of the data called `name`.
     ///
@@ -109,7 +110,8 @@ public import Platform
     func following(_ plan: RunPlan) -> RowSampler {
         plan.vary(schedule)
         dropsLast = plan.dropsLastRows
-        prefetched = unsafe plan.capabilities.sparseRows?.storedRows.map { unsafe ($0, $0.rows) }
+        prefetchedData = plan.capabilities.sparseRows?.storedRows
+        unsafe prefetched = prefetchedData?.rows
         return self
     }
 
@@ -144,7 +146,7 @@ public import Platform
         block &+= count
         left &-= count
         // Of a large minibatch, the first rows would leave the cache before their turn.
-        guard count <= 128, let rows = prefetched?.rows else { return true }
+        guard count <= 128, let rows = unsafe prefetched else { return true }
         for i in 0..<count {
             let soon = unsafe Int(next[i &+ distance])
             unsafe rows.prefetch(soon..<soon &+ 1)
@@ -177,11 +179,25 @@ public import Platform
         return Int(own[own.startIndex + position])
     }
 
+    /// Writes the next rows, as far as they are known without a new order. Returns their number.
+    func peek(into upcoming: UnsafeMutableBufferPointer<Int>) -> Int {
+        guard own == nil else { return 0 }
+        var (block, rest) = (block, rest)
+        for k in 0..<min(left, upcoming.count) {
+            if rest.isEmpty {
+                block = block + 1 == schedule.blockCount ? 0 : block + 1
+                rest = rows(ofBlock: block)
+            }
+            unsafe upcoming[k] = rest.removeFirst()
+        }
+        return min(left, upcoming.count)
+    }
+
     @inline(never) private func beginBlock() {
         if left > 0 {
             block = block + 1 == schedule.blockCount ? 0 : block + 1
             rest = rows(ofBlock: block)
-            return
+            return prefetchNextBlock()
         }
         if orders > 0 || !hasFirstOrder { prepareNextOrder() }
         orders += 1
@@ -189,6 +205,13 @@ public import Platform
         let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
         block = beginning.block
         rest = rows(ofBlock: block).dropFirst(beginning.row)
+    }
+
+    /// Prefetches the start of the next block, and the place of the one after it.
+    private func prefetchNextBlock() {
+        guard let stored = unsafe prefetched, own == nil, block &+ 2 < schedule.blockCount else { return }
+        unsafe stored.prefetch(rows(ofBlock: block &+ 1))
+        unsafe prefetchForReading(stored.rowOffsets + Int(schedule.starts[block &+ 2]))
     }
 
     private func prepareNextOrder() {

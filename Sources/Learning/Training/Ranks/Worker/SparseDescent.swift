@@ -42,6 +42,8 @@ final class SparseDescent {
     private(set) var scale = 1.0
     /// How often `scale` was multiplied into x.
     private(set) var rescalings = 0
+    /// The product of those factors since `begin`.
+    private(set) var foldedScale = 1.0
 
     private let problem: any ListsGradients
     private let parameterCount: Int
@@ -71,6 +73,12 @@ final class SparseDescent {
         if clipNorm != nil || batchSize > Self.mostUnmergedRows { mergeEntries() }
     }
 
+    /// Continues with a model that is `scale` times x.
+    func begin(atScale scale: Double) {
+        self.scale = scale
+        foldedScale = 1
+    }
+
     /// From now on, each index occurs only once in a list.
     func mergeEntries() { merger = (SparseSorter(elements: parameterCount), SparseVector(width: own.width)) }
 
@@ -85,8 +93,12 @@ final class SparseDescent {
     func computeGradient(of sampler: RowSampler, at x: Vector) -> Bool {
         sampler.advance()
         gradient = own
-        return unsafe sampler.chosen.withUnsafeBufferPointer {
-            unsafe listGradient(of: WeightedRows(chosen: $0, weight: Float(sampler.weight)), at: x, into: own)
+        return unsafe withUnsafeTemporaryAllocation(of: Int.self, capacity: WeightedRows.lookahead) { room in
+            let upcoming = unsafe UnsafeBufferPointer(rebasing: room[..<sampler.peek(into: room)])
+            return unsafe sampler.chosen.withUnsafeBufferPointer {
+                let rows = unsafe WeightedRows(chosen: $0, weight: Float(sampler.weight), upcoming: upcoming)
+                return unsafe listGradient(of: rows, at: x, into: own)
+            }
         }
     }
 
@@ -131,6 +143,7 @@ final class SparseDescent {
             x.decay(by: Float(scale))
         }
         changes?.scale(by: Float(scale))
+        foldedScale *= scale
         scale = 1
         rescalings += 1
     }

@@ -15,6 +15,8 @@
     /// The step sizes of `stepsOfBlock`, if they are not constant.
     private var block: [Float] = []
     private var stepsOfBlock: Range<UInt64> = 0..<0
+    /// The length of a block for the rank's own steps.
+    private var ownBlock = 1
 
     init() {}
 
@@ -23,13 +25,21 @@
         unsafe self.schedule = .passUnretained(schedule)
         // If several workers share the updates, each would need few of a block's step sizes.
         let sharesUpdates = schedule.countsUpdates && schedule.workers > 1
-        block = Array(repeating: 0, count: sharesUpdates ? 1 : Self.longestBlock)
+        ownBlock = sharesUpdates ? 1 : Self.longestBlock
+        block = Array(repeating: 0, count: Self.longestBlock)
     }
 
     /// The step size of this rank's next step, which is at position t of the schedule.
     @inline(__always) mutating func size(of t: UInt64) -> Float {
         if let known = knownSize(of: t) { return known }
-        lookUp(from: t)
+        lookUp(from: t, count: ownBlock)
+        return block[0]
+    }
+
+    /// gamma of update t, if this rank will probably apply the following updates, too.
+    @inline(__always) mutating func size(ofNext t: UInt64) -> Float {
+        if let known = knownSize(of: t) { return known }
+        lookUp(from: t, count: Self.longestBlock)
         return block[0]
     }
 
@@ -43,7 +53,7 @@
         return stepsOfBlock.contains(t) ? block[Int(truncatingIfNeeded: t &- stepsOfBlock.lowerBound)] : nil
     }
 
-    @inline(never) private mutating func lookUp(from t: UInt64) {
+    @inline(never) private mutating func lookUp(from t: UInt64, count most: Int) {
         // All ranks get here at about the same time, so avoid contention on the schedule's reference count.
         unsafe schedule!._withUnsafeGuaranteedRef { schedule in
             // t can also fall below the cached range, when a `WorkerPace` corrects it downwards.
@@ -53,7 +63,7 @@
                 steps = t..<end
                 constant = schedule.constantStepSize(from: t, next)
             }
-            stepsOfBlock = t..<max(t + 1, min(t + UInt64(block.count), steps.upperBound, schedule.stepCount))
+            stepsOfBlock = t..<max(t + 1, min(t + UInt64(most), steps.upperBound, schedule.stepCount))
             let epoch = current!
             let count = stepsOfBlock.count
             var sizes = block.mutableSpan

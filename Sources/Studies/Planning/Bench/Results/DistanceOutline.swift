@@ -18,8 +18,7 @@ struct DistanceOutline {
 
     var text: String {
         let operations = entries.grouped(by: \.name)
-        // Take the sizes from the operation that has the most. A barrier and a one-slot mailbox each have only one
-        // size.
+        // Take the sizes from the operation that has the most. A barrier has only one size.
         let sizes = operations.map { $0.map(\.bytes).distinct }.max { $0.count < $1.count } ?? []
         let ends = [sizes.first, sizes.last].compactMap(\.self).distinct
         let others = operations.filter { !$0.contains { ends.contains($0.bytes) } }

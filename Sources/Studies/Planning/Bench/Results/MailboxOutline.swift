@@ -8,22 +8,10 @@ import Reporting
 struct MailboxOutline {
     /// The rows of each mailbox, by size.
     private let sweeps: [[MailboxRow]]
-    /// The row of the one-slot mailbox. It is kept separately, because it has only one size.
-    private let oneSlot: MailboxRow?
 
-    init(_ rows: [MailboxRow]) {
-        sweeps = rows.filter { $0.mailbox != .oneSlotRoundTrip }.grouped(by: \.mailbox)
-        oneSlot = rows.first { $0.mailbox == .oneSlotRoundTrip }
-    }
+    init(_ rows: [MailboxRow]) { sweeps = rows.grouped(by: \.mailbox) }
 
     var text: String {
-        let line = oneSlot.map {
-            "\($0.mailbox.name): \(Quantity.seconds($0.seconds.p50Seconds)) at \(Quantity.bytes($0.bytes))\n"
-        }
-        return table + (line ?? "")
-    }
-
-    private var table: String {
         // After an interruption, the last sweep may be shorter than the first.
         guard let first = sweeps.first, let largest = first.last else { return "" }
         var fields: [TableField<[MailboxRow]>] = [.text("mailbox") { $0[0].mailbox.name }]

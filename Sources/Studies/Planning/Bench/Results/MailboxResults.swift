@@ -57,16 +57,6 @@ struct MailboxRow: PlacedBenchRow {
         .init(name: mailbox.name, bytes: bytes, workers: 2, seconds: seconds.p50Seconds, wrong: wrong)
     }
 
-    /// The row as a contestant. Only round trips compete, because the other rows time different things.
-    var contestant: Contest.Entry? {
-        guard mailbox.isRoundTrip, compared == nil else { return nil }
-        var entry = Contest.Entry(
-            name: mailbox.name, bytes: bytes, roundSeconds: roundSeconds, seconds: seconds.p50Seconds)
-        entry.isComparable = isComparable
-        entry.isWrong = wrong ?? 0 > 0
-        return entry
-    }
-
     /// The table of `--details`.
     static func fields(_ contests: [MailboxContest]) -> [TableField<Self>] {
         [

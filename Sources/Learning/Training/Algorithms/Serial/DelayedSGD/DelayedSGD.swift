@@ -211,12 +211,14 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
 
 extension DelayedSGD: StepsSparsely {
     /// The problem, if lists replace dense vectors. They take the penalty at the current model, as `asgd` does on
-    /// sparse rows. That changes a step by about gamma l2 tau of its length, so l2 tau must be tiny.
+    /// sparse rows. That changes a step by about gamma l2 tau of its length, so l2 tau must be tiny, or l2 far
+    /// below L: a stable step has gamma tau below 1.6 / L.
     var listedRows: (any ListsGradients)? {
         guard case .vectors = store, plan.hasLargeModel, probes == 0, gradientProbe == nil,
-            let rows = plan.listedRows(), rows.listShape.penalty * law.mean <= 1e-3
+            let rows = plan.listedRows()
         else { return nil }
-        return rows
+        let penalty = rows.listShape.penalty
+        return penalty * law.mean <= 1e-3 || penalty * plan.problem.automaticStepSize <= 0.01 ? rows : nil
     }
 }
 

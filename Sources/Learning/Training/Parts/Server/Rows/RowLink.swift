@@ -1,0 +1,117 @@
+// Connects a worker to a server in shared memory, for a linear model on single sparse rows. The worker's thread uses
+// this code.
+
+internal import DataRows
+internal import Kernels
+internal import Losses
+internal import Messaging
+internal import Platform
+
+/// The link for the shortest updates, which take about 30 ns. It is compiled for each loss and lock, and asks its worker
+/// for several steps at a time. Each update still takes the lock.
+@safe struct RowLink<RowLoss: Loss, Lock: RowLock>: ServerConnection {
+    /// The steps between two checks for a stop request.
+    private static var mostSteps: Int { 64 }
+
+    private let worker: RankWorker
+    private let sampler: RowSampler
+    private let window: Window
+    private let step: LinearStep
+    private let prefetchesWeights: Bool
+    private var lock: Lock
+    private var steps = RankWorker.Steps()
+    /// The row of the next gradient, and its prediction at version `readVersion` of the model.
+    private var row: Int
+    private var prediction: Float
+    private var readVersion: UInt64
+    private var update = RowUpdate()
+    /// The pushes that the communicator has not counted yet, and the floats of their rows.
+    private var unreported = (pushes: 0, floats: 0)
+    private var isFinite = true
+    private var isOver = false
+
+    /// `link` must have read the model for its first row.
+    init(_ link: SparseLink, lock: Lock) {
+        worker = link.worker
+        sampler = worker.sampler
+        window = link.server
+        unsafe step = link.steps.target
+        prefetchesWeights = link.steps.prefetchesWeights
+        (row, prediction) = link.steps.firstRow
+        readVersion = link.readVersion
+        self.lock = lock
+    }
+
+    @inline(__always) mutating func nextStep() throws -> Bool {
+        if worker.take(from: &steps, at: readVersion) { return true }
+        try window.report(pushes: unreported.pushes, byteCount: 4 * unreported.floats, version: readVersion)
+        unreported = (0, 0)
+        // After a gradient that was not finite, the other workers must stop, too.
+        if !isFinite { window.close() }
+        guard !isOver, let next = try worker.nextSteps(atMost: Self.mostSteps) else { return false }
+        steps = next
+        return true
+    }
+
+    /// The last push has read the model.
+    func pull(beforePorts: Bool) {}
+
+    @inline(__always) mutating func computeGradient() {
+        update.row = row
+        row = sampler.nextRow()
+        update.nextRow = row
+        if prefetchesWeights { unsafe step.prefetchWeights(of: sampler.upcomingRow ?? row) }
+        update.derivative = unsafe RowLoss.derivative(prediction, step.target(update.row))
+        if update.derivative.isFinite { return }
+        update.derivative = 0
+        worker.note(finite: false)
+        isFinite = false
+        steps = RankWorker.Steps()
+    }
+
+    @inline(__always) mutating func push() {
+        update.readVersion = readVersion
+        unreported.pushes &+= 1
+        unsafe unreported.floats &+= step.coordinateCount(row)
+        guard let answer = lock.apply(update, waitStamp: worker.beginWait(for: window)) else {
+            isOver = true
+            steps = RankWorker.Steps()
+            return
+        }
+        worker.recordUpdate(read: readVersion, t: answer.t)
+        prediction = answer.prediction
+        readVersion = answer.t &+ 1
+    }
+
+    func finish() {}
+}
+
+extension GradientServerAlgorithm where Self: ServerLoop {
+    /// Runs the algorithm's loop over the fastest link that suits the run.
+    func runLoop(_ worker: RankWorker, _ gradients: OutgoingGradients, over communicator: Communicator) throws {
+        var link = try connect(worker, gradients, over: communicator)
+        guard plan.updatesByRows(layout, store), let sparse = link as? SparseLink else { return try loop(&link) }
+        try sparse.pull()
+        let server = RowServer(sparse)
+        if let board = layout.board {
+            try runLoop(sparse, DelegatedRowLock(server, board, longestRow: sparse.steps.longestRow))
+        } else if worker.workers == 1 {
+            try runLoop(sparse, SoleRowLock(server: server))
+        } else {
+            unsafe try runLoop(sparse, SharedRowLock(server: server, coordinates: sparse.steps.coordinateMemory))
+        }
+        withExtendedLifetime(link) {}
+    }
+
+    private func runLoop<Lock: RowLock>(_ link: SparseLink, _ lock: Lock) throws {
+        @inline(never) func run<RowLoss: Loss>(_: RowLoss.Type) throws {
+            var rows = RowLink<RowLoss, Lock>(link, lock: lock)
+            try loop(&rows)
+        }
+        switch unsafe link.steps.target.loss {
+        case .logistic: try run(LogisticLoss.self)
+        case .hinge: try run(HingeLoss.self)
+        case .squared: try run(SquaredLoss.self)
+        }
+    }
+}

@@ -1,0 +1,90 @@
+// Applies the gradient of one sparse row atomically, and reads the model for the next row. The worker's thread uses this
+// code.
+
+internal import Losses
+internal import Messaging
+
+/// What a worker asks of the server.
+struct RowUpdate {
+    var row = 0
+    /// The derivative of the row's loss at version `readVersion` of the model.
+    var derivative: Float = 0
+    var readVersion: UInt64 = 0
+    /// The row whose weights are read right after the update.
+    var nextRow = 0
+}
+
+/// A way to make updates atomic.
+protocol RowLock {
+    /// Returns t, the number of earlier updates, and the prediction for the next row. Nil if the model takes no more
+    /// updates. `waitStamp` is for `RankWorker.endWait`.
+    mutating func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)?
+}
+
+/// The model, and the rule for its step sizes.
+@safe struct RowServer {
+    let worker: RankWorker
+    let rank: Int
+    let window: DirectWindow
+    let step: LinearStep
+    /// The reciprocal of the weight of this worker's rows.
+    let divisor: Float
+    private let delayed: DelayedStep
+
+    /// `link` must have read the model.
+    init(_ link: SparseLink) {
+        worker = link.worker
+        rank = worker.rank
+        window = DirectWindow(link.server)
+        unsafe step = link.steps.target
+        divisor = link.steps.divisor
+        delayed = link.delayed
+    }
+
+    /// The step size of one row, if the schedule has `gamma`.
+    @inline(__always) func stepSize(_ gamma: Float, tau: UInt64, divisor: Float) -> Float {
+        let size = delayed.size(gamma, tau: tau)
+        // Other workers are waiting, so avoid the division if possible.
+        return divisor == 1 ? size : size / divisor
+    }
+}
+
+/// The lock of a worker that is alone. Its updates follow each other, and no other core needs the model.
+struct SoleRowLock: RowLock {
+    let server: RowServer
+
+    @inline(__always) func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)? {
+        server.window.lock()
+        defer { server.window.unlock() }
+        guard let t = server.window.beginUpdate(of: 0) else { return nil }
+        let gamma = server.worker.stepSize(ofNextUpdate: t)
+        let size = server.stepSize(gamma, tau: t &- update.readVersion, divisor: server.divisor)
+        unsafe server.step.apply(update.row, derivative: update.derivative, stepSize: size)
+        return unsafe (t, server.step.prediction(update.nextRow))
+    }
+}
+
+/// Each worker takes the window's lock itself, so the model's cache lines travel with the lock.
+@safe struct SharedRowLock: RowLock {
+    let server: RowServer
+    /// Room for the weights of the longest row.
+    let coordinates: UnsafeMutablePointer<Float>
+
+    @inline(__always) func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)? {
+        let step = unsafe server.step
+        server.window.lock()
+        server.worker.endWait(waitStamp)
+        // Waiting for these lines takes most of an update's time, and prefetching lets the waits overlap.
+        unsafe step.claim(update.row)
+        unsafe step.claim(update.nextRow)
+        let t = server.window.beginUpdate(of: server.rank)
+        if let t {
+            let gamma = server.worker.stepSize(ofUpdate: t)
+            let size = server.stepSize(gamma, tau: t &- update.readVersion, divisor: server.divisor)
+            unsafe step.apply(update.row, derivative: update.derivative, stepSize: size)
+            _ = unsafe step.read(update.nextRow, into: coordinates) as Int
+        }
+        server.window.unlock()
+        return t.map { unsafe ($0, step.prediction(update.nextRow, from: coordinates)) }
+    }
+}

@@ -1,0 +1,58 @@
+// Chooses how the workers of asgd make their updates atomic.
+
+internal import DataRows
+internal import Platform
+
+/// The values of the setting `lock`.
+enum ServerLock: String, CaseIterable {
+    case fifo, mutex, delegate
+}
+
+extension RunPlan {
+    /// With fewer workers, the lock's own cache line travels as fast as a request.
+    private static let fewestDelegating = 3
+    /// Beyond this mean length of a row, the sweeps of one server are no longer short.
+    private static let mostDelegatedNonzeros = 128
+
+    /// Whether each update is a plain step along one sparse row of a linear model, in one window in shared memory.
+    private func hasRowUpdates(_ servers: ModelServers, _ store: GradientStore) -> Bool {
+        guard case .derivatives = store else { return false }
+        return servers.isSingleWindow && options.batchSize == 1
+    }
+
+    /// Whether a `RowLink` can make the run's steps. Nothing may watch or slow down single steps.
+    func updatesByRows(_ servers: ModelServers, _ store: GradientStore) -> Bool {
+        hasRowUpdates(servers, store) && !needsLogs && options.attached.gradientProbe == nil && options.replay == nil
+    }
+
+    /// The lock that the run uses. Throws if the one that the user has named cannot work.
+    func lock(of servers: ModelServers, _ store: GradientStore, at place: String) throws(InputError) -> ServerLock {
+        func refusal(_ expected: String) -> InputError {
+            InputError(at: place, found: "lock=\(servers.lock.rawValue)", expected: expected)
+        }
+        if servers.lock != .fifo && !hasLockedWindows {
+            throw refusal("\(Setting.clock) native: on the other clocks, the network decides the order")
+        }
+        guard servers.lock == .delegate else {
+            return options.algorithm.tree["lock"] == nil && gainsByDelegating(servers, store) ? .delegate : servers.lock
+        }
+        guard hasRowUpdates(servers, store) else {
+            throw refusal("plain steps of a linear model on single sparse rows, with one server and atomic updates")
+        }
+        if needsLogs { throw refusal("a run without a timeline, \(Setting.straggler) or \(Setting.compute)") }
+        // A server that shares its core would mostly answer its own requests.
+        return workers == 1 || workersHaveOwnCores && updatesByRows(servers, store) ? .delegate : .fifo
+    }
+
+    private func gainsByDelegating(_ servers: ModelServers, _ store: GradientStore) -> Bool {
+        guard options.attached.takesFastestLock, workers >= Self.fewestDelegating, workersHaveOwnCores,
+            updatesByRows(servers, store), case .derivatives(let problem) = store
+        else { return false }
+        return problem.train.nonzeroCount <= Self.mostDelegatedNonzeros * problem.train.rowCount
+    }
+
+    private var workersHaveOwnCores: Bool {
+        let cpus = options.attached.places?.compactMap(\.cpu) ?? []
+        return Spinning(threads: workers) == .long && Set(cpus).count == cpus.count
+    }
+}

@@ -1,0 +1,174 @@
+// Holds the requests and the answers of a delegating lock. All its threads use one board.
+
+public import CPlatformShims
+public import Synchronization
+
+/// What the holder of a delegating lock does.
+@usableFromInline package protocol DelegatedWork {
+    /// Takes the lock of the protected data, if it is free.
+    func tryLock() -> Bool
+    func unlock()
+    /// Applies the request of a thread, and writes the answer. Returns its bytes, which must be more than 0.
+    mutating func apply(_ request: UnsafeRawPointer, of rank: Int, answer: UnsafeMutableRawPointer) -> Int
+}
+
+/// Room for one request and one answer of each thread. See `DelegationTurn`.
+///
+/// Each of them has cache lines of its own, and begins with its number. So a waiting thread polls a line that only its
+/// answer changes, and the cost of a request does not grow with the number of threads.
+///
+/// The server takes the threads in groups. It fetches all requests of a group, applies them, and then publishes all their
+/// answers, so that the transfers of these cache lines overlap.
+package final class RequestBoard: Sendable {
+    private let threads, group, requestBytes, answerBytes: Int
+    private let memory: PageBuffer<UInt8>
+
+    package init(threads: Int, requestBytes: Int, answerBytes: Int) throws(InputError) {
+        self.threads = threads
+        self.requestBytes = (8 + requestBytes + 127) & ~127
+        self.answerBytes = (8 + answerBytes + 127) & ~127
+        // While the server works on one group, the others need time for their next requests.
+        group = max(1, min(8, threads / 4))
+        // Only the holder of the lock uses the rest: the drafts of a group's answers, and the state of the server.
+        let bytes = threads.multiplied(by: self.requestBytes + self.answerBytes + 24) + group * self.answerBytes + 8
+        memory = try PageBuffer(count: bytes)
+    }
+
+    /// The board as one thread sees it. Each thread may call this once, and must keep the board alive.
+    ///
+    /// `pauses` is how long it waits for an answer before it takes over. It should exceed the time of a sweep.
+    package func desk<Work>(of rank: Int, pauses: Int, _ work: Work) -> RequestDesk<Work> {
+        let start = unsafe UnsafeMutableRawPointer(memory.pointer)
+        let drafts = unsafe start + threads * (requestBytes + answerBytes)
+        let state = unsafe drafts + group * answerBytes
+        return unsafe RequestDesk(
+            work: work, rank: rank, threads: threads, group: group, pauses: pauses, start: start, drafts: drafts,
+            requestBytes: requestBytes,
+            answerBytes: answerBytes, serverRank: state.assumingMemoryBound(to: Int.self),
+            clients: (state + 8).assumingMemoryBound(to: RequestDesk<Work>.Client.self))
+    }
+}
+
+/// One thread's access to a `RequestBoard`.
+@usableFromInline @safe package struct RequestDesk<Work: DelegatedWork>: DelegationMemory {
+    /// What the server knows about a thread.
+    @usableFromInline struct Client {
+        @usableFromInline var servedCount: UInt64
+        /// The length of an answer that is not published yet; 0 if there is none.
+        @usableFromInline var draftBytes: Int
+        /// Whether the thread had no request in the last sweep. The server then does not wait for it.
+        @usableFromInline var isAbsent: Bool
+    }
+
+    /// How long the server waits for a thread whose turn it is. That keeps the order strict, as with a fair lock.
+    @inlinable static var pausesForTurn: Int { 128 }
+
+    @usableFromInline package var work: Work
+    @usableFromInline let rank, threads, group, pauses: Int
+    @usableFromInline let start, drafts: UnsafeMutableRawPointer
+    @usableFromInline let requestBytes, answerBytes: Int
+    @usableFromInline let serverRank: UnsafeMutablePointer<Int>
+    @usableFromInline let clients: UnsafeMutablePointer<Client>
+    @usableFromInline var postedCount: UInt64 = 0
+    /// The threads that the sweep is serving.
+    @usableFromInline var members = 0..<0
+
+    /// Write the request here before it is posted. It is aligned to 8 bytes, like the answer.
+    @inlinable package var request: UnsafeMutableRawPointer { unsafe UnsafeMutableRawPointer(requestNumber(rank)) + 8 }
+    @inlinable package var answer: UnsafeRawPointer { unsafe UnsafeRawPointer(answerNumber(rank)) + 8 }
+
+    @inlinable @inline(__always) func requestNumber(_ rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe (start + rank &* (requestBytes &+ answerBytes)).assumingMemoryBound(to: Atomic<UInt64>.self)
+    }
+
+    @inlinable @inline(__always) func answerNumber(_ rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe (UnsafeMutableRawPointer(requestNumber(rank)) + requestBytes).assumingMemoryBound(
+            to: Atomic<UInt64>.self)
+    }
+
+    @inlinable @inline(__always) package mutating func post() {
+        postedCount &+= 1
+        // Releases the request, and the reads of the last answer: pairs with the acquire in `awaitRequest`.
+        unsafe requestNumber(rank).pointee.store(postedCount, ordering: .releasing)
+    }
+
+    @inlinable @inline(__always) package mutating func awaitAnswer() -> Bool {
+        for _ in 0...pauses {
+            // Acquires the answer, and the reads of the request: pairs with the release in `publishAnswers`.
+            if unsafe answerNumber(rank).pointee.load(ordering: .acquiring) == postedCount { return true }
+            relaxed_pause()
+        }
+        return false
+    }
+
+    @inlinable @inline(__always) package mutating func tryLock() -> Bool {
+        if work.tryLock() { return true }
+        // The holder may be waiting for this core.
+        yieldProcessor()
+        return false
+    }
+
+    @inlinable @inline(__always) package mutating func unlock() {
+        publishAnswers()
+        members = 0..<0
+        work.unlock()
+    }
+
+    @inlinable package var server: Int {
+        get { unsafe serverRank.pointee }
+        set { unsafe serverRank.pointee = newValue }
+    }
+
+    @inlinable @inline(__always) package mutating func awaitRequest(of other: Int) -> Bool {
+        if other == members.upperBound {
+            publishAnswers()
+            members = other..<min(threads, other &+ group)
+            fetchRequests()
+        }
+        let client = unsafe clients + other
+        var left = unsafe client.pointee.isAbsent || other == rank ? 0 : Self.pausesForTurn
+        // Acquires the request: pairs with the release in `post`.
+        while unsafe requestNumber(other).pointee.load(ordering: .acquiring) == client.pointee.servedCount {
+            if left == 0 {
+                unsafe client.pointee.isAbsent = true
+                return false
+            }
+            left &-= 1
+            relaxed_pause()
+        }
+        return true
+    }
+
+    @inlinable @inline(__always) package mutating func serve(_ other: Int) {
+        unsafe clients[other].draftBytes = unsafe work.apply(
+            UnsafeRawPointer(requestNumber(other)) + 8, of: other, answer: draft(other))
+        unsafe clients[other].servedCount &+= 1
+        unsafe clients[other].isAbsent = false
+    }
+
+    @inlinable @inline(__always) func draft(_ member: Int) -> UnsafeMutableRawPointer {
+        unsafe drafts + (member &- members.lowerBound) &* answerBytes
+    }
+
+    /// Loads the first three cache lines of the group's open requests.
+    @inlinable @inline(__always) func fetchRequests() {
+        for member in members {
+            let words = unsafe requestNumber(member)
+            // Acquires the request: pairs with the release in `post`.
+            guard unsafe words.pointee.load(ordering: .acquiring) != clients[member].servedCount else { continue }
+            _ = unsafe words[8].load(ordering: .acquiring)
+            if requestBytes > 128 { _ = unsafe words[16].load(ordering: .acquiring) }
+        }
+    }
+
+    @inlinable @inline(__always) func publishAnswers() {
+        for member in members where unsafe clients[member].draftBytes > 0 {
+            let number = unsafe answerNumber(member)
+            unsafe (UnsafeMutableRawPointer(number) + 8).copyMemory(
+                from: draft(member), byteCount: clients[member].draftBytes)
+            unsafe clients[member].draftBytes = 0
+            // Releases the answer: pairs with the acquire in `awaitAnswer`.
+            unsafe number.pointee.store(clients[member].servedCount, ordering: .releasing)
+        }
+    }
+}
