@@ -29,6 +29,30 @@ import Testing
         #expect(abs((-1...law.largest).reduce(0) { $0 + law.probability(of: $1) } - 1) < 1e-12)
     }
 
+    @Test(arguments: [0.4, 7, 300, 50_000]) func `Conway-Maxwell-Poisson with nu 1 is Poisson`(mean: Double) throws {
+        let conway = try #require(DelayDistribution(parsing: "conway-maxwell-poisson:\(mean):1"))
+        let poisson = try #require(DelayDistribution(parsing: "poisson:\(mean)"))
+        #expect(abs(conway.mean / mean - 1) < 1e-8)
+        #expect(abs(conway.probability(of: Int(mean) + 1) / poisson.probability(of: Int(mean) + 1) - 1) < 1e-8)
+    }
+
+    @Test(arguments: [(15.5, 4.0), (30, 0.3)]) func `its parameters are found again`(centre: Double, nu: Double) throws
+    {
+        let all = summary(try counts("conway-maxwell-poisson:\(centre):\(nu)", updates: 1e6)).all
+        let found = DelayFitter(all, every: 1).candidates([.conwayMaxwellPoisson, .poisson])
+        let parameters = try #require(found[0].law).description.split(separator: ":").compactMap { Double($0) }
+        #expect(abs(parameters[0] / centre - 1) < 0.01 && abs(parameters[1] / nu - 1) < 0.02)
+        #expect(found[0].fits && found[0].distance < 0.005 && !found[1].fits)
+    }
+
+    /// The bulk follows the law, and 4 percent of the delays lie far above it.
+    @Test(arguments: ["binomial:19.5:25", "constant:20"]) func `no law fits that misses the p99`(law: String) throws {
+        let bulk = try counts(law, updates: 19_200)
+        #expect(summary(bulk).fit?.law?.prefix(8) == law.prefix(8))
+        let fit = try #require(summary(bulk.merging((26..<46).map { ($0, 40) }, uniquingKeysWith: +)).fit)
+        #expect(fit.law == nil && fit.distance < 0.1)
+    }
+
     @Test(arguments: [
         "", ":", "poisson", "poisson:", "poisson:-1", "poisson:nan", "poisson:1:2", "poisson:999999", "constant:1.5",
         "geometric:1", "negative-binomial:4", "negative-binomial:4:0", "negative-binomial:4:inf",

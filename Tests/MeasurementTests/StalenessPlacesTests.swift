@@ -36,12 +36,16 @@ import Testing
         #expect(summary(cpus: all[3]).perCache == nil)
     }
 
-    @Test func `the part of tau that is waiting for the lock is the mean over all workers' samples`() throws {
+    @Test func `the part of tau that is waiting for the lock is its share in all workers' samples`() throws {
         var waits = [LockWaits(), LockWaits()]
-        #expect(LockWaits.meanMissed(of: waits) == nil)
-        for (worker, missed) in [(0, 1), (0, 3), (1, 5), (1, 11)] { waits[worker].record(missed: UInt64(missed)) }
-        let mean = try #require(LockWaits.meanMissed(of: waits))
+        #expect(LockWaits.meanMissed(of: waits, meanTau: 7) == nil)
+        // The sampled updates are far staler than the mean, and have missed half of their tau during the wait.
+        for (worker, missed) in [(0, 6), (0, 8), (1, 10), (1, 16)] {
+            waits[worker].record(missed: UInt64(missed), of: 20)
+        }
+        let mean = try #require(LockWaits.meanMissed(of: waits, meanTau: 7))
         // The squared deviations are 16, 4, 0 and 36.
-        #expect(mean.meanUpdates == 5 && abs(mean.standardErrorUpdates - (56.0 / 3 / 4).squareRoot()) < 1e-12)
+        #expect(mean.meanUpdates == 3.5)
+        #expect(abs(mean.standardErrorUpdates - 7.0 / 20 * (56.0 / 3 / 4).squareRoot()) < 1e-12)
     }
 }

@@ -22,6 +22,8 @@ package func runCommandLine(_ words: [String]) -> Int32 {
     signal(SIGXFSZ, SIG_IGN)
     Interruption.endAtOnce()
     ClosedPipes.tolerate()
+    Suspensions.watch()
+    MallocArenas.fitAddressLimit()
     let console = ProcessConsole(commandLine: words)
     let code = Relaxed.run(on: console)
     _ = console.flush()

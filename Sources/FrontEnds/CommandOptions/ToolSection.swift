@@ -110,6 +110,10 @@ public final class ToolSection: OptionSection {
                 .simulate: "machines: draw the machines, the switch, and the megabytes that pass each port.",
             ]),
         example: "staleness")
+    public let select = text(
+        "select", "conditions",
+        "Use only some runs, by algorithm, workers, seed or a swept option, such as workers=8,32. Semicolons separate conditions.",
+        [.report], OptionTraits(soughtAs: ["only", "filter", "where"]), example: "workers=2")
     public let theme = choice(
         "theme", "theme", ["light", "dark"],
         "Colours: light or dark. Default: the page follows the reader's system; a figure is light.", [.report])

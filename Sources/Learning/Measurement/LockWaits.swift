@@ -15,9 +15,8 @@ public struct LockWaits: Sendable {
 
     private var counts = [UInt64](repeating: 0, count: 64)
     private var sums = [UInt64](repeating: 0, count: 64)
-    /// Statistics on how many updates other workers made during each sampled wait: the number of waits, the sum, and
-    /// the sum of squares.
-    private var missed = (count: 0.0, sum: 0.0, squares: 0.0)
+    /// Sums over the sampled updates. `missed` counts the updates of others during the wait.
+    private var sampled = (count: 0.0, missed: 0.0, tau: 0.0, missedSquares: 0.0, products: 0.0, tauSquares: 0.0)
 
     public init() {}
 
@@ -28,19 +27,31 @@ public struct LockWaits: Sendable {
         sums[max(0, place)] &+= tau
     }
 
-    /// Adds a wait during which other workers made `updates` updates.
-    package mutating func record(missed updates: UInt64) {
-        let value = Double(updates)
-        missed = (missed.count + 1, missed.sum + value, missed.squares + value * value)
+    /// Adds a wait during which other workers made `updates` updates, by an update of staleness `staleness`.
+    package mutating func record(missed updates: UInt64, of staleness: UInt64) {
+        let (missed, tau) = (Double(updates), Double(staleness))
+        sampled.count += 1
+        sampled.missed += missed
+        sampled.tau += tau
+        sampled.missedSquares += missed * missed
+        sampled.products += missed * tau
+        sampled.tauSquares += tau * tau
     }
 
-    /// The part of the mean tau that arose while workers waited for the lock; nil with fewer than two samples.
-    package static func meanMissed(of waits: [LockWaits]) -> StalenessParts.Mean? {
-        let count = waits.reduce(0) { $0 + $1.missed.count }
-        guard count > 1 else { return nil }
-        let mean = waits.reduce(0) { $0 + $1.missed.sum } / count
-        let variance = max(0, waits.reduce(0) { $0 + $1.missed.squares } - count * mean * mean) / (count - 1)
-        return StalenessParts.Mean(mean, standardError: (variance / count).squareRoot())
+    /// The part of `meanTau` that arose while workers waited for the lock; nil with fewer than two samples.
+    ///
+    /// A sampled update reads the clock, so it tends to wait longer than others. The sample therefore gives only the
+    /// share of its own tau.
+    package static func meanMissed(of waits: [LockWaits], meanTau: Double) -> StalenessParts.Mean? {
+        func total(_ part: (LockWaits) -> Double) -> Double { waits.reduce(0) { $0 + part($1) } }
+        let (count, tau) = (total(\.sampled.count), total(\.sampled.tau))
+        guard count > 1, tau > 0 else { return nil }
+        let share = total(\.sampled.missed) / tau
+        let residuals =
+            total(\.sampled.missedSquares) - 2 * share * total(\.sampled.products)
+            + share * share * total(\.sampled.tauSquares)
+        let error = (max(0, residuals) * count / (count - 1)).squareRoot() / tau
+        return StalenessParts.Mean(share * meanTau, standardError: error * meanTau)
     }
 
     /// The waits of all workers, the shortest first. Waits that are too short to measure count as 0 seconds.

@@ -156,4 +156,20 @@ extension StalenessSummary {
         }
         self.parts = parts.adding(upTo: self.all.mean)
     }
+
+    /// Adds the overlap and the correlation of successive delays. `estimate` is nil if all updates were stamped.
+    package mutating func addOverlap(_ results: [UpdateMerge.Result], _ estimate: StalenessEstimate?) {
+        let ofStamped = StalenessRecorder(all: results.map(\.overlap))
+        guard ofStamped.count > 0 else { return }
+        successiveCorrelation = SuccessiveDelays.correlation(of: results.map(\.successive))
+        guard let estimate else {
+            overlap = Distribution(ofStamped)
+            return
+        }
+        let ofWorkers = results.map { estimate.distribution($0.overlap.count > 0 ? $0.overlap : ofStamped, $0) }
+        overlap = Distribution(StalenessRecorder(all: ofWorkers))
+        // As for tau, the logs give a better mean than the histogram does.
+        let underWay = results.reduce(0) { $0 + $1.writesUnderWay } / Double(ofStamped.count)
+        overlap?.mean = all.mean + underWay
+    }
 }

@@ -152,6 +152,12 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var all: Distribution
     /// The probability distribution that was fitted to `all`; nil if tau was not measured.
     public var fit: Fit?
+    /// For workers without a lock: the updates of others that began to write before an update did, and had not finished
+    /// when its read began. Under a lock this equals tau, and is nil.
+    public var overlap: Distribution?
+    /// The correlation between the tau of an update and that of the same worker's next one; nil if tau never varied, or
+    /// if it is unknown.
+    public var successiveCorrelation: Double?
     /// The mean split by cause; nil if the causes were not told apart.
     public var parts: StalenessParts?
     /// For a run whose updates were all stamped: what the `sampled` method would have reported. It is only computed on
@@ -187,8 +193,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var overTime: [Period]?
     /// A sample of the updates that waited for a lock, by the length of the wait.
     public var lockWaits: [LockWait]?
-    /// The part of the mean staleness that arose while workers waited for the lock. It is estimated from the same
-    /// sample as `lockWaits`.
+    /// The part of the mean staleness that arose while workers waited for the lock. Its share of tau is estimated
+    /// from the same sample as `lockWaits`.
     public var waitingForLock: StalenessParts.Mean?
     /// The workers by last-level cache and by NUMA node, if they were pinned.
     public var perCache: [Group]?
@@ -248,7 +254,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         case lostUpdateRate, lostUpdateSamples, measurementCost, fit
         case delayedByCount, perServer, reads, tornReads, concurrencyMean, concurrencyMax, meanSecondsUnderWay, overTime
         case lockWaits, perNeighbour, parts, counts, waitingForLock, perCache, perNode, takesTurns, whileAllWork
-        case workerIDs
+        case workerIDs, overlap, successiveCorrelation
     }
 
     public init(from decoder: any Decoder) throws {
@@ -258,6 +264,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         counts = try container.decodeIfPresent(Counted.self, forKey: .counts) ?? .staleness
         all = try Distribution(from: decoder)
         fit = try container.decodeIfPresent(Fit.self, forKey: .fit)
+        overlap = try container.decodeIfPresent(Distribution.self, forKey: .overlap)
+        successiveCorrelation = try container.decodeIfPresent(Double.self, forKey: .successiveCorrelation)
         perWorker = try container.decode([Distribution].self, forKey: .perWorker)
         workerIDs = try container.decodeIfPresent([Int].self, forKey: .workerIDs)
         readSpan = try container.decodeIfPresent(Distribution.self, forKey: .readSpan)
@@ -293,6 +301,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         try container.encode(every, forKey: .every)
         try container.encode(counts, forKey: .counts)
         try container.encodeIfPresent(fit, forKey: .fit)
+        try container.encodeIfPresent(overlap, forKey: .overlap)
+        try container.encodeIfPresent(successiveCorrelation, forKey: .successiveCorrelation)
         try container.encode(perWorker, forKey: .perWorker)
         try container.encodeIfPresent(workerIDs, forKey: .workerIDs)
         try container.encodeIfPresent(readSpan, forKey: .readSpan)

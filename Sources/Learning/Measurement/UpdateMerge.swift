@@ -1,7 +1,8 @@
 /// Computes the staleness of one worker's updates from the time stamps in all workers' logs.
 ///
 /// The staleness tau = t - D(t) of an update is the number of updates that other workers applied between the start of
-/// its read and the start of its write. The logs are merged after each stretch of training, while the workers pause.
+/// its read and the start of its write. Its overlap also counts the writes of others that were under way then. The logs
+/// are merged after each stretch of training, while the workers pause.
 @_documentation(visibility: internal)
 public struct UpdateMerge {
     /// The results of all stretches so far.
@@ -22,12 +23,20 @@ public struct UpdateMerge {
         public internal(set) var interrupted: (count: UInt64, sum: UInt64) = (0, 0)
         /// The usual ticks between the start of a read and the start of the write.
         fileprivate var usualInFlight = RunningMedian()
+        /// The overlap of each stamped update.
+        package let overlap = StalenessRecorder()
+        /// The sum of what these overlaps add to tau.
+        var writesUnderWay = 0.0
+        package var successive: SuccessiveDelays
+        /// For each stamped update, the number of finished updates at its read and at its write. Nil if not wanted.
+        package var versions: [(read: UInt64, write: UInt64)]?
         /// The windows of the last stretch, in order.
         package var windows: [WindowSums] = []
 
         public init(workers: Int) {
             delayedBy = Array(repeating: 0, count: workers)
             logged = LoggedDelays(workers: workers)
+            successive = SuccessiveDelays(workers: workers)
         }
 
         /// The updates that other workers made while this one trained and was not paused. Only sampled runs count them.
@@ -62,9 +71,10 @@ public struct UpdateMerge {
         result.windows = []
         let isSample = !ownLog.windows.isAlwaysOpen
         if isSample { result.logged.add(rank: rank, of: probes, during: time) }
+        var follower: UInt64?
         for index in 0..<ownLog.count {
             let update = ownLog[index]
-            guard update.write != 0, time?.contains(update.begin) ?? true else { continue }
+            guard update.isCounted, time?.contains(update.begin) ?? true else { continue }
             // There is always a next entry, because the log also records the end of a stamped update.
             let end = ownLog[index + 1].begin
             // When sampling, skip an update in which the worker was paused, because `logged` already counts it. Shorter
@@ -73,15 +83,33 @@ public struct UpdateMerge {
             if isSample && ownLog[index + 1].absence != nil { continue }
             var tau: UInt64 = 0
             var duringRead: UInt64 = 0
+            var writers = (seen: 0, unknown: 0)
+            var version = update.completed
             for peer in peers.indices {
                 let before = peers[peer].cursor.count(at: update.begin)
                 duringRead &+= peers[peer].cursor.count(at: update.readEnd) &- before
                 let missed = peers[peer].cursor.count(at: update.write) &- before
                 tau &+= missed
+                version &+= before
+                switch peers[peer].cursor.isWriting(at: update.write) {
+                case true?: writers.seen += 1
+                case false?: break
+                case nil: writers.unknown += 1
+                }
                 result.delayedBy[peers[peer].rank] &+= missed
             }
             staleness.record(tau)
             readSpan.record(duringRead)
+            if writers.unknown < peers.count {
+                // Workers that have not noticed the window yet write as often as the others.
+                let underWay = Double(writers.seen * peers.count) / Double(peers.count - writers.unknown)
+                result.overlap.record(tau &+ UInt64(underWay.rounded()))
+                result.writesUnderWay += underWay
+            }
+            result.versions?.append((version, version &+ tau))
+            if update.completed != follower { result.successive.interrupt() }
+            result.successive.record(tau)
+            follower = update.completed &+ 1
             let ticks = (inFlight: Double(update.write &- update.begin), whole: Double(end &- update.begin))
             result.inFlightTicks += ticks.inFlight
             result.updateTicks += ticks.whole
@@ -164,6 +192,17 @@ package struct UpdateCountCursor {
     package init(_ log: UpdateProbe) {
         self.log = log
         updateTicks = log.usualUpdateTicks
+    }
+
+    /// Whether the worker had begun a write before `time`, and not finished it. Nil if it was not stamping its updates.
+    /// Call `count` with this time first.
+    func isWriting(at time: UInt64) -> Bool? {
+        guard index + 1 < log.count else { return false }
+        let (entry, next) = (log[index], log[index + 1])
+        if entry.write != 0 { return entry.write < time }
+        if time < entry.begin || next.completed == entry.completed { return false }
+        // A read begins when the last write has ended, so a pause between two updates lies within a write.
+        return next.absence.map { $0 == .betweenUpdates }
     }
 
     package mutating func count(at time: UInt64) -> UInt64 {

@@ -19,8 +19,6 @@ public import Platform
         case away
         /// The worker records time stamps for every update.
         case stamping
-        /// No probe enters this mode. It remains for programs that name it.
-        case watching
     }
 
     /// The time limits of a probe, in ticks.
@@ -69,6 +67,9 @@ public import Platform
     /// Returns the number of context switches of the worker's thread so far.
     private let contextSwitches: @Sendable () -> UInt64
     private var switchesSeen: UInt64 = 0
+    /// Returns how many of these switches were voluntary.
+    private let sleeps: @Sendable () -> UInt64
+    private var sleepsSeen: UInt64 = 0
     /// In a replay, the context switches of the worker whose updates are replayed; nil otherwise.
     var replayedSwitches: UInt64?
     /// The usual ticks between two checks of the clock.
@@ -83,15 +84,17 @@ public import Platform
         try self.init(capacity: capacity, thresholds: .none, contextSwitches: { 0 })
     }
 
-    /// A log that also detects absences. `contextSwitches` counts the context switches of the worker's thread; it is
-    /// called after each absence.
+    /// A log that also detects absences. `contextSwitches` counts the context switches of the worker's thread, and
+    /// `sleeps` the voluntary ones. They are called after each absence.
     public init(
         capacity: Int, thresholds: Thresholds,
-        contextSwitches: @escaping @Sendable () -> UInt64 = threadContextSwitches
+        contextSwitches: @escaping @Sendable () -> UInt64 = threadContextSwitches,
+        sleeps: @escaping @Sendable () -> UInt64 = { 0 }
     ) throws(InputError) {
         self.capacity = capacity + Self.reserve
         self.thresholds = thresholds
         self.contextSwitches = contextSwitches
+        self.sleeps = sleeps
         buffer = try PageBuffer(count: self.capacity)
         unsafe stamps = buffer.pointer
     }
@@ -121,6 +124,7 @@ public import Platform
         count = 0
         wasInterrupted = false
         switchesSeen = replayedSwitches ?? contextSwitches()
+        sleepsSeen = sleeps()
         appendEntry(now, completed)
         switchMode(at: now, completed)
     }
@@ -203,7 +207,10 @@ public import Platform
 
     private func absence(_ interrupted: Bool?) -> UpdateStamps.Absence {
         let switches = replayedSwitches ?? contextSwitches()
-        defer { switchesSeen = switches }
+        let slept = sleeps()
+        defer { (switchesSeen, sleepsSeen) = (switches, slept) }
+        // A worker sleeps only while it waits for a gradient. New kernels leave the mark of a sleeping thread intact.
+        if slept > sleepsSeen { return .inUpdate }
         guard let interrupted else { return .unknown }
         if interrupted { return .inUpdate }
         return switches > switchesSeen ? .betweenUpdates : .unknown
@@ -237,8 +244,9 @@ public import Platform
     /// When the read of the update began, which is when the worker's previous update had been applied. For a moment
     /// between updates, the time of that moment.
     public var begin: UInt64
-    /// When the read ended, and when the worker began to apply the update. 0 if only `begin` is known.
+    /// When the read ended; 0 if the staleness of this update is not counted.
     public var readEnd: UInt64
+    /// When the worker began to apply the update; 0 for a moment between updates.
     public var write: UInt64
     /// The number of updates that this worker had applied at `begin`.
     public var completed: UInt64
@@ -269,6 +277,9 @@ extension UpdateStamps {
         self.init(begin: begin, readEnd: absence?.rawValue ?? 0, write: 0, completed: completed)
     }
 
+    /// Whether this is an update whose staleness is counted.
+    var isCounted: Bool { write != 0 && readEnd != 0 }
+
     /// The absence that preceded this entry, decoded from `readEnd`; nil if the entry is an update.
     var absence: Absence? { write == 0 ? Absence(rawValue: readEnd) : nil }
 }
@@ -289,9 +300,8 @@ extension UpdateStamps {
 
     /// Stores the times of an update.
     @inlinable public mutating func record(begin: UInt64, readEnd: UInt64, write: UInt64, completed: UInt64) {
-        let isCounted = counted.contains(begin)
         unsafe stamps[count] = UpdateStamps(
-            begin: begin, readEnd: isCounted ? readEnd : 0, write: isCounted ? write : 0, completed: completed)
+            begin: begin, readEnd: counted.contains(begin) ? readEnd : 0, write: write, completed: completed)
         count &+= 1
     }
 

@@ -59,6 +59,9 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var usableCores = Int.max
     /// Trials for which this is true end with an error.
     var fails: (Trial, _ line: Int) -> Bool = { _, _ in false }
+    /// The delays that a timing finds, and whether the trials fail that a replay has guided.
+    var measuredDelays: Delays?
+    var failsOnThreads = false
     /// The kind of each call so far.
     private(set) var calls: [String] = []
     /// When each call other than trials has ended, such as `run 3`.
@@ -171,6 +174,7 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         let spent = Result { try spend(kind, seconds: cores.max() ?? 0) }
         return orders.map { order in
             if order.trials.contains(where: { fails($0, order.line.number) }) { return .failure(Failure()) }
+            if failsOnThreads && order.line.plan.identity["trials"] != nil { return .failure(Failure()) }
             return spent.map { order.trials.map { end(of: $0, in: order) } }
         }
     }
@@ -185,12 +189,12 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         return (rows, disturb(error > 3 ? .infinity : loss, trial, order.line.number))
     }
 
-    func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
+    func time(_ line: Line, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
         rows: Double, seconds: Double, delays: Delays?
     ) {
         let pace = script[line.number].secondsPerRow
         try spend("timing", runs: 1, of: line.number, rows: min(rows, (seconds ?? .infinity) / pace))
-        return (1, pace, nil)
+        return (1, pace, measuredDelays)
     }
 
     func watchingDistance(during round: () -> Void) -> LineSpan? {

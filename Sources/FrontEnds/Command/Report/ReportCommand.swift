@@ -68,7 +68,9 @@ struct ReportCommand: VerbCommand {
         let isMarkdown = out.lowercased().hasSuffix(".md")
         if !isMarkdown { try FigureFile.refuseOtherFormats(out) }
         given.noteIfNamedAsCompressed(out)
-        var figures = try ReportFigures(records.map { path throws(InputError) in try StoredRecord(opening: path) })
+        let selection = try given.select.map { try RunSelection(parsing: $0, at: "\(Options.tools.select)") }
+        let stored = try records.map { path throws(InputError) in try StoredRecord(opening: path) }
+        var figures = try ReportFigures(selection?.apply(to: stored) ?? stored)
         figures.targetLoss = given.targetLoss
         if let file, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
             if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }

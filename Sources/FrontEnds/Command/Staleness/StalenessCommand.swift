@@ -73,7 +73,9 @@ struct StalenessCommand: VerbCommand {
         record.notes = notes.map { Note($0) }
         if output.showsTables {
             output.show(StudyReport.text(ofLog: record))
-            if output.isDetailed { output.show("\n" + TrainingTables.staleness(of: record)) }
+            if output.isDetailed {
+                output.show(StudyReport.laws(ofLog: record) + "\n" + TrainingTables.staleness(of: record))
+            }
         }
         try output.writeCSV(StalenessRow.all(of: [record]))
         let file = RunRecords([record], isList: true)

@@ -2,13 +2,14 @@
 
 internal import Glibc
 
-/// A constant, geometric, Poisson, binomial or negative binomial distribution of tau, as `delayed-sgd:law=` takes it.
+/// A probability distribution of tau, as `delayed-sgd:law=` takes it.
 package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
-    enum Family: String, Sendable {
+    package enum Family: String, CaseIterable, Sendable {
         case constant, geometric, poisson, binomial
         case negativeBinomial = "negative-binomial"
+        case conwayMaxwellPoisson = "conway-maxwell-poisson"
 
-        var parameterCount: Int { self == .binomial || self == .negativeBinomial ? 2 : 1 }
+        var parameterCount: Int { [.constant, .geometric, .poisson].contains(self) ? 1 : 2 }
     }
 
     /// The largest delay that any distribution may produce.
@@ -21,8 +22,9 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
 
     let family: Family
     /// The parameters in the order in which `law=` takes them. By family: TAU; RATIO; MEAN; MEAN and TRIALS; MEAN and
-    /// SHAPE.
+    /// SHAPE; CENTRE and NU.
     let parameters: [Double]
+    private var conway: ConwayMaxwellPoisson?
 
     /// Nil if a parameter is out of range, or if delays above `longest` are possible.
     init?(_ family: Family, _ parameters: [Double]) {
@@ -40,7 +42,11 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
                 parameters[1] == parameters[1].rounded() && parameters[1] >= max(1, parameters[0])
                     && parameters[1] < Double(Self.longest)
             case .negativeBinomial: Self.shapes.contains(parameters[1])
+            case .conwayMaxwellPoisson: ConwayMaxwellPoisson.exponents.contains(parameters[1])
             }
+        if isValid && family == .conwayMaxwellPoisson && parameters[0] > 0 {
+            conway = ConwayMaxwellPoisson(centre: parameters[0], nu: parameters[1])
+        }
         guard isValid, family == .constant || probability(of: Self.longest) < Self.negligible else { return nil }
     }
 
@@ -57,7 +63,20 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
         ([family.rawValue] + parameters.map { $0 == $0.rounded() ? "\(Int($0))" : "\($0)" }).joined(separator: ":")
     }
 
-    package var mean: Double { family == .geometric ? parameters[0] / (1 - parameters[0]) : parameters[0] }
+    package var mean: Double {
+        conway?.mean ?? (family == .geometric ? parameters[0] / (1 - parameters[0]) : parameters[0])
+    }
+
+    /// The smallest delay that 99 percent of all do not exceed.
+    var p99: Int {
+        var (tau, above) = (largest, 0.0)
+        while tau > 0 {
+            above += probability(of: tau)
+            if above > 0.01 { break }
+            tau -= 1
+        }
+        return tau
+    }
 
     /// The largest delay whose probability is not negligible.
     package var largest: Int {
@@ -90,11 +109,12 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
             let shape = parameters[1]
             let ways = Self.logGamma(k + shape) - Self.logGamma(shape) - Self.logGamma(k + 1)
             return exp(ways - shape * log1p(first / shape) + k * (log(first) - log(first + shape)))
+        case .conwayMaxwellPoisson: return conway?.probability(of: k) ?? 0
         }
     }
 
     /// `lgamma` writes a global variable, so threads cannot share it.
-    private static func logGamma(_ x: Double) -> Double {
+    static func logGamma(_ x: Double) -> Double {
         var sign: Int32 = 0
         return unsafe lgamma_r(x, &sign)
     }

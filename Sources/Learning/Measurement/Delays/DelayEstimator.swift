@@ -10,7 +10,7 @@ internal import Platform
 /// weight, so a few interrupted updates do not move the result.
 struct DelayEstimator {
     typealias Family = DelayDistribution.Family
-    /// Two parameters: the mean, and either the number of trials (binomial) or the shape (negative binomial).
+    /// The mean or the centre, and the family's second parameter, if it has one.
     typealias Point = SIMD2<Double>
 
     /// A bar of the histogram: the share of the updates that had one of `width` values around `middle`.
@@ -62,9 +62,9 @@ struct DelayEstimator {
     /// is not a minimum of the divergence.
     func relativeErrors(of law: DelayDistribution, samples: Double) -> Point? {
         let family = law.family
-        let hasShape = law.family == .negativeBinomial
+        let hasShape = family == .negativeBinomial || family == .conwayMaxwellPoisson
         let h = 0.003
-        let centre = Point(law.mean, law.parameters.dropFirst().first ?? 1)
+        let centre = Point(family == .geometric ? law.mean : law.parameters[0], law.parameters.dropFirst().first ?? 1)
         func moved(_ a: Double, _ b: Double) -> Point { centre * Point(exp(a * h), hasShape ? exp(b * h) : 1) }
         func value(_ a: Double, _ b: Double) -> Double { divergence(family, moved(a, b)) / (h * h) }
         let xx = value(1, 0) - 2 * value(0, 0) + value(-1, 0)
@@ -128,6 +128,11 @@ struct DelayEstimator {
         if family == .binomial {
             let trials = min(excess < 0 ? sum * sum / -excess : most, most, Double(DelayDistribution.longest - 1))
             return Point(mean, max(trials.rounded(), mean.rounded(.up)))
+        }
+        if family == .conwayMaxwellPoisson {
+            // The variance is about centre / nu.
+            let exponents = ConwayMaxwellPoisson.exponents
+            return Point(sum + 0.5, min(max(mean / max(0.1, excess + sum), exponents.lowerBound), exponents.upperBound))
         }
         let shape = min(excess > 0 ? sum * sum / excess : most, most)
         let shapes = DelayDistribution.shapes

@@ -18,7 +18,7 @@ extension StalenessSummary {
 
         /// One parameter of a fitted distribution.
         public struct Estimate: Codable, Sendable, Equatable {
-            /// `mean`, `shape`, `trials` or `ratio`.
+            /// `mean`, `shape`, `trials`, `ratio`, `centre` or `nu`.
             public let parameter: String
             public let value: Double
             /// The standard error if the updates are independent; nil for `trials`, and if the histogram does not
@@ -42,9 +42,18 @@ extension StalenessSummary {
 }
 
 /// Chooses the simplest distribution that fits a histogram as well as any other, within sampling noise.
-struct DelayFitter {
-    private typealias Family = DelayDistribution.Family
-    private typealias Candidate = (law: DelayDistribution?, distance: Double)
+///
+/// A distribution fits if its distance is small, and if its p99 is within a tenth of the measured one, or within 1.
+package struct DelayFitter {
+    package typealias Family = DelayDistribution.Family
+
+    /// The best distribution of one family, and its total variation distance from the histogram.
+    package struct Candidate: Sendable {
+        package var law: DelayDistribution?
+        package var distance = 1.0
+        package var fits = false
+    }
+
     private typealias Cell = DelayEstimator.Cell
 
     /// A distribution fits if its distance from the histogram is below this tolerance plus the distance expected from
@@ -53,14 +62,14 @@ struct DelayFitter {
 
     private let cells: [Cell]
     private let estimator: DelayEstimator
-    private let mode: Double
+    private let mode, p99: Double
     /// The number of updates that were observed.
     private let samples: Double
     /// The sampling noise in the difference of two distances. One update changes a distance by at most 1 / `samples`.
     private var margin: Double { 1 / samples.squareRoot() }
 
     /// `distribution` must not be empty. `every` is the sampling period: one update in this many was observed.
-    init(_ distribution: StalenessSummary.Distribution, every: Int) {
+    package init(_ distribution: StalenessSummary.Distribution, every: Int) {
         let count = Double(distribution.count)
         cells = distribution.histogram.map { pair in
             let last = StalenessRecorder.lastAlike(pair[0])
@@ -69,27 +78,47 @@ struct DelayFitter {
         }
         estimator = DelayEstimator(cells)
         mode = Double(distribution.histogram.max { $0[1] < $1[1] }?[0] ?? 0)
+        p99 = Double(cells.quantile(0.99, weight: \.share).map { distribution.histogram[$0][0] } ?? 0)
         samples = max(1, count / Double(max(1, every)))
     }
 
     var fit: StalenessSummary.Fit {
-        var best: Candidate = (DelayDistribution(.constant, [mode]), 1)
-        if best.law != nil { best.distance = 1 - (cells.map(\.share).max() ?? 0) }
+        var best = candidate(.constant)
         // If a constant delay already fits, skip the binomial distribution. Its fit would have a mean close to its
         // number of trials, and would just reproduce the constant.
-        let flexible: [Family] = best.distance < Self.tolerance ? [.negativeBinomial] : [.binomial, .negativeBinomial]
-        for families in [[.geometric, .poisson], flexible] where best.distance > margin {
-            // A search through a wide histogram takes so long that each family gets a thread.
-            let found = Blocks.map(of: families.count, length: cells.count > 256 ? 1 : families.count) { block in
-                families[block].map { candidate($0, estimator.point($0)) }
-            }
-            best = preferring(best, to: closest(Array(found.joined())))
+        let flexible: [Family] = best.fits ? [.negativeBinomial] : [.binomial, .negativeBinomial]
+        for families in [[.geometric, .poisson], flexible] where !best.fits || best.distance > margin {
+            best = preferring(best, to: closest(candidates(families)))
         }
-        // Rounding must not let a distance of exactly `tolerance` pass.
-        let fits = best.distance + 1e-9 < Self.tolerance + (best.law?.family == .constant ? 0 : samplingDistance)
-        var fit = StalenessSummary.Fit(law: fits ? best.law?.description : nil, distance: best.distance)
-        if fits, let law = best.law, law.family != .constant { fit.estimates = estimates(of: law) }
+        if !best.fits { best = preferring(best, to: candidate(.conwayMaxwellPoisson)) }
+        var fit = StalenessSummary.Fit(law: best.fits ? best.law?.description : nil, distance: best.distance)
+        if best.fits, let law = best.law, law.family != .constant { fit.estimates = estimates(of: law) }
         return fit
+    }
+
+    package func candidates(_ families: [Family]) -> [Candidate] {
+        // A search through a wide histogram takes so long that each family gets a thread.
+        let found = Blocks.map(of: families.count, length: cells.count > 256 ? 1 : families.count) { block in
+            families[block].map(candidate)
+        }
+        return Array(found.joined())
+    }
+
+    private func candidate(_ family: Family) -> Candidate {
+        let isConstant = family == .constant
+        guard let law = isConstant ? DelayDistribution(.constant, [mode]) : law(family, estimator.point(family)) else {
+            return Candidate()
+        }
+        // The distance, half the sum of |share - P|, equals 1 minus the mass that both have in common. Empty cells add
+        // nothing to that, so they can be skipped.
+        let common =
+            isConstant
+            ? cells.map(\.share).max() ?? 0
+            : cells.reduce(0) { $0 + min($1.share, Double($1.width) * law.probability(of: $1.middle)) }
+        let distance = max(0, 1 - common)
+        // Rounding must not let a distance of exactly `tolerance` pass.
+        let isClose = distance + 1e-9 < Self.tolerance + (isConstant ? 0 : samplingDistance)
+        return Candidate(law: law, distance: distance, fits: isClose && abs(Double(law.p99) - p99) <= max(1, p99 / 10))
     }
 
     private func estimates(of law: DelayDistribution) -> [StalenessSummary.Fit.Estimate] {
@@ -100,7 +129,9 @@ struct DelayFitter {
                 .init(parameter: "trials", value: law.parameters[1], standardError: nil),
             ]
         }
-        let names = law.family == .geometric ? ["ratio"] : ["mean", "shape"]
+        let names =
+            law.family == .geometric
+            ? ["ratio"] : law.family == .conwayMaxwellPoisson ? ["centre", "nu"] : ["mean", "shape"]
         return law.parameters.enumerated().map { k, value in
             // The ratio is mean / (1 + mean).
             let slope = law.family == .geometric ? value * (1 - value) : value
@@ -114,15 +145,16 @@ struct DelayFitter {
     }
 
     private func preferring(_ simple: Candidate, to other: Candidate) -> Candidate {
-        other.distance < simple.distance - margin ? other : simple
+        if simple.fits != other.fits { return simple.fits ? simple : other }
+        return other.distance < simple.distance - margin ? other : simple
     }
 
     private func closest(_ candidates: [Candidate]) -> Candidate {
-        candidates.min { $0.distance < $1.distance } ?? (nil, 1)
+        candidates.min { $0.fits != $1.fits ? $0.fits : $0.distance < $1.distance } ?? Candidate()
     }
 
-    /// The distribution with the parameters `point`, rounded as they are printed, and its distance from the histogram.
-    private func candidate(_ family: Family, _ point: SIMD2<Double>) -> Candidate {
+    /// The distribution with the parameters `point`, rounded as they are printed.
+    private func law(_ family: Family, _ point: SIMD2<Double>) -> DelayDistribution? {
         func rounded(_ value: Double, scale: Double) -> Double {
             let unit = pow(10, min(12, max(0, 3 - floor(log10(scale)))))
             return (value * unit).rounded() / unit
@@ -131,12 +163,9 @@ struct DelayFitter {
         var parameters = [
             family == .geometric ? rounded(ratio, scale: min(ratio, 1 - ratio)) : rounded(point.x, scale: point.x)
         ]
-        if family == .negativeBinomial { parameters.append(rounded(point.y, scale: point.y)) }
-        if family == .binomial { parameters.append(point.y) }
-        guard let law = DelayDistribution(family, parameters) else { return (nil, 1) }
-        // The distance, half the sum of |share - P|, equals 1 minus the overlap. Empty cells add nothing to the
-        // overlap, so they can be skipped.
-        let overlap = cells.reduce(0) { $0 + min($1.share, Double($1.width) * law.probability(of: $1.middle)) }
-        return (law, max(0, 1 - overlap))
+        if family.parameterCount == 2 {
+            parameters.append(family == .binomial ? point.y : rounded(point.y, scale: point.y))
+        }
+        return DelayDistribution(family, parameters)
     }
 }

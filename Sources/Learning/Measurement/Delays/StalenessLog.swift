@@ -94,6 +94,9 @@ extension StalenessSummary {
         updates.sort { $0.write < $1.write }
         delayedBy = Self.delays(updates, workers: workers)
         overTime = Self.periods(updates)
+        var successive = Array(repeating: SuccessiveDelays(workers: workers), count: workers)
+        for update in updates { successive[update.worker].record(update.tau) }
+        successiveCorrelation = SuccessiveDelays.correlation(of: successive)
         notes += Self.notes(onSorted: updates, name: name)
     }
 

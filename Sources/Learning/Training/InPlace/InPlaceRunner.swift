@@ -63,7 +63,8 @@ struct InPlaceSetup {
         let options = plan.options
         let workers = Double(plan.workers)
         let updatesOfWorker = (Double(problem.rowCount) / workers / Double(options.rowsPerUpdate)).rounded(.up)
-        return steps.falling(until: workers * updatesOfWorker * Double(options.epochs) * options.attached.annealedShare)
+        let length = options.steps.map(Double.init) ?? updatesOfWorker * Double(options.epochs)
+        return steps.falling(until: workers * length * options.attached.annealedShare)
     }
 
     /// The initial model x_0; empty if it is all zeros.
@@ -80,6 +81,8 @@ struct Segment {
     let stepSize: EpochStepSize
     /// When the time limit ends the run, on the monotonic clock.
     var deadline: UInt64?
+    /// The updates after which a worker has finished the run; nil if only its epochs end it.
+    var steps: UInt64?
     /// The user's request to stop.
     let stop: StopRequest
     /// Set when a worker has computed a value that is not finite.
@@ -108,6 +111,7 @@ final class InPlaceRunner: Runner {
 
     init(_ algorithm: any SharedAlgorithm, _ run: InPlaceSetup) throws(InputError) {
         self.run = run
+        if run.plan.options.keepsUpdateLog { try RowStepTrainer.checkUpdateLog(run) }
         trainer = try algorithm.makeTrainer(for: run)
         try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
         // The initial parameters and the result are arrays. Each exists while both buffers keep their addresses.
@@ -188,7 +192,7 @@ final class InPlaceRunner: Runner {
         let limit = run.plan.options.maxSeconds
         let segment = Segment(
             index: index, count: count, stepSize: gamma, deadline: limit.map { monotonicNanoseconds(in: $0 - begin) },
-            stop: run.stop)
+            steps: run.plan.options.steps.map { UInt64($0) }, stop: run.stop)
         let (seconds, isFinite) = try trainer.train(segment) {
             note(Double(monotonicNanoseconds() - start) / 1e9)
             progress(state.progress)
@@ -198,7 +202,8 @@ final class InPlaceRunner: Runner {
         // short must end the run. Otherwise the next one would begin, and the rest of this one would be skipped.
         if segment.expiry.isRequested, let limit { state.seconds = max(state.seconds, limit) }
         if !isFinite { return .notFinite }
-        return run.stop.isRequested || state.seconds >= limit ?? .infinity ? .over : .goesOn
+        let hasAllSteps = trainer.updates >= segment.steps.map { $0 * UInt64(run.team.count) } ?? .max
+        return hasAllSteps || run.stop.isRequested || state.seconds >= limit ?? .infinity ? .over : .goesOn
     }
 
     func keep() { run.kept.copyChanges(from: run.model, team: run.team) }

@@ -19,6 +19,12 @@
         endBlock = blocks.upperBound
     }
 
+    /// Leaves only these rows of the first block, counted from its start.
+    @inline(__always) mutating func keep(_ part: Range<Int>) {
+        let first = unsafe Int(starts[block])
+        (row, end, block) = (first + part.lowerBound, first + part.upperBound, endBlock)
+    }
+
     /// The next row, or nil after the last one. Uses `step` to prefetch up to `ahead` rows of the next block.
     @inline(__always) mutating func next(_ step: some RowStep, ahead: Int = 4) -> Int? {
         if row == end {

@@ -24,6 +24,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     private let makeStep: StepMaker!
     private let updateCounts: WorkerCounters
     let recording: StalenessRecording
+    private let delayed: DelayedStep
     /// Measures the staleness of the updates; nil if it is not measured.
     var sampler: StalenessSampler?
     /// The copies that workers update instead of the model; nil if they update the model itself.
@@ -39,8 +40,10 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     private let activities: TeamActivities?
 
     /// - `recording`: how to record staleness; by default as the run's options say.
+    /// - `delayed`: how the step size depends on tau.
     init(
-        _ algorithm: (any InPlaceAlgorithm)?, _ run: InPlaceSetup, recording: StalenessRecording? = nil
+        _ algorithm: (any InPlaceAlgorithm)?, _ run: InPlaceSetup, recording: StalenessRecording? = nil,
+        delayed: DelayedStep = .constant
     ) throws(InputError) {
         let problem = run.problem
         var options = run.plan.options
@@ -48,9 +51,10 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         self.run = run
         self.algorithm = algorithm
         self.recording = options.staleness
+        self.delayed = delayed
         batchSize = options.rowsPerUpdate
         let padded = Self.betweenClockChecks.paddedSeconds / (run.plan.paddedSeconds ?? 0) * Double(batchSize)
-        rowsPerClockCheck = Int(min(Self.betweenClockChecks.rows, padded))
+        rowsPerClockCheck = max(1, Int(min(Self.betweenClockChecks.rows, padded)))
         let count = options.algorithm.facts.isSerial ? 1 : run.team.count
         let comparesSteps = algorithm != nil && options.attached.gradientProbe != nil
         let makeLossStep = comparesSteps ? try problem.makeSteps(spreadsPenalty: false) : nil
@@ -71,6 +75,10 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         }
         if run.team.placement.oversubscription > 1 { options.attached.countsTauWhileAllTrain = false }
         self.workers = workers
+        if !delayed.isConstant {
+            let total = DelayCounter.Total()
+            for worker in workers { worker.delay = DelayCounter(total, rule: delayed) }
+        }
         sampler = try StalenessSampler(of: problem, workers: workers, options)
         rowsVisited = WorkerCounters(workers: count)
         updateCounts = WorkerCounters(workers: count)
@@ -78,7 +86,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         activities = TeamActivities(workers, run.plan)
         makeStep = if let algorithm { try run.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
         if let makeStep { for worker in workers { worker.step = makeStep(worker, run.model(of: worker.rank)) } }
-        guard let algorithm, batchSize > 1 else { return }
+        // A `BatchStep` needs its step size before tau is known.
+        guard let algorithm, batchSize > 1, delayed.isConstant else { return }
         for worker in workers {
             worker.batchStep = try run.problem.makeBatchStep(
                 BatchSetup(
@@ -201,7 +210,6 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         reportRows: (_ rows: Int) -> Void
     ) {
         let schedule = worker.schedule
-        let blocksPerPiece = max(1, rowsPerClockCheck / schedule.blockLength)
         let clock = StampClock.best
         startBarrier?.begin(rank: worker.rank)
         worker.log?.enter(.computing)
@@ -212,17 +220,23 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             worker.copy?.finish(updates: worker.updates)
             startBarrier?.end(rank: worker.rank)
         }
-        var block = range.lowerBound
-        while block < range.upperBound {
-            let piece = block..<min(range.upperBound, block + blocksPerPiece)
-            block = piece.upperBound
-            worker.isAtEpochEnd = block == schedule.blockCount
+        var pieces = RowPieces(of: range, schedule)
+        while let piece = pieces.next(atMost: rowsOfPiece(for: worker, in: segment)) {
+            worker.partOfBlock = piece.partOfBlock
+            worker.isAtEpochEnd = pieces.isAtEpochEnd
             let pendingBefore = worker.pendingRows
-            train(worker, blocks: piece, stepSize: segment.stepSize)
-            reportRows(schedule.rowCount(inBlocks: piece) + pendingBefore - worker.pendingRows)
+            train(worker, blocks: piece.blocks, stepSize: segment.stepSize)
+            reportRows(piece.rows + pendingBefore - worker.pendingRows)
             if worker.sawNonFinite { segment.halt.request() }
             if segment.isOver { return }
         }
+    }
+
+    /// The most rows of a worker's next piece. Only padding and a length in steps can divide a block.
+    private func rowsOfPiece(for worker: SharedWorker, in segment: Segment) -> Int {
+        let usual = worker.slowdown == nil ? max(rowsPerClockCheck, worker.schedule.blockLength) : rowsPerClockCheck
+        guard let steps = segment.steps else { return usual }
+        return min(usual, Int(steps - worker.updates).multiplied(by: batchSize) - worker.pendingRows)
     }
 
     /// Trains a worker on some blocks of its order, on the worker's thread.
@@ -238,6 +252,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         activities?.complete(&result)
         sampler?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
+        if run.plan.options.keepsUpdateLog { result.updateLog = updateLog }
         if copies == nil, status != .diverged && status != .interrupted && seconds > 0 {
             result.staleness.measurementCost = try recordingCost(
                 rowsPerSecond: Double(rowsDone) / seconds, seconds: seconds)
@@ -285,8 +300,9 @@ extension RowStepTrainer {
                 sampledEvery: sampler.period, sampler.estimate, workers.map(\.logResult), stamped: recorders,
                 readSpans: readSpans, logPeriod: sampler.thresholds.logPeriod)
         }
+        summary.addOverlap(workers.map(\.logResult), sampler.period > 1 ? sampler.estimate : nil)
         summary.overTime = overTime.summary
-        if sampler.countsOnlyOverlap { summary.whileAllWork = true }
+        if sampler.countsOnlyTogether { summary.whileAllWork = true }
         summary.clock = StampClock.best.source.rawValue
         let updateTicks = workers.reduce(0) { $0 + $1.logResult.updateTicks }
         if updateTicks > 0 {
@@ -330,8 +346,8 @@ extension RowStepTrainer {
         let parts = max(1, Int(Double(rowCount) / rowsPerPass))
         let passes = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
         let stepSize = run.stepSize.during(epoch: 0)
-        let on = try RowStepTrainer(algorithm, run)
-        let off = try RowStepTrainer(algorithm, run, recording: .off)
+        let on = try RowStepTrainer(algorithm, run, delayed: delayed)
+        let off = try RowStepTrainer(algorithm, run, recording: .off, delayed: delayed)
         for trainer in [on, off] { _ = try trainer.prepare(epoch: 0, stepSize: stepSize) }
         func pass(_ trainer: RowStepTrainer) -> Double {
             var seconds = 0.0

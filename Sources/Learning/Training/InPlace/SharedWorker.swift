@@ -37,6 +37,8 @@ internal import SwitchModel
     /// The bitwise AND of all readings of the `InterruptionMark` since the last clock check. It is 0 if the worker was
     /// interrupted.
     var interruptionBits = UInt64.max
+    /// Nil unless the step size depends on tau.
+    var delay: DelayCounter?
     /// This worker's copy of the parameters, which it merges periodically; nil if it updates the model directly.
     var copy: (any WorkerCopy)?
     /// Measures the curvature by which merges of `copy` are damped; nil if they need none.
@@ -67,6 +69,8 @@ internal import SwitchModel
     var pendingRows = 0
     /// Whether the current blocks are the last of the epoch, whose last minibatch may be smaller.
     var isAtEpochEnd = false
+    /// The rows to train on if the current piece is only a part of one block, counted from its start.
+    var partOfBlock: Range<Int>?
     /// The random state for rounding the penalty, one word.
     let dither: PageBuffer<UInt64>
 
@@ -96,7 +100,10 @@ internal import SwitchModel
 
     /// Whether a step is applied later than right after its row is read. That is so with minibatches, and when the run
     /// measures the gradient error.
-    var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
+    var defersSteps: Bool { !stepsRowByRow || makeLossStep != nil }
+
+    /// Whether a step needs none of the work around a minibatch, which includes counting its delay.
+    var stepsRowByRow: Bool { batchSize == 1 && delay == nil }
 
     /// Whether the step on a row must stall for `slowdown`. With minibatches, `computeBatch` stalls instead.
     var stallsInStep: Bool { slowdown != nil && batchSize == 1 }
@@ -142,8 +149,10 @@ internal import SwitchModel
 
     /// A cursor over the rows of some blocks.
     @inline(__always) func cursor(_ blocks: Range<Int>) -> RowCursor {
-        unsafe RowCursor(
+        var cursor = unsafe RowCursor(
             starts: schedule.starts, blocks: blocks, blockLength: schedule.blockLength, rowEnd: schedule.rowCount)
+        if let partOfBlock { cursor.keep(partOfBlock) }
+        return cursor
     }
 
     /// The floats that the step stores for row `place` of a minibatch.

@@ -13,8 +13,8 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
 /// Logs the workers' activities for the timeline. A worker computes while it has rows, and then waits for the slowest
 /// worker. Merges are logged as transfers.
 @safe final class TeamActivities {
-    /// A time limit lets padded gradients go on for this long. A worker only stops after a block of rows, and would
-    /// otherwise train the rest of that block at full speed.
+    /// A time limit lets padded gradients go on for this long. A gradient that is cut short would count as
+    /// a faster one.
     private static let graceNanoseconds: UInt64 = 1_000_000_000
 
     private let workers: [SharedWorker]

@@ -39,7 +39,7 @@ extension RunParts {
     /// Whether a twin can follow the run's updates. Their order is only known if tau is recorded.
     var hasTwin: Bool {
         let knowsOrder = run.options.needsStaleness && (run.options.staleness != .off || run.workers == 1)
-        return mayBeRepeated && knowsOrder && (algorithm is any TwinnedInPlace || algorithm is any TwinnedByRanks)
+        return mayBeRepeated && knowsOrder && (algorithm as? any Twinned)?.hasTwin == true
     }
 
     /// Whether the algorithm does what `delayed-sgd` does with the same delays, apart from lost writes.
@@ -78,18 +78,23 @@ extension RunParts {
     /// The rows that the run is to train on, unless it ends early.
     var plannedRows: Double {
         switch workers {
-        case .inPlace: Double(run.rowCount) * Double(run.options.epochs)
+        case .inPlace:
+            run.options.steps.map { Double($0) * Double(run.workers) * Double(run.options.rowsPerUpdate) }
+                ?? Double(run.rowCount) * Double(run.options.epochs)
         case .ranks(let plan), .replay(let plan, _): Double(plan.steps.total) * plan.steps.rows
         }
     }
 
-    /// Whether the run's length can be given in steps, and not only in whole epochs.
-    var countsSteps: Bool { if case .ranks = workers { true } else { false } }
+    /// Whether the run's length is or can be given in steps, and not only in whole epochs.
+    var countsSteps: Bool { if case .ranks = workers { true } else { run.options.steps != nil } }
 }
 
 extension RunPlan {
     /// Whether the workers have threads of their own. In virtual time, one thread runs them all.
     var hasThreads: Bool { !options.clock.kind.isVirtual }
+
+    /// Whether the times of the run are measured, and not modelled.
+    var hasRealTimes: Bool { !options.clock.kind.isModel }
 
     /// Makes the twin of a run that has one, and returns it with the bytes that it reserves. `team` has the run's
     /// workers, if they share memory. A host program is told that a new run begins.

@@ -44,6 +44,8 @@ extension RunPlan {
 
     /// Throws if an option is given in steps. Call this for runs in shared memory, whose workers count rows instead.
     func refuseSettingsInSteps(for algorithm: any TrainingAlgorithm) throws(InputError) {
+        var options = options
+        if options.algorithm.facts.ownSettings.contains(.steps) { options.steps = nil }
         guard let setting = options.settingInSteps else { return }
         let fallsLinearly = options.stepSize.annealing == .linear() && options.stepSize.power == .constant
         if setting == .stepSize, fallsLinearly, (algorithm as? any SharedAlgorithm)?.annealsLinearly == true { return }
@@ -81,7 +83,7 @@ extension RunPlan {
         if isLinear && capabilities.linear == nil {
             throw InputError(
                 at: .algorithm, found: "\(facts.name) for \(problem.summary.objective)",
-                expected: "sparse rows and the loss logistic, hinge or squared, without hidden layers")
+                expected: "sparse rows and the loss logistic, hinge or squared, with \(Setting.hidden) none")
         }
         try requireNativeClock(for: facts)
     }

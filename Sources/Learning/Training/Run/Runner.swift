@@ -64,6 +64,26 @@ extension Runner {
         return 1 + (0..<all).prefix(while: isProbe).count
     }
 
+    /// Like `train`, but notes for how much of the segment's time the process was suspended. A modelled clock keeps its
+    /// own time.
+    func trainAwake(
+        _ plan: RunPlan, segment: Int, of count: Int, _ state: inout TrainingState,
+        _ progress: (TrainingProgress) -> Void
+    ) throws -> SegmentEnd {
+        if !plan.hasRealTimes { return try train(segment: segment, of: count, &state, progress) }
+        let before = state.seconds
+        var suspensions = Suspensions(busyThreads: min(plan.workers, Affinity.processCPUCount))
+        let end = try train(segment: segment, of: count, &state) {
+            suspensions.note()
+            progress($0)
+        }
+        suspensions.note()
+        let counted = state.seconds - before
+        // A runner also does work that it does not count, and the suspension may have fallen into that.
+        if counted > suspensions.seconds / 2 { state.suspendedSeconds += min(counted, suspensions.seconds) }
+        return end
+    }
+
     func checkpoint(_ state: TrainingState) -> RunnerResult? { nil }
     func follow() throws { preconditionFailure("the run has only one process") }
 }

@@ -194,7 +194,9 @@ public final class TrainingRun {
                 break
             }
             timing?(true)
-            let end = try Stage.training.time { try runner.train(segment: segment, of: segments, &state, progress) }
+            let end = try Stage.training.time {
+                try runner.trainAwake(plan.run, segment: segment, of: segments, &state, progress)
+            }
             timing?(false)
             segment += 1
             let seen = state.points.count
@@ -213,6 +215,7 @@ public final class TrainingRun {
 
     /// Ends the workers, and returns the result with all that a saved model needs.
     private func finish(_ state: TrainingState, _ status: RunStatus) throws -> TrainingResult {
+        let state = state.withoutSuspensions
         var ofRunner = try runner.finish(state, status)
         ofRunner.parameters = try plan.run.blended(ofRunner.parameters)
         var finished = result(state, status, ofRunner)

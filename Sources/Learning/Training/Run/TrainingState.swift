@@ -34,7 +34,11 @@ struct TrainingState {
     private(set) var keptPoint = 0
     /// The initial loss plus penalty, on the test rows if there are any. `hasDiverged` compares later values with it.
     private var valueAtStart = 0.0
+    /// The time of training, which a time limit bounds.
     var seconds = 0.0
+    /// The part of it in which the process was suspended. No reported time includes that.
+    var suspendedSeconds = 0.0
+    var awakeSeconds: Double { seconds - suspendedSeconds }
     var orderSeconds = 0.0
     /// Seconds of evaluations, which `seconds` does not include.
     private(set) var evaluationSeconds = 0.0
@@ -60,11 +64,18 @@ struct TrainingState {
         }
     }
 
+    /// The state as a result shows it.
+    var withoutSuspensions: TrainingState {
+        var state = self
+        (state.seconds, state.suspendedSeconds) = (awakeSeconds, 0)
+        return state
+    }
+
     var hasReachedTarget: Bool { options.isTarget(points[points.count - 1]) }
 
     var progress: TrainingProgress {
         TrainingProgress(
-            epoch: epochs, epochs: options.epochs, updates: updates, seconds: seconds,
+            epoch: epochs, epochs: options.epochs, updates: updates, seconds: awakeSeconds,
             loss: points[points.count - 1].loss, point: nil)
     }
 
@@ -72,7 +83,8 @@ struct TrainingState {
     var progressWithPoint: TrainingProgress {
         let last = points[points.count - 1]
         return TrainingProgress(
-            epoch: epochs, epochs: options.epochs, updates: updates, seconds: seconds, loss: last.loss, point: last)
+            epoch: epochs, epochs: options.epochs, updates: updates, seconds: awakeSeconds, loss: last.loss, point: last
+        )
     }
 
     /// Ends a segment: evaluates the model if an evaluation is due, and returns the status with which the run stops, or
@@ -239,7 +251,7 @@ struct TrainingState {
     private func point(_ figures: ModelFigures) -> TrainingPoint {
         let shown = (hasHeldOutRows ? figures.test : figures.train) ?? Evaluation(loss: .nan)
         var point = TrainingPoint(
-            epoch: epochs, updates: updates, seconds: seconds, loss: shown.loss, accuracy: shown.accuracy,
+            epoch: epochs, updates: updates, seconds: awakeSeconds, loss: shown.loss, accuracy: shown.accuracy,
             auc: shown.auc, r2: shown.r2, trainLoss: hasHeldOutRows ? figures.train?.loss : nil,
             objective: figures.train.map { $0.loss + figures.penalty },
             gradientNormSquared: figures.gradientNormSquared, consensusDistance: figures.consensusDistance)

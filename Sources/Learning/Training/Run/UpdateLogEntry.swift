@@ -15,7 +15,7 @@ public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
     public let writeVersion: UInt64
     /// The number of this gradient within its update, from 0, if an update takes several.
     public let part: Int
-    /// gamma, before it is adapted to the delay.
+    /// gamma, before it is adapted to the delay. Hogwild logs neither this nor the times, which are then NaN.
     public let stepSize: Float
     /// The times of the read and of the update on a modelled clock. Under the native clock, only `writeSeconds` has a
     /// meaning: the time at which this entry was made.

@@ -61,13 +61,13 @@ struct StudyPasses {
         let perEpoch = runner.segmentsPerEpoch(evaluations: run.options.derived.epochParts ?? 1)
         for segment in 0..<min(epochs, runner.segmentCount(perEpoch: perEpoch, plan.run.options)) {
             if end != .goesOn { break }
-            end = try runner.train(segment: segment, of: perEpoch, &state) { _ in }
-            totals.append((state.updates, state.seconds))
+            end = try runner.trainAwake(plan.run, segment: segment, of: perEpoch, &state) { _ in }
+            totals.append((state.updates, state.awakeSeconds))
         }
         let needsLoss = end != .notFinite && evaluates(end) && !stop.isRequested
         let figures = needsLoss ? try runner.figures(wanted ?? run.rowsOfLoss, ofKept: false) : nil
         runner.keep()
-        let result = try runner.finish(state, .interrupted)
+        let result = try runner.finish(state.withoutSuspensions, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
         let rows = min(Double(result.samples), (state.epochs * Double(run.rowCount)).rounded())
         return Pass(

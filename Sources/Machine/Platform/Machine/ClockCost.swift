@@ -6,6 +6,16 @@ package enum ClockCost {
     /// From this cost on, the clock takes about as long as the shortest operations that are timed.
     private static let slowNanoseconds: UInt64 = 200
 
+    /// Whether this machine's clock advances in steps that would round the time of a short operation.
+    package static let isCoarse = isCoarse(reading: monotonicNanoseconds)
+
+    /// The same for the clock `now`. It stands still between some readings, and then jumps by 50 ns or more.
+    package static func isCoarse(reading now: () -> UInt64) -> Bool {
+        let times = (0...256).map { _ in now() }
+        let steps = zip(times.dropFirst(), times).map(-)
+        return steps.contains(0) && steps.allSatisfy { $0 == 0 || $0 >= 50 }
+    }
+
     /// A warning if this machine's clock is slow; otherwise nil.
     package static let warning = warning(reading: monotonicNanoseconds)
 

@@ -55,6 +55,8 @@ package enum CPUDistance: String, Sendable, CaseIterable {
     }
 
     private func parts(of cores: [UsableCore]) -> [[UsableCore]] {
+        // Low-power cores outside every L3 form no L3 of their own.
+        let cores = cores.contains { $0.cache != nil } ? cores.filter { $0.cache != nil } : cores
         let sockets = cores.grouped(by: \.package)
         let nodes = sockets.flatMap { $0.grouped(by: \.node) }
         let caches = nodes.flatMap { $0.grouped(by: \.cache) }

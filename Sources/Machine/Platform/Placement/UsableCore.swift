@@ -4,7 +4,7 @@
 struct UsableCore {
     let package: Int
     let node: Int
-    /// The index in `Topology.lastCaches`; nil if the kernel lists no caches.
+    /// The index in `Topology.lastCaches`; nil if the kernel lists no caches, or if the core lies outside all of them.
     let cache: Int?
     /// The core's CPUs that this process may use.
     let cpus: [Int]
@@ -20,12 +20,17 @@ struct UsableCore {
     }
 
     /// The CPUs of `cores`, round robin over the last-level caches. The caches alternate between sockets, and within a
-    /// socket between nodes. SMT siblings come last.
+    /// socket between nodes. Cores without such a cache follow, and SMT siblings come last.
     static func spread(_ cores: [UsableCore]) -> [Int] {
-        let cachesBySocket = cores.grouped(by: \.package).map { socket in
-            socket.grouped(by: \.node).map { $0.grouped(by: \.cache) }.inTurn()
+        func spread(_ cores: [UsableCore]) -> [UsableCore] {
+            let cachesBySocket = cores.grouped(by: \.package).map { socket in
+                socket.grouped(by: \.node).map { $0.grouped(by: \.cache) }.inTurn()
+            }
+            return cachesBySocket.inTurn().inTurn()
         }
-        return cachesBySocket.inTurn().inTurn().map(\.cpus).inTurn()
+        return [false, true].flatMap { isOutside in spread(cores.filter { ($0.cache == nil) == isOutside }) }.map(
+            \.cpus
+        ).inTurn()
     }
 }
 

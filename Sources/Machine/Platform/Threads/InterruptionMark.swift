@@ -35,6 +35,9 @@ public func threadContextSwitches() -> UInt64 {
     return UInt64(usage.ru_nvcsw) &+ UInt64(usage.ru_nivcsw)
 }
 
+/// How often the calling thread has left its core to wait.
+package func threadSleeps() -> UInt64 { UInt64(threadUsage().ru_nvcsw) }
+
 /// How often the operating system has preempted the calling thread so far.
 @_documentation(visibility: internal)
 public func threadInterruptions() -> UInt64 { UInt64(threadUsage().ru_nivcsw) }

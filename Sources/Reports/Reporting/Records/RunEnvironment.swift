@@ -3,6 +3,7 @@
 import CPlatformShims
 import FoundationEssentials
 import Glibc
+public import Platform
 
 /// The command, the machine and the time that a record comes from. In JSON its keys are at the top level of the record.
 public struct RunEnvironment: Codable, Sendable {
@@ -16,6 +17,7 @@ public struct RunEnvironment: Codable, Sendable {
         public let memoryBytes: UInt64
         /// The kernel's name and release, such as `Linux 6.1.0`.
         public let kernel: String
+        public var kernelSettings: KernelSettings?
     }
 
     /// The tools that built the program.
@@ -66,7 +68,7 @@ extension RunEnvironment.Machine {
             architecture: architecture,
             onlineCPUs: sysconf(Int32(_SC_NPROCESSORS_ONLN)),
             memoryBytes: UInt64(max(0, sysconf(Int32(_SC_PHYS_PAGES)))) * UInt64(max(0, sysconf(Int32(_SC_PAGESIZE)))),
-            kernel: "\(text(name.sysname)) \(text(name.release))")
+            kernel: "\(text(name.sysname)) \(text(name.release))", kernelSettings: KernelSettings())
     }
 
     /// The name of the first CPU in `/proc/cpuinfo`. arm64 kernels have no name there, but may know the board.

@@ -57,7 +57,7 @@ public struct ReportFigures: Sendable {
     /// How much sooner N workers arrive, their price, the cost of staleness, the mean tau against N, and its distribution.
     var staleness: [Figure] {
         ([sooner] + prices + otherStalenessCosts + [
-            stalenessCost, stalenessByWorkers, stalenessHistogram, stalenessTail,
+            stalenessCost, stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail,
         ]).filter {
             !$0.isEmpty
         }

@@ -135,6 +135,57 @@ extension ReportFigures {
         return figure
     }
 
+    /// The distribution of tau for many N in little room.
+    var scaledStaleness: Figure { scaled("staleness-scaled", "tau", of: \.all) }
+
+    /// The same for the overlap. Empty unless some workers have no lock.
+    var scaledOverlap: Figure { scaled("overlap", "overlap", of: \.overlap) }
+
+    /// A panel for each algorithm, with the distribution function of a count over N - 1 for each N.
+    private func scaled(_ name: String, _ count: String, of part: (StalenessSummary) -> StalenessSummary.Distribution?)
+        -> Figure
+    {
+        let drawn = tauGroups.map { (group: $0, counts: $0.runs.compactMap { part($0.staleness) }) }
+            .filter { $0.group.workers > 1 && $0.counts.contains { $0.max > 0 } }
+        let workers = Set(drawn.map(\.group.workers)).sorted()
+        func percentile(_ share: Double, _ counts: [StalenessSummary.Distribution]) -> UInt64 {
+            StalenessTable.percentiles([share], of: counts.map { $0.histogram.filter { $0.count == 2 } })[0]
+        }
+        // A few interrupted updates must not squeeze all others against the left end.
+        let end = drawn.reduce(2.0) {
+            max($0, min(8, Double(percentile(0.99, $1.counts)) / Double($1.group.workers - 1)))
+        }
+        var table = CSVRow.text(["algorithm", "workers", count, "scaled", "shareAtMost", "p99", "max"])
+        var curves: [Figure.Curve] = []
+        for (group, counts) in drawn.grouped(by: \.group.algorithm).flatMap({
+            $0.sorted { $0.group.workers < $1.group.workers }
+        }) {
+            let others = Double(group.workers - 1)
+            let all = Self.distribution(counts)
+            let tail: [any CSVValue] = [percentile(0.99, counts), percentile(1, counts)]
+            for point in all {
+                table += CSVRow.text(
+                    [group.algorithm, group.workers, UInt64(min(point.x, 0x1p63)), point.x / others, point.y] + tail)
+            }
+            let points = all.map { Figure.Point($0.x / others, $0.y) }.filter { $0.x <= end }
+            let place = workers.firstIndex(of: group.workers) ?? 0
+            let look = CurveLook(color: Figure.Curve.color(ofSeries: place), dash: place % 5)
+            var curve = look.curve(
+                "N = \(group.workers)", points + [Figure.Point(end, points.last?.y ?? 0)], style: .steps)
+            curve.panel = group.algorithm + group.runs[0].delayLabel
+            curves.append(curve)
+        }
+        let simulated = drawn.allSatisfy { $0.group.runs.allSatisfy(\.isSimulated) } ? "simulated " : ""
+        var figure = Figure(
+            name, title: "Distribution of \(count) / (N - 1)",
+            caption:
+                "The share of updates up to each value, over all seeds. If N workers update in turn, all have the value 1.",
+            x: .init("\(simulated)\(count) / (N - 1)", least: 0), y: .init("share of updates", least: 0),
+            .curves(curves))
+        figure.table = table
+        return figure
+    }
+
     /// The distribution function of the merge delay of replicas.
     var mergeDelay: Figure {
         let groups = groups.compactMap { $0.filter { $0.staleness.counts == .mergeDelay } }

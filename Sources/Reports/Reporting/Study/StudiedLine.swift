@@ -103,6 +103,10 @@ struct StudiedLine {
     var hasSeparateStates: Bool { runs.contains { $0.optimizerState == "own" } }
     static let meaningOfPrivateCopies =
         "With private copies, each worker updates its own weights, and merges them often."
+    /// Whether the rows needed of workers without a lock come from a replay on one thread.
+    var hasReplayedRaces: Bool { arrival?.own.isReplayed == true && writesInPlace }
+    static let meaningOfReplayed =
+        "~: one thread replayed tau, without lost or unfinished writes. Real threads may need more rows."
     /// Lines with equal keys race to the same target.
     var raceKey: [AnyHashable] { [race?.target, record.identity?.ofRace] }
     /// The name for sentences, such as `asgd at N = 8`.
@@ -296,6 +300,14 @@ struct StudiedLine {
     /// The smallest tau that this share of the updates do not exceed.
     func tau(atShare share: Double) -> UInt64? {
         meanTau.map { _ in StalenessTable.percentiles([share], of: [delays])[0] }
+    }
+
+    /// The mean and the 99th percentile of the overlap, over the same runs as `meanTau`; nil under a lock.
+    var overlap: (mean: Double, p99: UInt64)? {
+        let all = wholeRuns.compactMap(\.staleness.overlap)
+        guard !all.isEmpty else { return nil }
+        let histograms = all.map { $0.histogram.filter { $0.count == 2 } }
+        return (.mean(of: all.map(\.mean)), StalenessTable.percentiles([0.99], of: histograms)[0])
     }
 
     var p99Tau: UInt64? { tau(atShare: 0.99) }

@@ -31,6 +31,16 @@ struct StudyColumn {
         ]
     }
 
+    static var ofOverlap: [StudyColumn] {
+        [
+            StudyColumn(header: "overlap") { $0.overlap.map { Quantity.short($0.mean, error: 0) } },
+            StudyColumn(header: "its p99") { $0.overlap.map { Quantity.whole($0.p99) } },
+        ]
+    }
+
+    static let meaningOfOverlap =
+        "The overlap also counts the writes that were still under way. Under a lock, it equals tau."
+
     static var ofTauInDetail: [StudyColumn] {
         let interrupted = "the part of the mean tau that arose while the operating system had paused the worker"
         let lost =
@@ -56,8 +66,10 @@ struct StudyColumn {
         [
             StudyColumn(header: "rows per second") { $0.speedOverBaseline.map(Quantity.times) },
             StudyColumn(header: "rows needed") { one in
-                one.arrival.map {
-                    $0.own.isLowerBound ? "over " + bound($0.rowsNeeded.value) : Quantity.times($0.rowsNeeded)
+                let mark = one.hasReplayedRaces ? "~" : ""
+                return one.arrival.map {
+                    $0.own.isLowerBound
+                        ? "over " + mark + bound($0.rowsNeeded.value) : mark + Quantity.times($0.rowsNeeded)
                 }
             },
             StudyColumn(header: "arrives", isText: true, cell: arrival),

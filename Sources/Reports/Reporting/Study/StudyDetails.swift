@@ -21,6 +21,7 @@ package struct StudyDetails {
         let all = [
             ("The shortest runs that reach the target", StudyTable(lines, StudyColumn.ofTrials, remarks: onTrials)),
             ("More on speed and staleness", StudyTable(lines, speeds + StudyColumn.ofTauInDetail)),
+            (StudyTable.titleOfLaws, StudyTable(lawsOf: lines)),
             ("The runs that measured tau", StudyTable(lines, StudyColumn.ofRuns, remarks: onRuns)),
             ("The models of these runs", StudyTable(lines, StudyColumn.ofScores(like: first))),
         ]

@@ -52,6 +52,12 @@ package struct StudyReport {
         ])
     }
 
+    /// The test of the laws for the log of another program, after an empty line.
+    package static func laws(ofLog record: RunRecord) -> String {
+        let table = StudyTable(lawsOf: [StudiedLine([record])]).text
+        return table.isEmpty ? "" : "\n\(StudyTable.titleOfLaws)\n\n\(table)"
+    }
+
     /// Each text, wrapped, on lines of its own.
     static func wrapped(_ texts: [String]) -> String { texts.map { $0.printable.wrapped() + "\n" }.joined() }
 
@@ -119,6 +125,7 @@ package struct StudyReport {
         let remarks = [
             hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil,
             race.lines.contains(where: \.hasPrivateCopies) ? StudiedLine.meaningOfPrivateCopies : nil,
+            race.lines.contains(where: \.hasReplayedRaces) ? StudiedLine.meaningOfReplayed : nil,
         ]
         let table = StudyTable(race.lines, StudyColumn.ofGains, remarks: remarks, keepsEmptyLines: true)
         let distance = Self.wrapped(StudyDistance(race.lines).sentences)

@@ -40,10 +40,14 @@ struct StudyTable {
         let onGains = [
             errors, races.isEmpty ? nil : "All columns compare with the best single worker. \(target)",
             lines.contains(where: \.hasPrivateCopies) ? StudiedLine.meaningOfPrivateCopies : nil,
+            lines.contains(where: \.hasReplayedRaces) ? StudiedLine.meaningOfReplayed : nil,
         ]
-        let onTau = ["tau: the number of updates that a gradient has missed", errors]
+        let onTau = [
+            "tau: the number of updates that a gradient has missed", errors,
+            lines.contains { $0.overlap != nil } ? StudyColumn.meaningOfOverlap : nil,
+        ]
         let all = [
-            ("Staleness", StudyTable(lines, ofTau, remarks: onTau)),
+            ("Staleness", StudyTable(lines, ofTau + StudyColumn.ofOverlap, remarks: onTau)),
             ("What the workers gain", StudyTable(lines, ofTime, remarks: onGains + StudyDistance(lines).sentences)),
             ("The final loss", StudyTable(pricesOf: lines)),
         ]

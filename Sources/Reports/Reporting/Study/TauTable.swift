@@ -52,6 +52,8 @@ struct TauTable {
     /// A log need not name its workers.
     private var knowsWorkers: Bool { all.contains { $0.record.settings.knownWorkers != nil } }
 
+    private var hasOverlap: Bool { lines.contains { $0.overlap != nil } }
+
     /// The table, its legend, and the sentences on it.
     func text(width: Int = Terminal.shortWidth) -> String {
         let sentences = ([groups.isEmpty ? nil : legend] + remarks).compactMap(\.self)
@@ -60,7 +62,8 @@ struct TauTable {
 
     private func table(width: Int) -> String {
         if groups.isEmpty { return "" }
-        let columns = Array(StudyColumn.ofTau.dropFirst(knowsWorkers ? 0 : 1))
+        let columns =
+            Array(StudyColumn.ofTau.dropFirst(knowsWorkers ? 0 : 1)) + (hasOverlap ? StudyColumn.ofOverlap : [])
         let cells = lines.map { one in (showsNames ? one.name : "", columns.map { $0.cell(one) ?? "-" }) }
         let rows = NamedRows(columns.map(\.layout), cells, room: width - Self.leastColumns)
         let gap = "  "
@@ -90,7 +93,7 @@ struct TauTable {
         let units = lines.grouped(by: \.record.delayUnit).compactMap { own in
             own[0].record.delayUnit.map { "For \(own.map(\.name).distinct.listed("and")), tau counts \($0)." }
         }
-        return onUnusualWorkers + units + onFreshGradients
+        return (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers + units + onFreshGradients
     }
 
     var onUnusualWorkers: [String] {

@@ -60,7 +60,8 @@ extension TrainingTables {
         let lines: [Line] =
             workers.enumerated().map { ("worker \(staleness.id(ofWorker: $0))", $1) }
             + (staleness.perServer ?? []).prefix(16).map { ("server \($0.server ?? 0)", $0) }
-            + [("all workers", staleness.all)] + (staleness.readSpan.map { [("read span", $0)] } ?? [])
+            + [("all workers", staleness.all)] + (staleness.overlap.map { [("overlap", $0)] } ?? [])
+            + (staleness.readSpan.map { [("read span", $0)] } ?? [])
         return RowTable<Line>([
             .text(staleness.counts == .mergeDelay ? "merge delay" : "staleness") { $0.name },
             .number("updates") { Quantity.grouped($0.values.count) },

@@ -60,6 +60,15 @@ package struct CollectiveSweep: Sendable {
     /// The exchanges in one iteration. A graph that changes from round to round goes through its whole cycle, and its
     /// times and bytes are the mean of that cycle.
     var cycle: Int { gossip?.mixing.graph.period ?? 1 }
+    /// Whether the clock advances in steps, as under Hyper-V. Short exchanges are then timed in batches.
+    package var hasCoarseClock = ClockCost.isCoarse
+
+    /// The exchanges between two readings of the clock.
+    package func exchangesPerTiming(bytes: Int) -> Int {
+        // The machines of several processes could differ.
+        let isBatched = hasCoarseClock && !clock.isModel && processes == nil && bytes <= 64 << 10
+        return cycle * (isBatched ? 37 : 1)
+    }
 
     package init(
         collective: SweptCollective, workers: Int, clock: FabricClock, computeSeconds: Double, straggler: Straggler,
@@ -224,7 +233,7 @@ package struct CollectiveSweep: Sendable {
     private func round(of all: [Times], bytes: Int, isChecked: Bool) -> CollectiveRound {
         let busy = all.prefix(collective.busyRanks(workers: workers))
         let iterations = all[0].starts.indices
-        let cycle = Double(cycle)
+        let cycle = Double(exchangesPerTiming(bytes: bytes))
         let own = busy.map { rank in zip(rank.ends, rank.starts).map { ($0 - $1) / cycle } }
         // On real clocks, compare durations and not moments, because the clocks of processes differ.
         let done = iterations.map { i in
@@ -255,7 +264,8 @@ package struct CollectiveSweep: Sendable {
             let vector = try Vector(count: sizes[i] / 4)
             let spare = try Vector(count: needsSpare ? vector.count : 0)
             func measureAll(_ timed: some TimedCollective) throws -> Times? {
-                var times = try measure(timed, communicator, count: iterations[i], cuts[i])
+                var times = try measure(
+                    timed, communicator, count: iterations[i], cycle: exchangesPerTiming(bytes: sizes[i]), cuts[i])
                 // A stop request may come before the first timed iteration.
                 if times.ends.isEmpty { return nil }
                 times.compressionRatio = timed.coded?.compressionRatio
@@ -305,13 +315,14 @@ package struct CollectiveSweep: Sendable {
         return ListAllReduce(sum, elements: elements, density: density, workers: workers, seed: seed, communicator)
     }
 
-    private func measure(_ timed: some TimedCollective, _ communicator: Communicator, count: Int, _ cuts: Cuts) throws
+    private func measure(
+        _ timed: some TimedCollective, _ communicator: Communicator, count: Int, cycle: Int, _ cuts: Cuts
+    ) throws
         -> Times
     {
         var times = Times()
         times.starts.reserveCapacity(count)
         times.ends.reserveCapacity(count)
-        let cycle = cycle
         var firstStart = 0.0
         var end = 0.0
         for iteration in 0..<warmups + count {

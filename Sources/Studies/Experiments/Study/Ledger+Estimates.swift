@@ -23,8 +23,9 @@ extension Ledger: TimeEstimates {
     func width(of line: Line) -> Int { line.plan.width }
 
     func paceOfRuns(_ line: Line) -> Pace {
-        if line.plan.hasTrials && !line.plan.isReplayed { return paceOfTrials(line) }
-        let pace = line.paceOfRuns ?? measure(line) { try trials.time(line, rows: $0, seconds: nil).rows }
+        if line.plan.hasTrials && !line.plan.isReplayed && !line.plan.isPadded { return paceOfTrials(line) }
+        let pace =
+            line.paceOfRuns ?? measure(line) { try trials.time(line, rows: $0, seconds: nil, forSpeed: false).rows }
         line.paceOfRuns = pace
         return pace
     }

@@ -1,6 +1,7 @@
 // Holds all that a study knows about one line. One thread uses this code.
 
 import Measurement
+import Platform
 
 /// One algorithm with N workers: its plan, its progress and its results so far.
 final class Line: Hashable {
@@ -11,6 +12,8 @@ final class Line: Hashable {
     private var otherSingle: Line?
     /// For a rival: the line whose cores it uses in another way.
     private(set) var rivalOf: Line?
+    /// The same line with trials on its own threads; nil unless `plan.needsRealTrials`.
+    private(set) var onThreads: Line?
     private unowned let trials: any StudyTrials
 
     // What the budget has decided.
@@ -63,8 +66,18 @@ final class Line: Hashable {
         for line in lines {
             line.otherSingle = line.plan.single == line.number ? nil : lines[line.plan.single]
             line.rivalOf = line.plan.rivalOf.map { lines[$0] }
+            if line.plan.needsRealTrials { line.onThreads = line.withoutReplay() }
         }
         return lines
+    }
+
+    private func withoutReplay() -> Line {
+        var real = plan
+        real.identity["trials"] = "on threads"
+        (real.isReplayed, real.needsRealTrials, real.width, real.stepsPerPass) = (false, false, 1, 1)
+        let line = Line(number, real, LineLosses(real.identity), trials)
+        line.otherSingle = single
+        return line
     }
 
     /// The line that has one worker of this algorithm, and no delays.

@@ -46,6 +46,8 @@ struct LinePlan {
 
     var isModelled = false
     var isVirtual = false
+    /// Whether real threads pad their gradients in the long runs and the timings. Trials never do.
+    var isPadded = false
     /// Whether trials may run before a host program has seen the plan.
     var mayBeTimedFirst = true
     /// Whether the step size can fall to 0 within a run of any length.
@@ -54,6 +56,8 @@ struct LinePlan {
     var hasDelays = true
     /// Whether one thread makes the trials, with the delays of the workers.
     var isReplayed = false
+    /// Whether a replay only guides the search, because it lacks the lost and unfinished writes of the real threads.
+    var needsRealTrials = false
     /// The longest delay that a replay can simulate; 0 unless the algorithm is plain SGD.
     var longestDelay: UInt64 = 0
     /// How many trials can run at the same time.

@@ -76,7 +76,7 @@ struct LossSearch {
             let usual = max(Self.stepsOfDelays.usual * plan.fewestRows, plan.isModelled ? 0 : plan.epochRows)
             let rows = max(min(line.rows, usual), Self.stepsOfDelays.least * plan.fewestRows)
             try queue.allowAlone(seconds: ledger.secondsOfRun(line, rows: rows))
-            line.losses.table.delays = try trials.time(line, rows: rows, seconds: nil).delays ?? []
+            line.losses.table.delays = try trials.time(line, rows: rows, seconds: nil, forSpeed: false).delays ?? []
         }
         let counted = (line.losses.table.delays ?? []).filter { $0.count == 2 && $0[1] > 0 }
         return counted.isEmpty ? nil : counted

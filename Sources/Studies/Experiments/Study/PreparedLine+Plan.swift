@@ -36,6 +36,7 @@ extension PreparedLine {
         plan.isQuick = isQuick
         plan.isModelled = run.options.clock.kind.isModel
         plan.isVirtual = run.options.clock.kind.isVirtual
+        plan.isPadded = run.options.clock.paddedSeconds != nil
         plan.mayBeTimedFirst = mayBeTimedFirst
         describeTrials(in: &plan, recipe, single: study.lines[plan.single].runs[0], mostAtOnce: mostAtOnce)
         describeLoss(in: &plan, recipe)
@@ -59,6 +60,8 @@ extension PreparedLine {
         plan.hasDelays = run.workers > 1 && !run.options.algorithm.facts.isSerial || differsFromSingle
         // The delays of a straggler belong to its rows, which a histogram does not show.
         plan.isReplayed = isPlain && !run.callsHost && (!plan.hasDelays || isSmall && run.identity[.straggler] == nil)
+        plan.needsRealTrials =
+            plan.isReplayed && plan.hasDelays && run.needs.isInPlace && run.placement.oversubscription <= 1
         plan.longestDelay = isPlain && run.needs.hasTwin ? recipe.longestDelay : 0
         let plain = recipe.replaying([[0, 1]])
         let used = plan.isReplayed ? plain : recipe

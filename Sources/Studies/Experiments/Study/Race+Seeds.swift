@@ -32,7 +32,7 @@ extension Race {
         Seeds.levels.flatMap { seeds in
             let due = admitted.filter { seeds > Seeds.planned(for: $0) && seeds <= $0.chosenSeeds ?? 0 }
             return (due.filter(\.isSingle) + due.filter { !$0.isSingle }).map { line in
-                (line, { try self.findRows(of: line, seeds: seeds) })
+                (line, { try self.settleRows(of: line, seeds: seeds) })
             }
         }
     }

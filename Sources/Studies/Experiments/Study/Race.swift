@@ -167,6 +167,21 @@ final class Race {
         }
     }
 
+    /// Like `findRows`, but the real threads decide if they must. They begin where the replay has ended, whose result
+    /// stays until they have one.
+    func settleRows(of line: Line, seeds: Int) throws {
+        guard let real = line.onThreads else { return try findRows(of: line, seeds: seeds) }
+        guard let guide = real.placeOfRows ?? line.placeOfRows, let target = targets[line.plan.raceKey],
+            line.rowsToTarget?.isLowerBound == false, real.rowsToTarget?.seeds ?? 0 < seeds
+        else { return }
+        real.placeOfRows = guide
+        try real.unlessOmitted(in: search.ledger) {
+            try climb(real, to: target, from: guide, mostRows: Self.mostLengths * line.plannedRows, seeds: seeds)
+            line.rowsToTarget = real.rowsToTarget
+            line.rowsOfPlannedSeeds = real.rowsOfPlannedSeeds
+        }
+    }
+
     /// Doubles or halves the length of the trials until two lengths enclose the target, and interpolates between them.
     private func climb(_ line: Line, to target: Target, from start: LossTable.Place, mostRows: Double, seeds: Int)
         throws

@@ -146,14 +146,15 @@ final class Study {
     private func furtherSearches(of line: Line) -> [WeighedSearch] {
         let planned = Seeds.planned(for: line)
         let usual = min(Seeds.usual, planned)
+        let guide: WeighedSearch = (Double(usual), (line, { [race] in try race.findRows(of: line, seeds: usual) }))
         let ofRows = [usual, planned].map { [race] seeds -> WeighedSearch in
-            (Double(seeds), (line, { try race.findRows(of: line, seeds: seeds) }))
+            (Double(seeds), (line, { try race.settleRows(of: line, seeds: seeds) }))
         }
         // The tolerated tau builds on the rows of the planned seeds, so it must not come before them.
         let ofTau = [Seeds.fewest, usual].map { [race] seeds -> WeighedSearch in
             (Double(planned), (line, { try race.findToleratedDelay(of: line, seeds: seeds) }))
         }
-        return ofRows + ofTau
+        return (line.onThreads == nil ? [] : [guide]) + ofRows + ofTau
     }
 
     /// Makes the searches, those with the least counted work first.
@@ -171,7 +172,7 @@ final class Study {
     /// Gives each line the fullest table that a resumed record has for it.
     private func restore() {
         for table in trials.tables.sorted(by: { $0.trialCount < $1.trialCount }) {
-            lines.first { $0.plan.identity == table.identity }?.losses.table = table
+            (lines + lines.compactMap(\.onThreads)).first { $0.plan.identity == table.identity }?.losses.table = table
         }
         takeCountedWork()
     }

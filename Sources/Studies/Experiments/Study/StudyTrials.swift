@@ -51,7 +51,10 @@ protocol StudyTrials: AnyObject {
     /// How many trials like these can run at once now, given the free memory and the load of other programs.
     func freeCores(for orders: [TrialOrder]) -> Int
     /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
-    func time(_ line: Line, rows: Double, seconds: Double?) throws -> (rows: Double, seconds: Double, delays: Delays?)
+    /// A run `forSpeed` only samples tau, because a single worker records none.
+    func time(_ line: Line, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
+        rows: Double, seconds: Double, delays: Delays?
+    )
     /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.
     func watchingDistance(during round: () -> Void) -> LineSpan?
     /// Makes the missing long runs of these lines, with their `tuning`.

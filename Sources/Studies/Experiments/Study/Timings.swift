@@ -46,7 +46,7 @@ struct Timings {
             try ledger.allow(ledger.secondsOfRun(line, rows: timedRows(of: line)))
             let rows = timedRows(of: line)
             let seconds = rows < line.rows ? ledger.secondsOfTraining(line, rows: rows) : nil
-            let end = try ledger.trials.time(line, rows: rows, seconds: seconds)
+            let end = try ledger.trials.time(line, rows: rows, seconds: seconds, forSpeed: true)
             if end.seconds > 0 { line.speeds.append(end.rows / end.seconds) }
         }
     }

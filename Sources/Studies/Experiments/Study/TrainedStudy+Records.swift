@@ -69,7 +69,8 @@ extension TrainedStudy {
             longRuns.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) }
             longRuns.records[index]?.notes += notes
         }
-        for sharing in results.map(\.line).grouped(by: \.plan.identity) where sharing[0].losses.table.trialCount > 0 {
+        let withTrials = results.map(\.line) + results.compactMap(\.line.onThreads)
+        for sharing in withTrials.grouped(by: \.plan.identity) where sharing[0].losses.table.trialCount > 0 {
             let holder = holder(of: sharing[0])
             longRuns.records[own.contains(holder) ? holder : fallback]?.lossTables.append(sharing[0].losses.table)
         }
@@ -100,6 +101,6 @@ extension RaceResult {
     func mayReplace(_ stored: RaceResult?) -> Bool {
         guard let stored, let known = stored.own else { return true }
         guard let own else { return false }
-        return target != stored.target || own.seeds ?? 0 >= known.seeds ?? 0
+        return target != stored.target || own.seeds ?? 0 >= known.seeds ?? 0 && (known.isReplayed || !own.isReplayed)
     }
 }

@@ -90,7 +90,7 @@ final class TrainedStudy: StudyTrials {
             stepsPerPass: order.line.plan.stepsPerPass)
     }
 
-    func time(_ line: Line, rows: Double, seconds: Double?) throws -> (
+    func time(_ line: Line, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
         rows: Double, seconds: Double, delays: Delays?
     ) {
         let run = try run(of: line)
@@ -99,6 +99,7 @@ final class TrainedStudy: StudyTrials {
         let limit = run.needs.isInPlace ? seconds : nil
         var options = own.timed(rows: limit == nil ? rows : run.usualRows)
         options.maxSeconds = limit
+        if forSpeed && run.needs.isInPlace { options.staleness = options.staleness.sparingSpeed }
         let result = try Stage.controls.time { try train(options, own) }
         return (result.rows, result.seconds, result.delays)
     }

@@ -69,6 +69,7 @@ struct BatchSetup {
     let size = worker.batchSize
     let readsEachRow = worker.batchStep == nil
     var count = worker.pendingRows
+    if count == 0 { worker.delay?.beginRead() }
     // A minibatch reads its rows in a burst, too fast for the hardware prefetcher to start.
     while count < size, let row = cursor.next(step, ahead: 32) {
         if readsEachRow, unsafe !step.read(row, into: worker.derivatives(count, step)) { worker.sawNonFinite = true }
@@ -92,6 +93,7 @@ struct BatchSetup {
 @inline(__always) func applyBatch(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
     if let batchStep = worker.batchStep { return batchStep.write() }
     let rows = unsafe worker.batchRows.pointer
-    let rowStepSize = stepSize / worker.fullBatch
+    let rowStepSize = stepSize * (worker.delay?.beginWrite() ?? 1) / worker.fullBatch
     for i in 0..<count { unsafe step.apply(rows[i], worker.derivatives(i, step), stepSize: rowStepSize) }
+    worker.delay?.endWrite()
 }

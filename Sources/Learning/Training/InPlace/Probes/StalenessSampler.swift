@@ -27,7 +27,7 @@ final class StalenessSampler {
     /// The estimates for the whole run, if only a sample of its updates is stamped.
     private(set) var estimate = StalenessEstimate()
     /// Whether to count only the updates that are made while all workers are training.
-    private(set) var countsOnlyOverlap: Bool
+    private(set) var countsOnlyTogether: Bool
     let thresholds: UpdateProbe.Thresholds
     /// Computes what sampling would have reported, for comparison with the exact result. Nil unless that was requested
     /// and all updates are stamped.
@@ -56,9 +56,9 @@ final class StalenessSampler {
         let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
         let seconds = max(Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow), options.clock.paddedSeconds ?? 0)
         let share = min(1, Double(workers.count) / Double(options.attached.maxComparedWorkers))
-        period = Self.samplingPeriod(
-            options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
-        countsOnlyOverlap = options.attached.countsTauWhileAllTrain
+        let updates = options.steps.map(Double.init) ?? Double(updatesPerEpoch) * Double(options.epochs)
+        period = Self.samplingPeriod(options, updates: share * updates, seconds: seconds)
+        countsOnlyTogether = options.attached.countsTauWhileAllTrain && !options.keepsUpdateLog
         capacity = Self.capacity(
             every: period, updates: updatesPerEpoch, rowsPerUpdate: batch, maxLogBytes: maxLogBytes / workers.count)
         ticksPerSecond = StampClock.best.ticksPerSecond
@@ -68,9 +68,10 @@ final class StalenessSampler {
             period == 1 && options.comparesStalenessMethods
             ? try MethodComparison(workers: workers.count, capacity: capacity, thresholds) : nil
         for worker in workers {
-            let probe = try UpdateProbe(capacity: capacity, thresholds: thresholds)
+            let probe = try UpdateProbe(capacity: capacity, thresholds: thresholds, sleeps: threadSleeps)
             probe.notesAbsences = period > 1 || comparison != nil
             worker.probe = probe
+            if options.keepsUpdateLog { worker.logResult.versions = [] }
         }
     }
 
@@ -79,7 +80,7 @@ final class StalenessSampler {
     /// - `updates`: the updates of one worker in the whole run.
     /// - `seconds`: the approximate time of an update.
     static func samplingPeriod(_ options: TrainingOptions, updates: Double, seconds: Double) -> Int {
-        guard case .sampled(let given) = options.staleness else { return 1 }
+        guard case .sampled(let given) = options.staleness, !options.keepsUpdateLog else { return 1 }
         if let given { return given }
         if seconds > maxSampledUpdateSeconds { return 1 }
         let share = updates / Double(minSampledUpdates)
@@ -130,10 +131,10 @@ final class StalenessSampler {
     /// thread.
     func mergeLogs(_ workers: [SharedWorker], team: WorkerTeam, updates: UInt64, seconds: Double) {
         let probes = workers.compactMap(\.probe)
-        if !countsOnlyOverlap {
+        if !countsOnlyTogether {
             countStaleness(workers, team: team, during: nil)
-        } else if let overlap = UpdateMerge.timeTogether(probes) {
-            countStaleness(workers, team: team, during: overlap)
+        } else if let together = UpdateMerge.timeTogether(probes) {
+            countStaleness(workers, team: team, during: together)
         }
         if let comparison, let start = probes.compactMap(\.start).min() {
             comparison.merge(probes, in: windows(every: StalenessRecording.defaultPeriod, from: start), team: team)
@@ -147,8 +148,8 @@ final class StalenessSampler {
     /// Call this after the last stretch. If no update was stamped while all workers were training, it falls back to
     /// counting all updates of that stretch.
     func finish(_ workers: [SharedWorker], team: WorkerTeam) {
-        guard countsOnlyOverlap, workers.allSatisfy({ $0.staleness.count == 0 }) else { return }
-        countsOnlyOverlap = false
+        guard countsOnlyTogether, workers.allSatisfy({ $0.staleness.count == 0 }) else { return }
+        countsOnlyTogether = false
         estimate = StalenessEstimate()
         for worker in workers { worker.logResult = UpdateMerge.Result(workers: workers.count) }
         countStaleness(workers, team: team, during: nil)

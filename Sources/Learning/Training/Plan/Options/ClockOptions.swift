@@ -47,7 +47,7 @@ public struct ClockOptions: Sendable {
     var givenComputeSeconds: Double? { computeWasMeasured ? nil : computeSeconds }
 
     /// The time to which real threads pad each gradient; nil if they do not.
-    var paddedSeconds: Double? { sendsMessages || computeSeconds == 0 ? nil : computeSeconds }
+    package var paddedSeconds: Double? { sendsMessages || computeSeconds == 0 ? nil : computeSeconds }
 
     public init() {}
 

@@ -16,6 +16,11 @@ public enum StalenessRecording: Sendable, Equatable {
     /// The period that the user gave.
     var givenPeriod: Int? { if case .sampled(let every) = self { every } else { nil } }
 
+    /// The recording for a run that only measures a speed. It samples, however short the run is.
+    package var sparingSpeed: StalenessRecording {
+        self == .off ? .off : .sampled(every: givenPeriod ?? Self.defaultPeriod)
+    }
+
     var nameUnlessSampled: String? {
         switch self {
         case .off: "off"

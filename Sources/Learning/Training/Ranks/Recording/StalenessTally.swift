@@ -79,6 +79,7 @@ final class StalenessTally {
             isMean ? nil : summary.concurrencyMean.map { $0 * Double(steps.areUpdates ? steps.gradients : 1) }
         summary.parts = recording.hasCauses ? parts(recorders) : nil
         summary.overTime = overTime.summary
+        summary.successiveCorrelation = SuccessiveDelays.correlation(of: computing.map(\.recorder.successive))
         let neighbours = computing.flatMap { worker in
             worker.recorder.lags.sorted { $0.key < $1.key }.map { neighbour, lag in
                 StalenessSummary.Neighbour(
@@ -124,7 +125,8 @@ final class StalenessTally {
         if !waits.isEmpty { summary.lockWaits = waits }
         // With more workers than cores, a few long waits dominate the mean, and a sample cannot estimate it.
         if ranks.evaluators.placement.oversubscription <= 1 {
-            summary.waitingForLock = LockWaits.meanMissed(of: computing.map(\.recorder.lockWaits))
+            summary.waitingForLock = LockWaits.meanMissed(
+                of: computing.map(\.recorder.lockWaits), meanTau: summary.all.mean)
         }
         return summary
     }

@@ -21,6 +21,7 @@ final class UpdateRecorder: @unchecked Sendable {
     private(set) var lags: [Int: NeighbourLag] = [:]
     /// Under the native clock: how long a sample of the updates waited for the lock.
     private(set) var lockWaits = LockWaits()
+    private(set) var successive: SuccessiveDelays
     /// Updates that became stale while this rank had no core.
     private(set) var interrupted: InterruptedUpdates
     /// The number of dropped gradients. Excludes gradients that were still waiting for an update when the run ended.
@@ -51,6 +52,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// `windows` is the number of windows of the model.
     init(rank: Int, isServer: Bool, windows: Int, _ recording: RankRecording) throws(InputError) {
         self.rank = rank
+        successive = recording.workers > 1 ? SuccessiveDelays(workers: recording.workers) : SuccessiveDelays()
         interrupted = InterruptedUpdates(workers: recording.workers) { [countsSleep = recording.countsSleep] in
             countsSleep ? threadContextSwitches() : threadInterruptions()
         }
@@ -127,7 +129,10 @@ final class UpdateRecorder: @unchecked Sendable {
     /// `read`. This is for a model in a single window.
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64) {
         let tau = t - read
-        record(staleness: tau)
+        if isRecording {
+            staleness.record(tau)
+            successive.record(tau)
+        }
         if detectsInterruptions { interrupted.record(tau) }
         trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
@@ -138,6 +143,7 @@ final class UpdateRecorder: @unchecked Sendable {
         let tau = t - read
         let isLast = chunk == observers.count - 1
         if recordsStaleness { observers[chunk].staleness.record(tau) }
+        if recordsStaleness && isLast { successive.record(tau) }
         if detectsInterruptions { interrupted.record(tau, isLastPart: isLast) }
         observers[chunk].trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
@@ -178,7 +184,7 @@ final class UpdateRecorder: @unchecked Sendable {
 
     private func recordWait(t: UInt64, tau: UInt64) {
         lockWaits.record(ticks: waitedTicks, tau: tau)
-        lockWaits.record(missed: min(tau, t - versionAtRequest))
+        lockWaits.record(missed: t - versionAtRequest, of: tau)
         waitedTicks = 0
     }
 
@@ -188,6 +194,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// appends them to the earlier ones.
     func addCounts(to message: inout ControlMessage, withLog: Bool) {
         message.add((dropped, collected, interrupted.counts))
+        message.add(successive)
         message.add(all: lags.map { ($0.key, $0.value) })
         message.add(all: readSpan.contents)
         for observer in observers {
@@ -200,6 +207,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// Reads the results that this rank's recorder in another process has sent with `addCounts`.
     func takeCounts(from message: inout ControlMessage) {
         (dropped, collected, interrupted.counts) = message.take((UInt64, (UInt64, UInt64), (UInt64, UInt64, Bool)).self)
+        successive = message.take()
         lags = Dictionary(uniqueKeysWithValues: message.takeAll((Int, NeighbourLag).self))
         readSpan.contents = message.takeAll()
         for observer in observers {

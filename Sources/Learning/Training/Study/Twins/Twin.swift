@@ -14,13 +14,23 @@ protocol Twin: AnyObject, Sendable {
     var parameters: [Float] { get }
 }
 
+/// An algorithm that can have a twin.
+protocol Twinned {
+    /// False if the step sizes depend on delays that a twin cannot learn. Default: true.
+    var hasTwin: Bool { get }
+}
+
+extension Twinned {
+    var hasTwin: Bool { true }
+}
+
 /// An algorithm in shared memory that has a twin.
-protocol TwinnedInPlace: SharedAlgorithm {
+protocol TwinnedInPlace: SharedAlgorithm, Twinned {
     func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin
 }
 
 /// An algorithm of ranks that has a twin. Each of its updates applies one minibatch of one worker.
-protocol TwinnedByRanks: MessageAlgorithm {
+protocol TwinnedByRanks: MessageAlgorithm, Twinned {
     /// How the step size depends on the staleness.
     var delayed: DelayedStep { get }
     /// Whether no gradient is corrected or dropped. Default: false.

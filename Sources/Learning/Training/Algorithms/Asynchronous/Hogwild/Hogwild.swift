@@ -18,7 +18,7 @@
 //     measures the gradient error                   runComparingGradients    Hogwild+Measuring.swift
 //     measures tau, as it does by default           runMeasuringStaleness    Hogwild+Measuring.swift
 //     has a batch size of 1                         hogwildLoop              this file
-//     has minibatches                               runUpdates               Hogwild+Updates.swift
+//     has minibatches, or steps that depend on tau  runUpdates               Hogwild+Updates.swift
 //
 // `hogwildLoop` is the plainest form, so read it first. `runUpdates` is the general form: `runOnCopy` calls it between
 // two merges, and `runMeasuringStaleness` between two samples. Hogwild+Modified.swift adds injected delays, atomic
@@ -82,9 +82,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
             SettingFacts(
                 "atomic", default: "no",
                 "with `yes`, each addition to a coordinate is atomic, as the paper assumes, so no write is lost"),
-            InPlaceRule.stateSetting,
-        ], options: Set<AlgorithmOption>.inPlaceRule.union([.batchSize, .stalenessEvery, .stalenessOut]),
-        isRacing: true, automaticStep: .forRows, batchSize: 1,
+            InPlaceRule.stateSetting, DelayedStep.setting,
+        ], options: Set<AlgorithmOption>.inPlaceRule.union([.batchSize, .stalenessEvery, .stalenessOut, .updateLog]),
+        ownSettings: [.steps], isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
@@ -95,16 +95,24 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     let mergeRows: Int?
     /// Whether each coordinate is changed with one atomic operation.
     let isAtomic: Bool
+    let delayed: DelayedStep
     private let gradientProbe: GradientProbe?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let asked: HogwildLayout = try settings.choice("layout")
         isAtomic = try Self.isAtomic(&settings)
-        if isAtomic && asked != .shared && asked != .auto {
+        delayed = try DelayedStep(&settings, workers: run.workers)
+        let needs = [
+            (isAtomic, "atomic=yes"), (!delayed.isConstant, "a step that depends on tau"),
+            (run.options.keepsUpdateLog, "\(Setting.updateLog)"),
+        ]
+        let needingOneModel = needs.first(where: \.0)?.1
+        if let needingOneModel, asked != .shared && asked != .auto {
             throw InputError(
-                at: settings.place, found: "atomic=yes with layout=\(asked.rawValue)", expected: "layout=shared")
+                at: settings.place, found: "\(needingOneModel) with layout=\(asked.rawValue)", expected: "layout=shared"
+            )
         }
-        layout = isAtomic ? .shared : asked
+        layout = needingOneModel == nil ? asked : .shared
         let isGiven = !settings.word("merge", "adaptive")
         let rows = isGiven ? try settings.integer("merge", default: 0, in: 1...1_000_000_000) : 0
         mergeRows = rows > 0 ? rows : nil
@@ -144,7 +152,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
             runComparingGradients(worker, step, &rows, stepSize, gradientProbe)
         } else if let probe = worker.probe {
             runMeasuringStaleness(worker, step, &rows, stepSize, probe)
-        } else if worker.batchSize == 1 {
+        } else if worker.stepsRowByRow {
             hogwildLoop(worker, step, rows, stepSize)
         } else {
             _ = runUpdates(worker, step, &rows, stepSize, atMost: .max)
@@ -154,9 +162,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 
 extension Hogwild: GradientComparing, SharingOneModel {
     /// The layouts to suggest if sharing one model is slow. Copying only the frequent features is cheapest. Replicating
-    /// the whole model helps even if no feature is frequent. There are none for atomic additions, which copies lack.
+    /// the whole model helps even if no feature is frequent. Copies have neither atomic additions nor a tau.
     func remedies(for run: RunPlan) -> [SharingRemedy] {
-        guard let problem = run.capabilities.inPlace, !isAtomic else { return [] }
+        guard let problem = run.capabilities.inPlace, !isAtomic, delayed.isConstant else { return [] }
         func remedy(_ layout: HogwildLayout, unshared: String?) -> SharingRemedy {
             SharingRemedy(algorithm: Self.algorithm(layout, like: run), unshared: unshared)
         }

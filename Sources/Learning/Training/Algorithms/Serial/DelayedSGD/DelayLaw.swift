@@ -19,7 +19,7 @@ struct DelayLaw: Sendable {
     /// The texts that `init(parsing:run:at:)` accepts.
     static let forms =
         "constant:TAU, uniform:LEAST-MOST, geometric:RATIO, poisson:MEAN, binomial:MEAN:TRIALS, "
-        + "negative-binomial:MEAN:SHAPE, cyclic:PERIOD or trace:FILE"
+        + "negative-binomial:MEAN:SHAPE, conway-maxwell-poisson:CENTRE:NU, cyclic:PERIOD or trace:FILE"
     /// The largest delay that any distribution may produce.
     static let longest = DelayDistribution.longest
 
@@ -90,6 +90,13 @@ struct DelayLaw: Sendable {
                     "binomial:MEAN:TRIALS with whole TRIALS from 1 to below \(Self.longest), and MEAN from 0 to TRIALS")
             }
             kind = .table(DelayTable(law))
+        case "conway-maxwell-poisson":
+            guard let law = DelayDistribution(parsing: text) else {
+                throw refusal(
+                    "conway-maxwell-poisson:CENTRE:NU with CENTRE from 0, NU from 0.02 to 10000, and no chance of a "
+                        + "delay of \(Self.longest)")
+            }
+            kind = .table(DelayTable(law))
         case "trace":
             var found: [String] = []
             let trace = try DelayTrace(reading: value, run: run, notes: &found)
@@ -101,9 +108,7 @@ struct DelayLaw: Sendable {
                 recordedRun = run
             }
         default:
-            let names = [
-                "constant", "uniform", "geometric", "poisson", "binomial", "negative-binomial", "cyclic", "trace",
-            ]
+            let names = DelayDistribution.Family.allCases.map(\.rawValue) + ["uniform", "cyclic", "trace"]
             let nearest = names.nearest(to: words[0])
             throw refusal("law to be \(Self.forms)" + (nearest.map { "; did you mean \($0)?" } ?? ""))
         }

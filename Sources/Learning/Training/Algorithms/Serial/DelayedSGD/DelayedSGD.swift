@@ -23,12 +23,14 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
             SettingFacts(
                 "law", default: "constant:8",
                 "delay tau_t: `constant:TAU`, `uniform:LEAST-MOST`, `geometric:RATIO`, `poisson:MEAN`, "
-                    + "`binomial:MEAN:TRIALS`, `negative-binomial:MEAN:SHAPE`, `cyclic:PERIOD` or `trace:FILE`"),
+                    + "`binomial:MEAN:TRIALS`, `negative-binomial:MEAN:SHAPE`, `conway-maxwell-poisson:CENTRE:NU`, "
+                    + "`cyclic:PERIOD` or `trace:FILE`"),
             SettingFacts(
                 "run", default: "all", "which run of the record in `trace:FILE` to take: its line in the table, from 1"),
             SettingFacts(
                 "probes", default: "0",
                 "steps at which to check Lemma 4.2.1; each takes tau + 2 passes over the rows after the run"),
+            DelayedStep.setting,
         ],
         options: Set<AlgorithmOption>.steps.subtracting([.partition]).union([.stalenessOut, .updateLog, .clock]),
         isSerial: true,
@@ -36,6 +38,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     ).with(rule: "x_(t+1) = x_t - gamma g(x_(t - tau_t))")
 
     private let law: DelayLaw
+    let delayed: DelayedStep
     private let probes: Int
     let store: GradientStore
     private let plan: RunPlan
@@ -46,6 +49,8 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         let named = try DelayLaw(
             parsing: settings.take("law") ?? "constant:8", run: chosen > 0 ? chosen : nil, at: settings.place)
         law = run.options.attached.delays.map(DelayLaw.init(histogram:)) ?? named
+        // N workers have a mean tau of N - 1.
+        delayed = try DelayedStep(&settings, workers: Int(law.mean.rounded()) + 1)
         probes = try settings.integer("probes", default: 0, in: 0...10_000)
         if probes > 0 && !run.problem.hasHessian {
             throw InputError(
@@ -160,14 +165,15 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
             if read < t { worker.x.copy(from: models[place(read)]) }
             try worker.computeGradient()
             if read < t { worker.x.copy(from: models[place(t)]) }
-            probe?.note(worker.x, stepSize: step.size)
+            let size = delayed.size(step.size, tau: t - read)
+            probe?.note(worker.x, stepSize: size)
             if let gradientProbe, gradientProbe.isSampled(t) {
                 unsafe worker.sampler.chosen.withUnsafeBufferPointer {
                     unsafe gradientProbe.compare(
                         $0, read: models[place(read)].floats.baseAddress!, write: worker.x.floats.baseAddress!)
                 }
             }
-            worker.descend(step.size)
+            worker.descend(size)
             worker.recordUpdate(read: read, t: t, readSeconds: seconds[place(read)])
         }
     }
@@ -202,7 +208,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
             if let gradientProbe, gradientProbe.isSampled(step.t) {
                 rows.compareGradients(now, at: worker.x, gradientProbe)
             }
-            rows.descend(worker.x, step.size, now)
+            rows.descend(worker.x, delayed.size(step.size, tau: UInt64(pending.delay)), now)
             worker.recordUpdate(read: step.t - UInt64(pending.delay), t: step.t, readSeconds: seconds[pending.read])
             pending.advance()
         }
@@ -223,7 +229,7 @@ extension DelayedSGD: StepsSparsely {
 }
 
 extension DelayedSGD: TwinnedByRanks, DelayingOwnGradients {
-    var delayed: DelayedStep { .constant }
+    var hasTwin: Bool { delayed.isConstant }
 
     static func removeDelays(from settings: inout SettingTree) {
         settings.entries = [SettingTree.Entry("law", SettingValue(parsing: "constant:0"))]

@@ -123,6 +123,8 @@ final class DenseWorkerGradient: WorkerGradient {
         return unsafe source.gradient(at: Span(_unsafeStart: x.pointer, count: x.count), chosen: chosen, into: &target)
     }
 
+    func scaleStep(by factor: Float) { gamma *= factor }
+
     func write() {
         if worker.isCountingWrites {
             worker.countedWrites += UInt64(

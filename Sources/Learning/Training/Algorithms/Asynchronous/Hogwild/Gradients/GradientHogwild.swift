@@ -12,6 +12,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     /// would call the user's code outside of any run.
     let triesWorkerCounts: Bool
     private let isAtomic: Bool
+    private let delayed: DelayedStep
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let layout: HogwildLayout = try settings.choice("layout")
@@ -30,6 +31,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
                 expected: "layout=shared: only linear models and ratings have replicas")
         }
         isAtomic = try Hogwild.isAtomic(&settings)
+        delayed = try DelayedStep(&settings, workers: run.workers)
         try InPlaceRule.checkState(&settings, for: run)
         try run.requireNativeClock(for: Self.facts)
         triesWorkerCounts = !run.capabilities.isHosted && !run.options.hasHostedSteps
@@ -40,7 +42,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: Double(workers - 1)) }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
-        try GradientHogwildTrainer(run, isAtomic: isAtomic)
+        try GradientHogwildTrainer(run, isAtomic: isAtomic, delayed: delayed)
     }
 }
 
@@ -49,6 +51,7 @@ extension GradientHogwild: GradientComparing, SharingOneModel, TwinnedInPlace {
     func remedies(for run: RunPlan) -> [SharingRemedy] { [] }
     func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm? { nil }
     var asksForCopies: Bool { false }
+    var hasTwin: Bool { delayed.isConstant }
 
     func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
         try GradientHogwildTrainer(run, isAtomic: isAtomic).asTwin()

@@ -13,12 +13,12 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     private var loops: [GradientLoop] = []
     private let isAtomic: Bool
 
-    init(_ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
+    init(_ run: InPlaceSetup, isAtomic: Bool, delayed: DelayedStep = .constant) throws(InputError) {
         self.isAtomic = isAtomic
         // By default every update gets time stamps, because reading the clock three times costs little compared to a
         // dense gradient.
         let stampsAll = run.plan.options.staleness == .sampled(every: nil) && run.rule?.sparseRows == nil
-        try super.init(nil, run, recording: stampsAll ? .exact : nil)
+        try super.init(nil, run, recording: stampsAll ? .exact : nil, delayed: delayed)
         for worker in workers { loops.append(try GradientLoop(worker, run, isAtomic: isAtomic)) }
     }
 
@@ -42,7 +42,9 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         worker.log?.enter(.computing)
         defer { startBarrier?.end(rank: worker.rank) }
         func nextUpdate(stampedBy clock: StampClock? = nil) -> GradientLoop.Update? {
-            guard !segment.isOver, let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
+            guard !segment.isOver, worker.updates < segment.steps ?? .max,
+                let update = loop.update(segment.stepSize, clock, interruption)
+            else { return nil }
             reportRows(update.rows)
             if worker.sawNonFinite { segment.halt.request() }
             return update
@@ -117,14 +119,14 @@ private final class GradientLoop {
     init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
         self.worker = worker
         gradientProbe = run.plan.options.attached.gradientProbe
-        let needsNoCopy = run.rule?.stepsAlongRows == true && !isAtomic
+        let needsNoCopy = run.rule?.stepsAlongRows == true && !isAtomic && worker.delay == nil
         if needsNoCopy, let table = try TableWorkerGradient(worker, run) {
             gradient = table
         } else if needsNoCopy, let rating = try RatingWorkerGradient(worker, run) {
             gradient = rating
         } else if let problem = run.rule?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
-        } else if let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
+        } else if worker.delay == nil, let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
             gradient = batch
         } else {
             gradient = try DenseWorkerGradient(worker, run, isAtomic: isAtomic)
@@ -145,6 +147,7 @@ private final class GradientLoop {
         // count times the number of workers.
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
         interruption?.set()
+        worker.delay?.beginRead()
         gradient.read(rows: count, upcoming: rows.first)
         var readEnd = clock?.now() ?? 0
         let isFinite = gradient.compute(rows: count, stepSize: gamma * Float(count) / worker.fullBatch)
@@ -154,7 +157,9 @@ private final class GradientLoop {
         let write = clock?.now() ?? 0
         let isSampled = gradientProbe?.updatesUntilSample(after: worker.updates, rank: worker.rank) == 0
         if isSampled { gradient.readAgain() }
+        if let delay = worker.delay { gradient.scaleStep(by: delay.beginWrite()) }
         if isFinite { gradient.write() } else { worker.sawNonFinite = true }
+        worker.delay?.endWrite()
         if isSampled {
             let rows = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: count)
             unsafe gradientProbe?.compare(rows, read: gradient.copies.read, write: gradient.copies.again)

@@ -67,6 +67,8 @@ internal import Synchronization
         return true
     }
 
+    func scaleStep(by factor: Float) { gamma *= factor }
+
     func write() {
         if worker.isCountingWrites { return countWrites() }
         if isAtomic { return writeAtomically() }

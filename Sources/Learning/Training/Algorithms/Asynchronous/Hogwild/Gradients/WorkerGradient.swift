@@ -6,6 +6,8 @@ protocol WorkerGradient: AnyObject {
     func read(rows: Int, upcoming: Int?)
     /// Computes the step, with clipping and the optimizer. Returns false if the gradient is not finite.
     func compute(rows: Int, stepSize: Float) -> Bool
+    /// Multiplies the computed step.
+    func scaleStep(by factor: Float)
     /// Adds the step to the shared model.
     func write()
 
@@ -19,7 +21,7 @@ protocol WorkerGradient: AnyObject {
     var watched: (writes: UInt64, lost: UInt64) { get }
 }
 
-/// A gradient that is computed straight from the shared model. It cannot measure the gradient error.
+/// A gradient that is computed straight from the shared model. It cannot measure the gradient error, or scale its step.
 protocol UncopiedGradient: WorkerGradient {}
 
 extension UncopiedGradient {
@@ -30,5 +32,6 @@ extension UncopiedGradient {
         preconditionFailure("the gradient error needs `SparseWorkerGradient`")
     }
 
+    func scaleStep(by factor: Float) { preconditionFailure("a step that depends on tau needs a copied gradient") }
     func readAgain() { preconditionFailure("the gradient error needs `SparseWorkerGradient`") }
 }

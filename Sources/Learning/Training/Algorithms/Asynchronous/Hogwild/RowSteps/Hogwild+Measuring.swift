@@ -39,7 +39,7 @@ func runMeasuringStaleness(
     var updates = worker.updates
     var window = probe.window()
     let workers = UInt64(worker.workers)
-    let isSingleRow = worker.batchSize == 1
+    let isSingleRow = worker.stepsRowByRow
     let outputs = unsafe worker.batchDerivatives.pointer
     var hasRows = true
     var areAllFinite = true

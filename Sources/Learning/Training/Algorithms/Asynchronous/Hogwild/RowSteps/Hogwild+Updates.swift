@@ -25,7 +25,7 @@ internal import Platform
         worker.interruptionBits &= interruptionBits
     }
     let workers = UInt64(worker.workers)
-    let isSingleRow = step.isSingleRowOnly || worker.batchSize == 1
+    let isSingleRow = step.isSingleRowOnly || worker.stepsRowByRow
     let derivatives = unsafe worker.batchDerivatives.pointer
     let curvature = worker.meter?.sums
     var areAllFinite = true
@@ -77,6 +77,8 @@ func runOnCopy(
 }
 
 extension Hogwild: TwinnedInPlace {
+    var hasTwin: Bool { delayed.isConstant }
+
     func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
         let trainer = try RowStepTrainer(self, run)
         var cursors = trainer.workers.map { $0.cursor(0..<0) }

@@ -45,7 +45,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
             }
         case nil: break
         }
-        try super.init(algorithm, run)
+        try super.init(algorithm, run, delayed: algorithm.delayed)
     }
 
     override func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double {

@@ -1,0 +1,39 @@
+// Measures how much the staleness of an update says about that of the same worker's next one.
+
+/// Sums over the pairs of successive delays of one worker.
+package struct SuccessiveDelays: Sendable, BitwiseCopyable {
+    /// Larger delays count as this one. Otherwise a few interrupted updates would decide the correlation.
+    private let largest: UInt64
+    /// The last delay; negative if the next one has no predecessor.
+    private var last = -1.0
+    private var (pairs, sum, squares, products) = (0.0, 0.0, 0.0, 0.0)
+
+    package init(workers: Int) { largest = 8 * UInt64(max(1, workers)) }
+
+    /// For delays that do not depend on a number of workers.
+    package init() { largest = 1 << 20 }
+
+    @inline(__always) package mutating func record(_ tau: UInt64) {
+        let next = Double(Int(truncatingIfNeeded: min(tau, largest)))
+        if last >= 0 {
+            pairs += 1
+            sum += last + next
+            squares += last * last + next * next
+            products += last * next
+        }
+        last = next
+    }
+
+    /// Notes that the delays of some updates are unknown, so the next one does not follow the last.
+    package mutating func interrupt() { last = -1 }
+
+    /// Pearson's correlation over the pairs of all workers; nil if the delays never vary.
+    package static func correlation(of workers: [SuccessiveDelays]) -> Double? {
+        func total(_ part: (SuccessiveDelays) -> Double) -> Double { workers.reduce(0) { $0 + part($1) } }
+        let pairs = total(\.pairs)
+        guard pairs > 1 else { return nil }
+        let mean = total(\.sum) / (2 * pairs)
+        let variance = total(\.squares) / (2 * pairs) - mean * mean
+        return variance > 1e-12 * mean * mean ? (total(\.products) / pairs - mean * mean) / variance : nil
+    }
+}

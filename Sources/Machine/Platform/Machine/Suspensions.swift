@@ -1,0 +1,60 @@
+// Finds the time for which this process was suspended, as by Ctrl-Z.
+
+internal import Glibc
+internal import Synchronization
+
+/// Adds up the suspensions between readings of the clocks, which one thread takes about ten times a second.
+///
+/// SIGCONT shows that a suspension has ended, but nothing shows when it began. So the processor time says for how much of
+/// that interval the threads were running.
+package struct Suspensions {
+    package struct Reading {
+        let seconds, processorSeconds: Double
+        let continuations: Int
+
+        package init(seconds: Double, processorSeconds: Double, continuations: Int) {
+            self.seconds = seconds
+            self.processorSeconds = processorSeconds
+            self.continuations = continuations
+        }
+
+        package static var now: Reading {
+            var used = timespec()
+            unsafe clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used)
+            // Relaxed: the count publishes nothing.
+            return Reading(
+                seconds: Double(monotonicNanoseconds()) / 1e9,
+                processorSeconds: Double(used.tv_sec) + Double(used.tv_nsec) / 1e9,
+                continuations: Suspensions.continuations.load(ordering: .relaxed))
+        }
+    }
+
+    private static let continuations = Atomic(0)
+
+    /// Installs the handler of SIGCONT. Without it, no suspension is found.
+    package static func watch() {
+        // Initialise the static variable now. Its first use must not happen in a signal handler.
+        continuations.store(0, ordering: .relaxed)
+        signal(SIGCONT) { _ in Suspensions.continuations.add(1, ordering: .relaxed) }
+    }
+
+    package private(set) var seconds = 0.0
+    private let busyThreads: Int
+    private var last: Reading
+    private var lastIdleSeconds = 0.0
+
+    package init(busyThreads: Int, from start: Reading = .now) {
+        self.busyThreads = busyThreads
+        last = start
+    }
+
+    package mutating func note(_ now: Reading = .now) {
+        let running = (now.processorSeconds - last.processorSeconds) / Double(busyThreads)
+        let idle = max(0, now.seconds - last.seconds - running)
+        let hasContinued = now.continuations != last.continuations
+        // The handler may run on another thread, and so just after the reading that follows the suspension.
+        if hasContinued { seconds += max(idle, lastIdleSeconds) }
+        lastIdleSeconds = hasContinued ? 0 : idle
+        last = now
+    }
+}

@@ -1,0 +1,19 @@
+// Keeps the C library's allocator within a limit on the address space, such as `ulimit -v`.
+
+internal import CPlatformShims
+internal import Glibc
+
+package enum MallocArenas {
+    /// The addresses that an arena reserves, however little it holds. By default, each thread gets one.
+    private static let reservedBytes: UInt = 64 << 20
+
+    /// Lets the arenas take at most a sixteenth of the limit, if there is one. Call this before threads start.
+    package static func fitAddressLimit() {
+        var limit = rlimit()
+        guard unsafe getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) == 0, limit.rlim_cur < 1 << 46 else {
+            return
+        }
+        // The first arena reserves nothing.
+        mallopt(M_ARENA_MAX, 1 + Int32(limit.rlim_cur / 16 / reservedBytes))
+    }
+}

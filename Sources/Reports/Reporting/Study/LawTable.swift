@@ -1,0 +1,40 @@
+// Tests what papers assume about the staleness tau: its distribution, and that successive delays are independent.
+
+import Measurement
+import Platform
+
+extension StudyTable {
+    private static let namesOfLaws: [DelayDistribution.Family: String] = [
+        .negativeBinomial: "neg. bin.", .conwayMaxwellPoisson: "CMP",
+    ]
+
+    static let titleOfLaws = "Which law tau follows"
+
+    /// A row for each line whose gradients were stale, with the distance of each law.
+    init(lawsOf lines: [StudiedLine]) {
+        let stale = lines.filter { $0.maxTau ?? 0 > 0 && $0.runs.allSatisfy(\.staleness.countsTau) }
+        let families = DelayDistribution.Family.allCases
+        let fitted = stale.map { line in
+            let pooled = StalenessSummary(poolingHistogramsOf: line.runs.map(\.staleness))
+            return DelayFitter(pooled.all, every: pooled.every).candidates(families)
+        }
+        let laws = families.enumerated().map { place, family in
+            StudyColumn(header: Self.namesOfLaws[family] ?? family.rawValue) { line in
+                guard let row = stale.firstIndex(where: { $0.label == line.label && $0.workers == line.workers }) else {
+                    return nil
+                }
+                let distance = Quantity.fixed(fitted[row][place].distance, decimals: 2)
+                return fitted[row][place].fits ? distance : "(\(distance))"
+            }
+        }
+        let meaning = "between the tau of an update and that of the same worker's next one; 0 if they are independent"
+        let correlation = StudyColumn(header: "correlation", meaning: meaning) { line in
+            Quantity.mean(ofSome: line.runs.map(\.staleness.successiveCorrelation)) { Quantity.fixed($0, decimals: 2) }
+        }
+        let legend =
+            "Each law has its distance from the histogram: the share of its mass that would have to move. A law in "
+            + "parentheses does not fit, because this distance is too large or its p99 is too far from the measured one. "
+            + "CMP is Conway-Maxwell-Poisson."
+        self.init(stale, laws + [correlation], remarks: [legend])
+    }
+}
