@@ -61,7 +61,8 @@ struct BadInputTests {
         ("--objective squared --positive 1", "--positive"),
         ("--staleness exact --staleness-every 2", "--staleness exact"),
         ("--json nosuch/record.json", "\"nosuch\""), ("--json .", "a folder"), ("--model-out nosuch/m", "\"nosuch\""),
-        ("--json same --model-out same", "--json"), ("--update-log log", "asgd"), ("another", "another"),
+        ("--json same --model-out same", "--json"), ("--algorithm sgd --update-log log", "asgd"),
+        ("another", "another"),
         ("--model-out model.txt --algorithm sgd,asgd", "one algorithm"),
     ])
     func `an option that cannot be meant is refused by name`(options: String, fragment: String) throws {

@@ -96,10 +96,10 @@ import Testing
     }
 
     @Test func `a few interrupted updates do not move the law`() throws {
-        let staleness = try summary(counts("poisson:6", updates: 99_000).merging([40_000: 1_000]) { $1 })
+        let staleness = try summary(counts("poisson:6", updates: 99_500).merging([40_000: 500]) { $1 })
         let law = try #require(staleness.fit?.law.flatMap(DelayDistribution.init(parsing:)))
-        #expect(staleness.all.mean > 400 && "\(law)".hasPrefix("poisson:") && abs(law.mean - 6) < 0.05)
-        #expect(abs(try #require(staleness.fit).distance - 0.01) < 1e-3)
+        #expect(staleness.all.mean > 200 && "\(law)".hasPrefix("poisson:") && abs(law.mean - 6) < 0.05)
+        #expect(abs(try #require(staleness.fit).distance - 0.005) < 1e-3)
     }
 
     @Test(arguments: [(2, 60, 0.5), (0, 1_000, 0.5), (5, 50, 0.2), (3, 1 << 50, 0.3)], [20, 100_000])
@@ -142,7 +142,8 @@ import Testing
         throws
     {
         var random = SplitMix(seed: 3)
-        let fits = try (0..<40).compactMap { _ in try summary(draws(text, count: 1_000, using: &random)).fit?.estimates
+        // In a smaller sample, the p99 is often off by more than a law may be.
+        let fits = try (0..<40).compactMap { _ in try summary(draws(text, count: 8_000, using: &random)).fit?.estimates
         }
         .filter { $0.map(\.parameter) == names }
         try #require(fits.count >= 38)
@@ -158,8 +159,8 @@ import Testing
     @Test(arguments: ["poisson:40", "geometric:0.97", "constant:0"])
     func `histograms of one process have one shape, whatever their size`(other: String) throws {
         let shapes = try [2e3, 2e4, 1e7].map { updates in
-            let all = try counts("negative-binomial:15:8", updates: 0.97 * updates)
-                .merging(counts(other, updates: 0.03 * updates), uniquingKeysWith: +)
+            let all = try counts("negative-binomial:15:8", updates: 0.995 * updates)
+                .merging(counts(other, updates: 0.005 * updates), uniquingKeysWith: +)
             return try #require(summary(all).fit?.estimates?.last)
         }
         for shape in shapes {

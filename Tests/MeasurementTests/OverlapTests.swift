@@ -74,7 +74,8 @@ import Testing
     @Test(arguments: [false, true]) func `a worker that has slept was within an update, whatever its mark says`(
         hasSlept: Bool
     ) throws {
-        let (switches, sleeps) = (Locked<UInt64>(0), Locked<UInt64>(0))
+        let switches = Locked<UInt64>(0)
+        let sleeps = Locked<UInt64>(0)
         let windows = ProbeWindows(start: 0, period: 1 << 40, length: 1, updatesPerLook: 1)
         let paused = try UpdateProbe(
             capacity: 20, thresholds: .init(absence: 100, logPeriod: 1_000),

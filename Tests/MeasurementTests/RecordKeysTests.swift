@@ -20,8 +20,13 @@ import Testing
             "exchange": {"network": "links.txt", "links": ["between 1ms 1Gbps"], "modelledSeconds": 3.25,
             """
         let estimates = #""estimates": [{"parameter": "mean", "value": 3.26, "standardError": 0.07}], "law""#
+        let overlap = """
+            "overlap": {"count": 9, "mean": 4.5, "p50": 4, "p90": 6, "p99": 7, "max": 8, "histogram": [[4, 9]]},
+            "successiveCorrelation": 0.125, "perWorker"
+            """
         let whole = known.replacing("\"exchange\": {", with: ofExperiments).replacing("\"law\"", with: estimates)
             .replacing("\"inTimeToLoss\"", with: #""baseline": "ssp", "inTimeToLoss""#)
+            .replacing("\"perWorker\"", with: overlap)
         json = Data(whole.replacing("\"auc\"", with: "\"sampledRows\": 1100, \"auc\"").utf8)
     }
 

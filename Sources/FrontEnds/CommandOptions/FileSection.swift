@@ -22,7 +22,7 @@ public final class FileSection: OptionSection {
 
     public let updateLog = file(
         .updateLog,
-        "For asgd and similar algorithms: write the worker, version read and version written of each update as CSV.",
+        "For hogwild, asgd and similar algorithms: write the worker, version read and version written of each update as CSV.",
         [.train],
         OptionTraits(rare: true))
 

@@ -1,6 +1,7 @@
 import Benchmarks
 import Foundation
 import Measurement
+import Platform
 import Testing
 
 /// `relaxed bench`: tables in the form of nccl-tests, the same in JSON.

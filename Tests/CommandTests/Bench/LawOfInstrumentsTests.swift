@@ -51,7 +51,7 @@ struct LawOfInstrumentsTests {
         throws
     {
         let round = try mailbox.measure(
-            bytes: 16 << 20, capacity: 2, batches: 2, warmUps: 1, team: WorkerTeam(placement: .unpinned(workers: 2)),
+            bytes: 16 << 20, batches: 2, warmUps: 1, team: WorkerTeam(placement: .unpinned(workers: 2)),
             stop: StopRequest())
         #expect(round.seconds.count == 2 && round.wrong == 0)
     }

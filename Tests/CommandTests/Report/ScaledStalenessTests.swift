@@ -18,7 +18,7 @@ import Testing
             "report s.json --figure staleness-scaled --select workers=8;algorithm=asgd --out t.csv")
         let lines = try workspace.text("t.csv").split(separator: "\n")
         #expect(table.code == 0 && lines[0] == "algorithm,workers,tau,scaled,shareAtMost,p99,max")
-        #expect(lines.dropFirst().allSatisfy { $0.contains(",8,") } && lines.last?.hasSuffix(",7,1.0,1.0,7,7") == true)
+        #expect(lines.dropFirst().allSatisfy { $0.contains(",8,") } && lines.last?.hasSuffix(",7,1,1,7,7") == true)
         #expect(details.contains(/\n +8 +0\.0\d +\(0\.\d\d\) +\(0\.\d\d\)/), "\(details)")
     }
 

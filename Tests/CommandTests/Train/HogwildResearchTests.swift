@@ -4,9 +4,8 @@ import Testing
 /// What researchers do with the staleness of hogwild: log it, repeat a trial, and let the step size depend on it.
 @Suite struct HogwildResearchTests {
     private struct Run: Decodable {
-        struct Point: Decodable { let loss: Double }
+        struct Point: Decodable { let loss: Double? }
         struct Counts: Decodable {
-            let mean: Double
             let histogram: [[Int]]
         }
         let updates: Int
@@ -25,7 +24,8 @@ import Testing
     @Test(arguments: ["--workers 1", "--workers 3", "--workers 2 --batch-size 4 --optimizer adam"])
     func `the log of updates has the tau of the run`(options: String) throws {
         let trained = try run("--algorithm hogwild --epochs 2 --update-log log.csv \(options)")
-        let read = try decode(Run.self, workspace.relaxed("staleness --log log.csv --json -").output)
+        struct Log: Decodable { let runs: [Run] }
+        let read = try decode(Log.self, workspace.relaxed("staleness --log log.csv --json -").output).runs[0]
         #expect(read.updates == trained.updates && read.staleness.histogram == trained.staleness.histogram)
         #expect(try run("--algorithm delayed-sgd:law=trace:log.csv --epochs 1").updates == 700)
     }
@@ -55,7 +55,7 @@ import Testing
         try workspace.write("half", "0,0.5\n")
         let line = "train data --workers 1 --epochs 1 --json - \(options) --algorithm hogwild"
         let losses = try [":step=table:half --step-size 0.02", " --step-size 0.01", " --step-size 0.02"].map {
-            try #require(decode(Run.self, workspace.relaxed(line + $0).output).points.last).loss
+            try #require(decode(Run.self, workspace.relaxed(line + $0).output).points.last?.loss)
         }
         #expect(abs(losses[0] - losses[1]) < 0.01 * abs(losses[2] - losses[1]))
     }

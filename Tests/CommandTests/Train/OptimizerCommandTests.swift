@@ -96,7 +96,7 @@ import Testing
     @Test(arguments: [
         "--steps 4 --epochs 2", "--steps 4 --rounds 2 --algorithm diloco", "--warm-up-steps 4 --warm-up 1",
         "--evaluate-every 4 --evaluations-per-epoch 1", "--optimizer lamb", "--optimizer adamw:beta=1",
-        "--optimizer adamw --momentum 0.5", "--steps 4 --algorithm hogwild", "--step-size 0.1*cosine --algorithm sgd",
+        "--optimizer adamw --momentum 0.5", "--steps 4 --algorithm cyclades", "--step-size 0.1*cosine --algorithm sgd",
         "--optimizer adagrad:initial-sum=-1", "--optimizer adam:lazy=yes --weight-decay 0.1",
         "--algorithm hogwild:state=own", "--algorithm hogwild:state=all --momentum 0.5",
         "--algorithm hogwild:layout=per-core --optimizer adagrad",

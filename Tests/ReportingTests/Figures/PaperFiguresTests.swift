@@ -177,7 +177,10 @@ import Testing
                 return run
             }
         }
-        let curves = try figures(runs).all.flatMap(\.curves).filter { !$0.isDashed }
+        // Where each algorithm has its own panel, colours stand for N.
+        let curves = try figures(runs).all.filter { $0.name != "staleness-scaled" }.flatMap(\.curves).filter {
+            !$0.isDashed
+        }
         let own = curves.filter { $0.label.hasPrefix("hogwild") }
         #expect(own.count > 8 && own.allSatisfy { $0.color == 1 })
         #expect(curves.count { $0.color == 1 } == own.count)

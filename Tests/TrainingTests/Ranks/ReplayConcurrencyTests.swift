@@ -42,6 +42,22 @@ import Testing
         ]
     }
 
+    @Test(arguments: [10, 100, 333]) func `a replay makes all updates, however often it evaluates`(every: Int) throws {
+        let problem = try problems()[0]
+        func options(_ options: inout TrainingOptions) {
+            (options.batchSize, options.evaluationsPerEpoch, options.stepsPerEvaluation) = (1, 1, every)
+        }
+        let recorded = try result(problem, workers: 2) {
+            options(&$0)
+            $0.recordsOrder = true
+        }
+        let replayed = try result(problem, workers: 2) {
+            options(&$0)
+            $0.replay = recorded.order
+        }
+        #expect(replayed.record.updates == 1_000 && replayed.parameters == recorded.parameters)
+    }
+
     @Test(arguments: [1, 2, 8], [1, 7]) func `a replay gives the same bits and the same evaluations`(
         workers: Int, batch: Int
     ) throws {

@@ -40,6 +40,8 @@ final class ReplayRunner: Runner {
 
     func fill() throws(InputError) { try runner.fill() }
     func segmentsPerEpoch(evaluations: Int) -> Int { runner.segmentsPerEpoch(evaluations: evaluations) }
+    func segmentCount(perEpoch: Int, epochs: Int) -> Int { runner.segmentCount(perEpoch: perEpoch, epochs: epochs) }
+    func isProbe(_ segment: Int) -> Bool { runner.isProbe(segment) }
     func keep() { runner.keep() }
     var hasChanged: Bool { runner.hasChanged }
     var isFinite: Bool { runner.isFinite }

@@ -49,7 +49,7 @@ public enum Gnuplot {
         let dots = DotChart(
             figure, width: (size.width * Sheet.pixelsPerInch).rounded(),
             height: size.height.map { $0 * Sheet.pixelsPerInch })
-        let layout: any SheetLayout = try dots ?? PaperLayout(figure, size: size)
+        let layout: any SheetLayout = try dots ?? PaperLayout(figure, size: size).fittingPage(size)
         let palette = FigurePalette.of(theme)
         let width = size.width
         let height = size.height ?? layout.height / Sheet.pixelsPerInch

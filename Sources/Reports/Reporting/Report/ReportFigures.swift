@@ -85,6 +85,11 @@ public struct ReportFigures: Sendable {
                 expected:
                     "a study with several \(Setting.workers), enough \(Setting("budget")) and no \(Setting("quick"))")
         }
+        if name == scaledOverlap.name {
+            throw InputError(
+                at: option, found: "no run with an overlap above 0",
+                expected: "hogwild with several workers on one model; under a lock, staleness-scaled shows the same")
+        }
         guard !all.isEmpty || !timelines.isEmpty else {
             throw InputError(
                 at: option, found: "records without figures", expected: "records of relaxed train, staleness or bench")

@@ -180,9 +180,10 @@ extension ReportFigures {
             name, title: "Distribution of \(count) / (N - 1)",
             caption:
                 "The share of updates up to each value, over all seeds. If N workers update in turn, all have the value 1.",
-            x: .init("\(simulated)\(count) / (N - 1)", least: 0), y: .init("share of updates", least: 0),
+            x: .init("\(simulated)\(count) / (N - 1)", least: 0), y: .init("cumulative share", least: 0),
             .curves(curves))
         figure.table = table
+        figure.panelColumns = figure.panels.count > 1 ? 2 : nil
         return figure
     }
 

@@ -39,7 +39,7 @@ struct StudyColumn {
     }
 
     static let meaningOfOverlap =
-        "The overlap also counts the writes that were still under way. Under a lock, it equals tau."
+        "overlap: the mean if writes in flight count, too. Under a lock, it equals tau."
 
     static var ofTauInDetail: [StudyColumn] {
         let interrupted = "the part of the mean tau that arose while the operating system had paused the worker"

@@ -44,7 +44,7 @@ enum ShareableRun {
         "evaluations-per-epoch", "factors", "hidden", "hold-out", "keeps-schedule", "l2", "max-seconds", "methods",
         "momentum",
         "needs-staleness", "no-intercept", "objective", "optimizer", "order", "placement", "seed",
-        "share-of-usual-batch", "sparse", "staleness", "step-size", "steps", "tune", "version", "workers",
+        "share-of-usual-batch", "sparse", "staleness", "step-size", "steps", "trials", "tune", "version", "workers",
     ]
 
     private static let keysOfRace: Set = [

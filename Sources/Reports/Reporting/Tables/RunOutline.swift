@@ -53,8 +53,14 @@ struct RunOutline {
         let settings = record.settings
         let hasBatches = !record.has(.usesAllRows)
         let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
+        // The lock that ran, unless the name already says it.
+        let lock = settings.algorithmSettings?["lock"].flatMap { lock in
+            let isNamed =
+                settings.algorithm.contains("lock=") ? settings.algorithm.contains("lock=\(lock)") : lock == "fifo"
+            return isNamed ? nil : ["with the lock \(lock)"]
+        }
         let parts =
-            [settings.algorithm] + batch
+            [settings.algorithm] + (lock ?? []) + batch
             + optimizer + (record.exchange.map(TrainingTables.stepRule) ?? stepRuleInPlace) + ["seed \(settings.seed)"]
         return parts.joined(separator: ", ")
             + (record.modelIn.map { "; started from the model \($0.printable)" } ?? "")

@@ -48,7 +48,7 @@ def run():
 
 @pytest.mark.parametrize("form", FORMS)
 def test_each_form_gives_the_scores_of_the_weights(run, form):
-    expected = X @ np.asarray(run.model.weights) + run.model.intercept
+    expected = X @ list(run.model.weights.values()) + run.model.intercept
     found = run.predict(form(X), write="scores")
     assert found == pytest.approx(expected, abs=1e-5)
 

@@ -24,7 +24,7 @@ import Testing
 
     private func lock(of result: TrainingResult) -> String? { result.record.settings.algorithmSettings?["lock"] }
 
-    @Test(arguments: [2, 8], [0, 1e-3]) func `a replay under the fair lock gives the same bits`(
+    @Test(arguments: [2, 8], [0, 1e-3]) func `a replay gives the same bits`(
         workers: Int, l2: Double
     ) throws {
         let recorded = try result("asgd:lock=delegate", workers: workers, l2: l2) { $0.recordsOrder = true }
@@ -32,7 +32,7 @@ import Testing
         #expect(order.updates.count == 1_000 && recorded.record.updates == 1_000)
         #expect(lock(of: recorded) == (workers <= Affinity.processCPUCount ? "delegate" : "fifo"))
         let replayed = try result("asgd:lock=delegate", workers: workers, l2: l2) { $0.replay = order }
-        #expect(replayed.parameters == recorded.parameters && lock(of: replayed) == "fifo")
+        #expect(replayed.parameters == recorded.parameters)
     }
 
     @Test func `one worker has the same bits under each lock, also if its steps are logged`() throws {

@@ -37,7 +37,9 @@ extension RunPlan {
             return options.algorithm.tree["lock"] == nil && gainsByDelegating(servers, store) ? .delegate : servers.lock
         }
         guard hasRowUpdates(servers, store) else {
-            throw refusal("plain steps of a linear model on single sparse rows, with one server and atomic updates")
+            throw refusal(
+                "a linear model on sparse rows, with \(Setting.batchSize) 1, no \(Setting.optimizer), one server and atomic updates"
+            )
         }
         if needsLogs { throw refusal("a run without a timeline, \(Setting.straggler) or \(Setting.compute)") }
         // A server that shares its core would mostly answer its own requests.

@@ -18,8 +18,6 @@ struct PaperLayout: SheetLayout {
     let height: Double
 
     private static let margin = 3.0
-    /// The height of the text on a page.
-    private static let mostInches = 9.0
 
     /// Leaves out the notes of the panels if they do not fit into the height of `size`, or if they and the legend would
     /// take over a quarter of it. Throws if the rest does not fit.
@@ -60,18 +58,21 @@ struct PaperLayout: SheetLayout {
         yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(first.height, first.leastHeight))
         grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: room)
         height = (others + grid.height).rounded()
-        if size.height == nil, figure.panels.count > 1, height > Self.mostInches * Sheet.pixelsPerInch {
-            let other = figure.name.hasPrefix("staleness") ? ", or \(Setting("figure")) staleness-scaled" : ""
-            throw InputError(
-                at: size.place, found: "\(figure.panels.count) panels, which are taller than a page",
-                expected: "fewer runs, as with \(Setting("select")) workers=8,32\(other)")
-        }
         if let given = size.height, grid.height < grid.leastHeight {
             let least = ((others + grid.leastHeight) / Sheet.pixelsPerInch * 10).rounded(.up) / 10
             throw InputError(
                 at: size.place, found: "a height of \(Quantity.shortest(given, digits: 3))in",
                 expected: "at least \(least)in for \(figure.name) at this width, or only a width")
         }
+    }
+
+    /// Throws if the panels of a figure without a given height are taller than the 9 inches of text on a page.
+    func fittingPage(_ size: FigureSize) throws(InputError) -> PaperLayout {
+        guard size.height == nil, figure.panels.count > 1, height > 9 * Sheet.pixelsPerInch else { return self }
+        let other = figure.name == "staleness-histogram" ? ", or \(Setting("figure")) staleness-scaled" : ""
+        throw InputError(
+            at: size.place, found: "\(figure.panels.count) panels, which are taller than a page",
+            expected: "fewer runs, as with \(Setting("select")) workers=8,32\(other)")
     }
 
     func script(_ colors: FigurePalette) -> String {
