@@ -124,10 +124,12 @@ import Testing
         #expect(try missing("--codec " + all.joined(separator: ";")).codecs.isEmpty)
     }
 
-    @Test func `the README shows the headings that the commands print`() throws {
+    @Test func `the README and the tour show the headings that the commands print`() throws {
         try workspace.write("data", sampleRows(300))
-        let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../../README.md")
-        let readme = try String(contentsOf: file.standardizedFileURL, encoding: .utf8)
+        let top = URL(fileURLWithPath: #filePath).appendingPathComponent("../../..").standardized
+        let readme = try ["README.md", "Sources/RelaxedSGD/RelaxedSGD.docc/Guides/Tour.md"].map {
+            try String(contentsOf: top.appendingPathComponent($0), encoding: .utf8)
+        }.joined()
         var (command, checked) = (Substring(), 0)
         for (place, block) in readme.components(separatedBy: "```").enumerated() where !place.isMultiple(of: 2) {
             if block.hasPrefix("sh\n") {

@@ -40,11 +40,17 @@ struct Relaxed: ParsableCommand {
             Distributed Learning Systems with First-order Methods, by Liu and Zhang.
             """,
         version: RunEnvironment.version,
-        subcommands: [
-            SurveyCommand.self, StalenessCommand.self, TrainCommand.self, PredictCommand.self, AdviseCommand.self,
-            TheoryCommand.self,
-            SimulateCommand.self, TopologyCommand.self, BenchCommand.self, ReportCommand.self, AlgorithmsCommand.self,
-            CodecsCommand.self, DataCommand.self, MachineCommand.self, SchemaCommand.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Measuring",
+                subcommands: [StalenessCommand.self, BenchCommand.self, SurveyCommand.self, ReportCommand.self]),
+            CommandGroup(name: "Training", subcommands: [TrainCommand.self, PredictCommand.self, DataCommand.self]),
+            CommandGroup(
+                name: "Modelling",
+                subcommands: [AdviseCommand.self, SimulateCommand.self, TopologyCommand.self, TheoryCommand.self]),
+            CommandGroup(
+                name: "Reference",
+                subcommands: [AlgorithmsCommand.self, CodecsCommand.self, MachineCommand.self, SchemaCommand.self]),
         ])
 
     /// Runs the console's command line. Returns the exit code: 0 for success, 1 if the run failed, 2 for unusable

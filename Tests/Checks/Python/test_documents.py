@@ -1,4 +1,4 @@
-"""The examples of the README and the manual, and the benchmarks of the package, run."""
+"""The examples of the manual, and the benchmarks of the package, run."""
 
 import gzip
 import json
@@ -17,6 +17,7 @@ from support import EXAMPLES, ROOT, python
 from torch import nn
 
 FASHION = Path("/usr/share/datasets/fashion-mnist")
+TOUR = "Sources/RelaxedSGD/RelaxedSGD.docc/Guides/Tour.md"
 
 
 def run_examples(document, names):
@@ -44,7 +45,7 @@ def fashion(part, count):
     return torch.utils.data.TensorDataset(torch.tensor(images), torch.tensor(labels))
 
 
-def test_the_readme_trains_a_cnn(capsys):
+def test_the_tour_trains_a_cnn(capsys):
     torch.manual_seed(1)
     model = nn.Sequential(
         nn.Conv2d(1, 4, 4, 4), nn.ReLU(), nn.Flatten(), nn.Linear(196, 10)
@@ -56,7 +57,7 @@ def test_the_readme_trains_a_cnn(capsys):
         "train_set": fashion("train", 8192),
         "test_set": test_set,
     }
-    runs = run_examples(ROOT / "README.md", given)["runs"]
+    runs = run_examples(ROOT / TOUR, given)["runs"]
     printed = capsys.readouterr().out
     assert len(runs) == 3
     for run in runs:
@@ -99,7 +100,7 @@ def test_a_benchmark_runs_briefly(name, row):
 
 
 @pytest.mark.parametrize(
-    "page", ["README.md", "Sources/RelaxedSGD/RelaxedSGD.docc/Clusters.md"]
+    "page", [TOUR, "Sources/RelaxedSGD/RelaxedSGD.docc/Clusters.md"]
 )
 def test_a_method_runs_simulated_and_in_processes(page, tmp_path):
     blocks = re.findall(

@@ -117,6 +117,7 @@ struct OptionsTests {
         ("simulate --pattern ring-alreduce --workers 2 --megabytes 1", "--pattern", "ring-allreduce"),
         ("bench collectives --algorithm ring-allreduse", "--algorithm", "ring-allreduce"),
         ("bench collectives --clock virtaul", "--clock", "virtual"),
+        ("train --algorithm mb-SGD", "--algorithm", "minibatch-sgd"),
         ("bench mailboxes --mailbox windw", "--mailbox", "window"),
         ("bench codecs --input normall", "normall", "normal"),
     ])

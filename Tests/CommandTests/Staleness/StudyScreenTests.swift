@@ -209,7 +209,9 @@ import Testing
 
     @Test func `the README shows the columns of the study`() throws {
         let file = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../README.md").standardized
-        let screen = StudyReport(records([1, 2], rival: race(speedUp: 1))).text
+        var runs = records([1, 2], rival: race(speedUp: 1))
+        for index in runs.indices { runs[index].staleness.overlap = runs[index].staleness.all }
+        let screen = StudyReport(runs).text
         let headings = try [String(contentsOf: file, encoding: .utf8), screen].map { text in
             text.matches(of: #/\n +N  .*/#).map { $0.0.split(separator: " ") }
         }

@@ -134,13 +134,13 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         self.init(type, tree)
     }
 
-    /// Maps names from papers and other programs to the names used here. The keys are in lower case, without hyphens.
+    /// Maps names from the book, papers and other programs to the names used here. The keys are in lower case, without hyphens.
     private static let namesElsewhere = [
         "allreduce": "gradient-aggregation", "ddp": "gradient-aggregation", "syncsgd": "gradient-aggregation",
         "async": "asgd", "downpour": "asgd", "parameterserver": "asgd", "gossip": "dsgd", "dpsgd": "dsgd",
         "federated": "fedavg", "fedprox": "fedavg:prox=0.01", "fedadam": "fedavg:outer=adam",
         "fedavgm": "fedavg:outer=momentum", "streamingdiloco": "diloco:fragments=4,delay=1",
-        "postlocalsgd": "local-sgd",
+        "mbsgd": "minibatch-sgd", "postlocalsgd": "local-sgd",
         "stochasticgradientpush": "push-sum",
         "powersgd": "ec-sgd with the codec low-rank", "signsgd": "ec-sgd with the codec sign",
         "topk": "ec-sgd with the codec top-k", "qsgd": "csgd with the codec qsgd",
