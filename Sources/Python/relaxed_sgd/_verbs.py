@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from . import _keywords, _options, _processes, _randomness
 from . import _library as c
 from ._arrays import as_count
-from ._data.arrays import without_files
+from ._data.arrays import Loans, without_files
 from ._data.files import paths_for_training
 from ._job import Job
 from ._own.parts import Parts
@@ -211,7 +211,8 @@ def _run_study(
     )
     study.warnings += code.failures
     with contextlib.closing(study), contextlib.ExitStack() as stack:
-        folder, files, operands = stack.enter_context(_data_files(data, given))
+        loans = stack.enter_context(Loans())
+        folder, files, operands = stack.enter_context(_data_files(data, given, loans))
         if folder and verb == "train":
             session.model_folder = Path(folder)
 
@@ -222,7 +223,7 @@ def _run_study(
         if verb == "staleness":
             # A check must begin with the run itself, not with a run that it is compared with.
             repeated.update(repeats=0, budget=None)
-        trials = Trials(problem, code, repeated, words)
+        trials = Trials(problem, code, repeated, words, loans)
         study.checker = Checker(trials, is_enabled=study.checks_code)
         # Without any code of the user's, the library's own threads make the runs.
         if problem or parts.all:
@@ -268,7 +269,7 @@ def _check_modules(caller: _Caller, code: Code) -> None:
 
 @contextlib.contextmanager
 def _data_files(
-    data: Any, given: Mapping[str, Any]
+    data: Any, given: Mapping[str, Any], loans: Loans
 ) -> Iterator[tuple[str, dict[str, Any], list[str]]]:
     """Yields the folder of temporary files, options such as `test`, and the data's words."""
     if isinstance(data, Problem):
@@ -276,9 +277,8 @@ def _data_files(
             raise ValueError("test: give the test rows to the Problem or TorchProblem")
         yield "", {}, []
         return
-    with contextlib.ExitStack() as stack:
-        name = stack.enter_context(tempfile.TemporaryDirectory(prefix="relaxed-"))
-        path, files = paths_for_training(data, given, Path(name), stack)
+    with tempfile.TemporaryDirectory(prefix="relaxed-") as name:
+        path, files = paths_for_training(data, given, Path(name), loans)
         yield name + os.sep, files, [] if path is None else ["--", path]
 
 

@@ -71,6 +71,33 @@ def lend(arrays: Mapping[str, Any], path: str, stack: ExitStack) -> None:
     c.check(result, lambda line: without_files(line, os.path.dirname(path) + os.sep))
 
 
+class Loans(ExitStack):
+    """The arrays that one call has lent. A copy in another process lends its own there."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._by_path: dict[str, Mapping[str, Any]] = {}
+
+    def lend(self, arrays: Mapping[str, Any], path: str) -> None:
+        lend(arrays, path, self)
+        self._by_path[path] = arrays
+        self.callback(self._by_path.pop, path)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _lend_copies, (self._by_path,)
+
+
+_OF_COPY = Loans()
+
+
+def _lend_copies(by_path: Mapping[str, Mapping[str, Any]]) -> Loans:
+    """Takes back the arrays of the previous copy, which have the same paths."""
+    _OF_COPY.close()
+    for path, arrays in by_path.items():
+        _OF_COPY.lend(arrays, path)
+    return _OF_COPY
+
+
 def without_files(message: str, folder: str) -> str:
     """Removes a temporary folder from a message, and the names of the arrays in its files."""
     if not folder:

@@ -13,7 +13,7 @@ from typing import Any
 import numpy as np
 
 from .._arrays import as_numpy
-from .arrays import arrays_of, as_json, is_matrix, lend, numbers_of
+from .arrays import Loans, arrays_of, as_json, is_matrix, lend, numbers_of
 from .frames import is_frame, names_of, with_zeros, write_frame
 from .labels import encoded
 from .model_file import ModelFile
@@ -26,7 +26,7 @@ _FOR_TABLES = "label ignore category missing sparse hash factors columns format"
 
 
 def paths_for_training(
-    data: Any, given: Mapping[str, Any], folder: Path, stack: contextlib.ExitStack
+    data: Any, given: Mapping[str, Any], folder: Path, loans: Loans
 ) -> tuple[str | None, dict[str, Any]]:
     """The path of the data, and the keywords to add or replace, such as `test`."""
     label: Any = given.get("label")
@@ -87,7 +87,7 @@ def paths_for_training(
         if "indices" in arrays and keyword == "data" and start is None:
             arrays["shape"][1] = arrays["indices"].max(initial=0) + 1
         # The path ends in the keyword, which the library's messages then show.
-        lend(arrays, str(file), stack)
+        loans.lend(arrays, str(file))
         return str(file)
 
     if test is not None:

@@ -14,6 +14,7 @@ from .. import _library as c
 from .._arrays import Floats
 from .._comparison import Record
 from .._computer import Figures, RunState
+from .._data.arrays import Loans
 from .._inspection.checksum import crc
 from .._inspection.sandbox import Impossible, note_progress
 from .._job import Job
@@ -47,10 +48,13 @@ class Trials:
         code: Code,
         options: dict[str, Any],
         words: Callable[[Any], list[str]],
+        loans: Loans,
     ) -> None:
         self._problem = problem
         self._code = code
         self._words = words
+        # The words name these arrays, so a copy in another process needs them, too.
+        self._loans = loans
         self._options = {k: v for k, v in options.items() if k not in _OUTPUTS}
 
     def repeat(
