@@ -25,7 +25,7 @@ parser = argparse.ArgumentParser(
     description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
 )
 parser.add_argument("clock", nargs="?", choices=["virtual", "mpi"], default="virtual")
-parser.add_argument("--network", help="the network to simulate, such as `measured`")
+parser.add_argument("--network", help="the modelled network, such as `measured`")
 arguments = parser.parse_args()
 
 options: dict[str, Any] = {"clock": arguments.clock, "json": f"{arguments.clock}.json"}

@@ -111,7 +111,7 @@ import Testing
                 + "skipped 37 steps; skips",
             "loss of the workers' own models: 0.46000 to 0.48000, 0.47000 on average",
             "partition sorted, 3,900 to 4,100 rows per worker: varsigma^2 0.880 at x_0, 0.340 at the model that was kept",
-            "seconds are simulated time on a modelled network: latency 50.0 us, 800 us per megabyte, occupied ports; a "
+            "seconds are modelled time on a modelled network: latency 50.0 us, 800 us per megabyte, occupied ports; a "
                 + "minibatch takes 1.50 ms; coding takes no time; messages take as long as for a model of 25,000 "
                 + "parameters; stragglers lognormal:1",
         ]

@@ -37,7 +37,7 @@ import Testing
         ]
         let found = lines(of: run)
         #expect(expected.filter { !found.contains($0) } == [], "\(found)")
-        #expect(found.contains { $0.hasPrefix("clock|seconds are simulated time") })
+        #expect(found.contains { $0.hasPrefix("clock|seconds are modelled time") })
         #expect(TrainingTables.outline(of: run).split(separator: "\n").allSatisfy { $0.count <= 80 })
     }
 

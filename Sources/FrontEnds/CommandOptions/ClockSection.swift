@@ -19,7 +19,7 @@ public final class ClockSection: OptionSection {
     public let clock = choice(
         .clock, "clock", ["native", "wall", "virtual", "mpi"],
         """
-        native (real time), wall (real time with modelled delays), virtual (simulated time) or mpi (processes of \
+        native (real time), wall (real time with modelled delays), virtual (modelled time) or mpi (processes of \
         mpirun). Default: native.
         """, clocked)
 

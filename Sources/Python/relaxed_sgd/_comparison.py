@@ -20,7 +20,7 @@ _AXES = {
     "hours": ("seconds", 3600, "hours"),
     "epochs": ("epoch", 1, "epochs"),
     "bytes": ("bytesSent", 1, "bytes sent"),
-    "priced_bytes": ("pricedBytesSent", 1, "bytes as priced"),
+    "priced_bytes": ("pricedBytesSent", 1, "timed bytes"),
 }
 
 
@@ -170,8 +170,8 @@ def _title(records: Sequence[Record], name: str) -> str:
     if key == "seconds":
         clocks = {(r.get("exchange") or {}).get("clock", "native") for r in records}
         if clocks == {"virtual"}:
-            return f"simulated {title}"
-        return f"{title}, simulated for some runs" if "virtual" in clocks else title
+            return f"modelled {title}"
+        return f"{title}, modelled for some runs" if "virtual" in clocks else title
     if key == "loss" and all(record.get("test") for record in records):
         return "test loss"
     return title

@@ -94,7 +94,7 @@ struct SeedsTests {
             let own = lines.filter { $0.hasPrefix("\(name) ") }
             #expect(own.count == 1 && own[0].contains(" ± ") && own[0].hasSuffix("completed"))
         }
-        #expect(outcome.output.contains("seconds are simulated time on a modelled network"))
+        #expect(outcome.output.contains("seconds are modelled time on a modelled network"))
     }
 
     @Test func `a run that diverges leaves its mean undefined and ends the command with code 1`() throws {

@@ -297,7 +297,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let layered = command.contains(standIn) ? lines.map(\.row.candidate).first(where: \.hasLayeredCodec) : nil
         let doubt = layered.map { " Runs with \(standIn) overstate the messages of \($0.exchange)." } ?? ""
         let lists = run.remarkOnLists.map { " But \($0)." } ?? ""
-        return "\n\(command)\n" + "\(what) in virtual time.\(doubt)\(lists)".wrapped() + "\n"
+        return "\n\(command)\n" + "\(what) in modelled time.\(doubt)\(lists)".wrapped() + "\n"
     }
 
     private var shortTable: TextTable {

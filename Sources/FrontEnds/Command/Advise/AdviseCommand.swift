@@ -23,7 +23,7 @@ struct AdviseCommand: VerbCommand {
         more: """
             It compares synchronous SGD with its relaxations: compression, gossip, asynchrony and local steps. With \
             --parameters, it compares only the time per iteration, and gives advice for each tier: exact gradients, \
-            compressed gradients and local steps. With data, it also trains in virtual time until a target loss. With \
+            compressed gradients and local steps. With data, it also trains in modelled time until a target loss. With \
             ranges such as --bandwidth 100Mbps-100Gbps or --workers 2-1024, it shows where each relaxation wins.
             """)
 
@@ -163,7 +163,7 @@ struct AdviseCommand: VerbCommand {
             throw InputError(
                 at: "\(tools.parameters)",
                 "cannot be combined with the data \(data); "
-                    + "\(Options.clock.asParameters) prices messages for another model size")
+                    + "\(Options.clock.asParameters) times messages as those of another model size")
         }
         if given.parameters != nil, let option = Self.ofData.first(where: given.has) {
             throw InputError(at: option.description, "needs data, so it cannot be combined with \(tools.parameters)")

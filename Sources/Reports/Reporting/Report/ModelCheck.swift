@@ -57,7 +57,7 @@ struct ModelCheck {
             rows.isEmpty
             ? "The times cannot be compared, because the runs also differ in: \(nearest.map(\.name).joined(separator: ", "))."
             : "The model counts only gradients, coding and messages, on idle cores. If these are short, real runs take longer and have another tau."
-        return "<section><h2>Simulated and real</h2>\n" + (rows.isEmpty ? "" : HTML.table(head, rows))
+        return "<section><h2>Modelled and measured</h2>\n" + (rows.isEmpty ? "" : HTML.table(head, rows))
             + "<p>\(HTML.escaped(note))</p></section>\n"
     }
 }

@@ -44,7 +44,7 @@ struct RunColumn: Sendable {
         value: { $0.exchange?.bytesPerIteration },
         format: { Int(exactly: $0.rounded()).map { Quantity.bytes($0) } ?? "-" })
     static let pricedBytes = RunColumn(
-        key: "pricedBytesSent", header: "priced bytes", rank: 2, showsError: false,
+        key: "pricedBytesSent", header: "timed bytes", rank: 2, showsError: false,
         value: { $0.points.last?.pricedBytesSent },
         format: bytesPerIteration.format)
     static let updatesPerSecond = RunColumn(

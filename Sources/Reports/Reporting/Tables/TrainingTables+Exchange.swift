@@ -134,7 +134,7 @@ extension TrainingTables {
         return "\n" + table.rendered() + rest
     }
 
-    /// Whether seconds are real or simulated, and the times that the modelled clock charges. The time of coding is that
+    /// Whether seconds are real or modelled, and the times that the modelled clock charges. The time of coding is that
     /// of all codecs among the `compared` runs.
     static func clock(_ figures: RunRecord.Exchange, among compared: [RunRecord] = []) -> String {
         let stragglers = figures.straggler.map { "; stragglers \($0.printable)" } ?? ""
@@ -143,7 +143,7 @@ extension TrainingTables {
             return "seconds are real time on this machine" + stragglers
         }
         var line = "seconds are "
-        line += figures.clock == "wall" ? "real time with the delays of" : "simulated time on"
+        line += figures.clock == "wall" ? "real time with the delays of" : "modelled time on"
         let uniform = "latency \(Quantity.seconds(latency)), \(Quantity.seconds(transfer)) per megabyte"
         line += " a modelled network: " + (figures.network.map { "the links in \($0.printable)" } ?? uniform)
         line += ", \(figures.ports ?? "") ports"
@@ -160,7 +160,7 @@ extension TrainingTables {
         return "seconds are those of a modelled network\(coding ?? "")\n"
     }
 
-    /// The end of the line on the clock: the time of coding, and the size that messages are priced at.
+    /// The end of the line on the clock: the time of coding, and the size that messages are timed as.
     private static func coding(_ figures: RunRecord.Exchange, among compared: [RunRecord]) -> String {
         var line = ""
         let ofCodecs = compared.filter { !$0.has(.omitsZeros) }.compactMap(\.exchange?.codecTime)

@@ -109,7 +109,7 @@ public enum TrainingTables {
             keptModel(of: record),
             repeatability(of: record), record.theory.map(text),
             RunColumn.pricedBytes.value(record).map {
-                "the clock has priced all messages as " + RunColumn.pricedBytes.format($0)
+                "the clock has timed all messages as " + RunColumn.pricedBytes.format($0)
             },
         ]
         return warnings(on: record)

@@ -74,7 +74,7 @@ struct CollectivePlan {
         isPriced = request.clock == .virtual && request.asksForChoice && request.timelineEvents == 0
         usualRounds = request.clock == .native || isPriced && timesCodecs ? BenchHarness.usualRounds : 1
         if request.clock == .virtual, request.givenRounds != nil, !timesCodecs {
-            throw InputError(at: "--rounds", "needs measured times, but these virtual times are exact")
+            throw InputError(at: "--rounds", "needs measured times, but these modelled times are exact")
         }
         let asked = try Self.askedSizes(request, collectives, gradient)
         let counts = try Self.workerCounts(request, collectives, networks[0], files: gradient.fileCount)

@@ -104,7 +104,7 @@ def test_runs_of_two_calls_make_one_table_plot_and_report(tmp_path):
         last["seconds"] / 3600,
         last["loss"],
     ]
-    assert ax.get_xlabel() == "simulated hours"
+    assert ax.get_xlabel() == "modelled hours"
     runs.report(tmp_path / "runs.csv")
     assert len((tmp_path / "runs.csv").read_text().splitlines()) == 3
     with pytest.raises(ValueError, match="^y: found 'accuracy'"):
