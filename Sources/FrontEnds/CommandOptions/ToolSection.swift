@@ -145,7 +145,7 @@ public final class ToolSection: OptionSection {
         [.staleness], OptionTraits(soughtAs: ["fast", "preview", "short"]))
     public let repeats = count(
         "repeats", in: 0...1_000,
-        "Measure the price of N workers with this many repeats of each run. 0 also turns off the search for the rows needed. Default: 3 to 16.",
+        "Measure the excess loss of N workers with this many repeats of each run. 0 also turns off the search for the rows needed. Default: 3 to 16.",
         [.staleness], OptionTraits(rare: true, soughtAs: ["pairs", "twins"]))
     package let defaultsOf = file(
         "defaults-of", "Use the defaults with which the study in this record was made, as --resume does.", [.staleness],

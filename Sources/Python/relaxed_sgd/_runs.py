@@ -281,7 +281,7 @@ class Runs(Sequence[Run]):
         return self._table
 
     def details(self) -> str:
-        """The further tables of a staleness study: step sizes, losses and prices."""
+        """The further tables of a staleness study: step sizes and excess losses."""
         studies = prices([run.record for run in self])
         if not studies:
             raise ValueError("details: found no study, expected the runs of staleness")
@@ -312,7 +312,8 @@ class Runs(Sequence[Run]):
 
         Args:
             x: "seconds", "minutes", "hours", "epochs", "updates" or "bytes". Two more
-                names draw a study: "sooner" against N, and the distribution of "tau".
+                names draw a study: "sooner" draws the speed-up in time to the target
+                against N, and "tau" the distribution of tau.
             y: "loss", "accuracy", the name of a metric, or another key of the points.
             ax: The axes to draw on. Default: those of a new figure.
             band: Draw the seeds of a series as their mean, with a band of one standard error.
@@ -334,17 +335,17 @@ class Runs(Sequence[Run]):
 
         Columns have the names of the record's keys, and `run` is the index of the run.
         If tau does not count updates, `tauUnit` says what it counts. The merge delay of
-        a model's copies is not tau, and has its own columns. A run of `staleness` also
+        replicas is not tau, and has its own columns. A run of `staleness` also
         has `speedUp`, `rowsNeeded`, `sooner`, `pricePercent` and `stalenessCostPercent`
         from its study's table.
 
         Args:
             points: Make a row for each evaluation.
-            summary: Make a row for each line of the table, with the means over its seeds
+            summary: Make a row for each configuration, with the means over its seeds
                 and their standard errors.
             study: Return the table of `staleness`, with a row for each algorithm, swept
-                value and number of workers. It has the price and its parts in percent
-                of the loss. If the runs belong to several studies, `study` names them.
+                value and number of workers. It has the excess loss and its parts in
+                percent. If the runs belong to several studies, `study` names them.
         """
         import pandas
 
@@ -392,7 +393,7 @@ class Runs(Sequence[Run]):
         studies = prices([run.record for run in self])
         if not studies:
             raise ValueError(
-                "study: found no speed-up or price, expected the runs of staleness"
+                "study: found no speed-up or excess loss, expected the runs of staleness"
                 " with repeats, or with one worker among them"
             )
         blank = dict.fromkeys(COLUMNS)

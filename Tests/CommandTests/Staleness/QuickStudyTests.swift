@@ -24,7 +24,7 @@ import Training
         #expect(
             runs.allSatisfy { run in ["tuning", "pairs", "lossTables", "controls"].allSatisfy { run.json[$0] == nil } })
         #expect(["Staleness tau", "speed-up", "--quick measures only"].allSatisfy(outcome.output.contains))
-        #expect(!outcome.errors.contains("shortened") && !outcome.output.contains("price"))
+        #expect(!outcome.errors.contains("shortened") && !outcome.output.contains("excess loss"))
     }
 
     @Test func `the figure of the time to the target says why a quick study has none`() throws {

@@ -25,7 +25,7 @@ import Testing
         let runs = try StoredRun.all(in: workspace.text("record"))
         try #require(parts.count == 2, "\(text)")
         #expect(zip(runs, parts).allSatisfy { (0...4).contains(($0["samples"] ?? 0) - 8_192 / $1) })
-        #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("price:"))
+        #expect(runs[1]["speedUp.inRowsPerSecond", as: Double.self] != nil && !text.contains("excess loss:"))
         _ = try workspace.relaxed("report record --out table.md")
         #expect(try workspace.text("table.md").contains("cut to 1/\(parts[1]) of an epoch | 2"))
     }
@@ -40,7 +40,7 @@ import Testing
     @Test func `a line without time to tune is compared with nothing`() throws {
         let outcome = try workspace.relaxed(
             "staleness data --algorithm asgd --workers 1,2 --epochs 1 --budget 1ms --details")
-        #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("price:"))
+        #expect(outcome.output.ranges(of: "untuned").count == 2 && !outcome.output.contains("excess loss:"))
     }
 
     @Test func `the user's epochs and repeats are not shortened`() throws {

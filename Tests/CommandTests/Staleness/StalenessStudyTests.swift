@@ -36,7 +36,7 @@ import Testing
         let short = try workspace.relaxed(line).output
         let long = try workspace.relaxed("\(line) --details --json record").output
         #expect(long.hasPrefix(short.prefix(upTo: try #require(short.firstRange(of: "--details")).lowerBound)))
-        #expect(!short.contains("price") && !short.contains("step size  ") && long.contains("price"))
+        #expect(!short.contains("excess loss") && !short.contains("step size  ") && long.contains("excess loss"))
         let tau = try #require(try StoredRun.all(in: workspace.text("record"))[1]["staleness.mean", as: Double.self])
         #expect(short.contains(String(format: " 4  %.2f ", tau)) && long.contains(String(format: "mean tau %.3f", tau)))
     }

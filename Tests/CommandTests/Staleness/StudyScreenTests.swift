@@ -61,21 +61,21 @@ import Testing
 
     @Test func `the answer begins with what is decided, and says what would decide the rest`() {
         let sharing = "Sharing one model is slower than one worker: at best, 2 workers of asgd take 2.50 times as long."
-        let copies = "2 workers of Hogwild with private copies"
-        let undecided = "\(sharing) It is undecided whether \(copies) arrive sooner than one, because their"
+        let replicas = "2 workers of Hogwild with replicas"
+        let undecided = "\(sharing) It is undecided whether \(replicas) reach the target sooner than one, because their"
         var cutShort = race(speedUp: 1.2, noise: 1.3)
         cutShort.lacksTrials = true
         let cases = [
             (
                 race(speedUp: 1.8, rows: 1.2),
-                "\(copies) reach the target first, 1.50 times sooner than one worker. \(sharing)"
+                "\(replicas) reach the target first, 1.50 times sooner than one worker. \(sharing)"
             ),
             (
                 race(speedUp: 1.8, rows: 3.6),
-                "\(sharing) Hogwild with private copies is slower than one worker: 2 workers take 2.00 times as long."
+                "\(sharing) Hogwild with replicas is slower than one worker: 2 workers take 2.00 times as long."
             ),
-            (race(speedUp: 1.03, noise: 1.01), "\(sharing) \(copies) take as long as one worker, within 10 percent."),
-            (race(speedUp: 1.04, noise: 1.05), "\(sharing) \(copies) take as long as one worker, within 20 percent."),
+            (race(speedUp: 1.03, noise: 1.01), "\(sharing) \(replicas) take as long as one worker, within 10 percent."),
+            (race(speedUp: 1.04, noise: 1.05), "\(sharing) \(replicas) take as long as one worker, within 20 percent."),
             (
                 race(speedUp: 1.2, noise: 1.3),
                 "\(undecided) speed varied too much between its timings. To decide it, repeat the study on an idle machine."
@@ -88,7 +88,7 @@ import Testing
             let answer = answer(records([1, 2], rival: rival))
             #expect(answer.contains(text), "\(answer)")
             #expect(answer.contains("The best single worker (asgd) needs 164,000 rows and 16.4 ms for it."))
-            #expect(!["rival", "price", "?", " line"].contains(where: answer.contains), "\(answer)")
+            #expect(!["rival", "excess loss", "?", " line"].contains(where: answer.contains), "\(answer)")
         }
     }
 
@@ -101,7 +101,7 @@ import Testing
         let rows = [
             "asgd 1 0.50x 1.00x 2.00x later 2 0.20x 1.00x 5.00x later",
             "hogwild 1 1.00x 1.00x best single worker 2 0.40x 1.00x 2.50x later",
-            "Hogwild with private copies 2 1.80x ± 0.10 1.20x 1.50x ± 0.08 sooner, undecided",
+            "Hogwild with replicas 2 1.80x ± 0.10 1.20x 1.50x ± 0.08 sooner, undecided",
         ]
         #expect(answer(runs).contains(rows.joined(separator: " ")), "\(StudyReport(runs).text)")
         #expect(abs((StudyReport(runs).rows[1].speedOverBaseline ?? 0) - 0.2) < 1e-9)
@@ -176,7 +176,7 @@ import Testing
         var runs = records([1, 2], rival: race(speedUp: speedUp))
         runs[3].race = race(speedUp: 1.5)
         let own = "2 workers of hogwild on one shared model reach the target 1.50 times sooner than one worker."
-        #expect(answer(runs).contains("\(own) 2 workers of Hogwild with private copies \(verb) better still"))
+        #expect(answer(runs).contains("\(own) 2 workers of Hogwild with replicas \(verb) better still"))
     }
 
     @Test(arguments: [true, false]) func `a straggler that missed its factor is reported`(isOff: Bool) {
@@ -189,7 +189,7 @@ import Testing
         var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
         #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
-        #expect(answer(runs).contains("2 workers of Hogwild with private copies may be better."))
+        #expect(answer(runs).contains("2 workers of Hogwild with replicas may be better."))
         runs[3].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: race(speedUp: 1.2, noise: 3))
         #expect(!answer(runs).contains("may be better"))
     }

@@ -77,9 +77,12 @@ import Testing
     @Test(arguments: ["hogwild", "gradient-aggregation"]) func `the table of a study stays in one piece`(name: String) {
         let rows = [
             [name, "1", "1.00x", "1.00x", "best single worker"],
-            ["Hogwild with private copies", "128", "0.55x ± 0.04", "1.02x ± 0.07", "1.39x ± 0.09 sooner, undecided"],
+            [
+                "Hogwild with replicas, hidden 8", "128", "0.55x ± 0.04", "1.02x ± 0.07",
+                "1.39x ± 0.09 sooner, undecided",
+            ],
         ]
-        let head = ["algorithm", "N", "rows per second", "rows needed", "arrives"]
+        let head = ["algorithm", "N", "rows per second", "rows needed", "time to target"]
         let latex = PaperTable(head: head, rows: rows, caption: "").latex
         #expect(latex.ranges(of: "\\begin{tabular}").count == 1 && latex.contains(#"sooner,\\undecided"#))
     }

@@ -17,7 +17,7 @@ _MOST_BINS = 64
 
 
 def sooner(records: Sequence[Record], ax: Any) -> Any:
-    """Draws "sooner" against N, beside the speed-up in rows per second."""
+    """Draws the speed-ups in time to the target and in rows per second against N."""
     curves: dict[str, list[Row]] = defaultdict(list)
     for study in prices(records):
         for row in [*study.rows, *study.rivals]:
@@ -38,7 +38,7 @@ def sooner(records: Sequence[Record], ax: Any) -> Any:
         xscale="log",
         yscale="log",
         xlabel="workers N" + " (simulated)" * (clocks == {"virtual"}),
-        ylabel="gain over one worker",
+        ylabel="speed-up over one worker",
     )
     ax.set_xticks(ticks, [f"{count:,}" for count in ticks])
     ax.set_xticks([], minor=True)
@@ -57,12 +57,12 @@ def _draw_sooner(name: str, rows: list[Row], ax: Any) -> None:
         np.nan_to_num(column("soonerStandardError")),
         marker=".",
         capsize=2,
-        label=f"{name}: sooner",
+        label=f"{name}: in time to target",
     )
     color = bars[0].get_color()
-    ax.plot(workers, column("speedUp"), "--", color=color, label=f"{name}: speed-up")
+    ax.plot(workers, column("speedUp"), "--", color=color, label=f"{name}: in rows/s")
     if not np.isnan(bounds := column("soonerAtMost")).all():
-        label = f"{name}: sooner, at most"
+        label = f"{name}: in time to target, at most"
         ax.plot(workers, bounds, "v", color=color, fillstyle="none", label=label)
 
 

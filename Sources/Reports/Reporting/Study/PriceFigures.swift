@@ -15,7 +15,7 @@ private struct LossMeasure {
     let isMeasured: @Sendable (RunRecord.Repeat) -> Bool
 
     static let price = LossMeasure(
-        title: "The price", reference: "one worker without delays", label: "extra loss over one worker (%)",
+        title: "The excess loss", reference: "one worker without delays", label: "excess loss over one worker (%)",
         change: \.price, isMeasured: { $0.baseline != nil })
     static let cost = LossMeasure(
         title: "The cost of staleness", reference: "a twin with fresh gradients",
@@ -88,7 +88,7 @@ extension ReportFigures {
         var figure = Figure(
             name, title: "\(measure.title) against \(x.label)".replacing(" (updates)", with: ""),
             caption: "How much higher the final loss is than that of \(measure.reference), on equally many rows. "
-                + "Bands are 95% intervals." + (highest.isFinite ? " A line may leave the frame at the top." : "")
+                + "Bands are 95% intervals." + (highest.isFinite ? " A curve may leave the frame at the top." : "")
                 + (curves.contains { !$0.divergedAt.isEmpty } ? " A cross at the top marks a divergence." : ""),
             x: x, y: Self.percentAxis(measure.label, for: curves, highest: highest), .curves(curves))
         figure.table = table

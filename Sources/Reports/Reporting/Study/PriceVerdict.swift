@@ -31,7 +31,7 @@ struct PriceVerdict {
     var brief: String {
         if line.divergedRuns > 0 { return onDivergence }
         let reference = line.workers > 1 ? "its own single worker's" : "that without delays"
-        let price = "The price of \(line.title): its \(line.lossName) \(onLoss(against: reference))."
+        let price = "The excess loss of \(line.title): its \(line.lossName) \(onLoss(against: reference))."
         guard !line.hasZeroLoss else { return price }
         let hasCost = if let cost = repeats.cost, case .difference = LossPercent(cost.ratio) { true } else { false }
         return [price, onOtherParts, hasCost ? onStaleness : nil].compactMap(\.self).joined(separator: " ")

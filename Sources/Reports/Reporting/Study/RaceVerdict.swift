@@ -64,7 +64,7 @@ struct RaceVerdict {
     private func onWinner(_ best: Standing) -> [String] {
         let others = Standing.ranked(lines).dropFirst()
         if hasUnknown || others.contains(where: { $0.isBound && $0.sooner.value > best.sooner.value }) {
-            return [best.text, "Lines whose time to the target is unknown may be better."]
+            return [best.text, "Configurations whose time to the target is unknown may be better."]
         }
         let close = others.first { other in
             !other.isBound && (other.sooner.value > best.sooner.value || !(other.sooner / best.sooner).isClear)

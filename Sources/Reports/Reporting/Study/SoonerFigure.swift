@@ -5,7 +5,7 @@ import Platform
 import Writers
 
 extension ReportFigures {
-    /// "Sooner" against N, beside the speed-up in rows per second. Empty unless a study has searched for it.
+    /// The speed-ups in time to the target and in rows per second, against N. Empty unless a study has searched for it.
     var sooner: Figure {
         let named = groups.series(without: [Setting.workers.name])
         let ofRuns = named.map { StudiedLine.byWorkers($0.groups.flatMap(\.runs)) }
@@ -33,15 +33,15 @@ extension ReportFigures {
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         var x = Figure.Axis("workers N", .logarithmic)
-        var y = Figure.Axis("gain over one worker", .logarithmic)
+        var y = Figure.Axis("speed-up over one worker", .logarithmic)
         x.tics = counts.count <= 8 ? counts : []
         let values = curves.flatMap(\.points).map(\.y)
         let factors = values.max() ?? 1 > 100 * (values.min() ?? 1) ? [1] : [1, 2, 5]
         y.tics = (-3...5).flatMap { power in factors.compactMap { Double("\($0)e\(power)") } }
         var figure = Figure(
-            "sooner", title: "How much sooner N workers reach the target",
-            caption: "Sooner: the time of the best single worker to the target, over that of N workers, ± one standard "
-                + "error. Speed-up: rows per second, over one worker of the same algorithm.",
+            "sooner", title: "Speed-up in time to the target",
+            caption: "In time to target: the time of the best single worker over that of N workers, ± one standard "
+                + "error. In rows/s: the speed over that of one worker of the same algorithm.",
             x: x, y: y, .curves(counts.count > 1 ? curves : []))
         figure.table = table
         return figure
@@ -53,17 +53,17 @@ extension ReportFigures {
         let arrived = lines.filter { $0.arrival?.own.isLowerBound == false }.compactMap { one in
             one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value, error: $0.standardError) }
         }
-        var sooner = CurveLook(color: color, dash: 0).curve("\(name): sooner\(remark)", arrived)
+        var sooner = CurveLook(color: color, dash: 0).curve("\(name): in time to target\(remark)", arrived)
         sooner.hasErrorBars = true
         let speeds = lines.compactMap { one in one.speedUp.map { Figure.Point(Double(one.workers), $0.value) } }
         let bounds = lines.filter { $0.arrival?.own.isLowerBound == true }.compactMap { one in
             one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value) }
         }
-        var atMost = CurveLook(color: color).curve("\(name): sooner, at most", bounds, style: .points)
+        var atMost = CurveLook(color: color).curve("\(name): in time to target, at most", bounds, style: .points)
         atMost.isUpperBound = true
         // A rival has one N, at which a dot for its speed-up would look like its result.
         return [
-            sooner, CurveLook(color: color, dash: 1).curve("\(name): speed-up", lines[0].isRival ? [] : speeds),
+            sooner, CurveLook(color: color, dash: 1).curve("\(name): in rows/s", lines[0].isRival ? [] : speeds),
             atMost,
         ]
         .filter { !$0.points.isEmpty }

@@ -62,7 +62,7 @@ struct Standing {
         case .level: "\(workers) take as long as one worker, within \(sooner.boundInPercent) percent."
         case .later: "\(workers) take \(times) as long as one worker."
         case .undecided:
-            "It is undecided whether \(workers) arrive sooner than one, because \(doubt.why). \(doubt.remedy)."
+            "It is undecided whether \(workers) reach the target sooner than one, because \(doubt.why). \(doubt.remedy)."
         }
     }
 

@@ -91,18 +91,18 @@ struct StudiedLine {
     /// The name for people. A rival is called what it is, because the user has not chosen it by its name.
     var label: String {
         guard isRival else { return nameInReport ?? name }
-        let kind = hasPrivateCopies ? "Hogwild with private copies" : "synchronous SGD"
+        let kind = hasReplicas ? "Hogwild with replicas" : "synchronous SGD"
         return kind + name.dropFirst(algorithm.count)
     }
-    var hasPrivateCopies: Bool { isRival && algorithm.contains("layout=") }
+    var hasReplicas: Bool { isRival && algorithm.contains("layout=") }
     /// Whether this rival was only timed, because it was faster at other N.
     var wasOnlyTimed: Bool { race?.omission == RaceResult.notFastest }
     /// Whether the study wanted this line's time to the target, and has none.
     var lacksArrival: Bool { workers > 1 && arrival?.sooner == nil && !wasOnlyTimed }
     /// Whether each worker keeps its own state of the optimizer, while the run of one worker has a single state.
     var hasSeparateStates: Bool { runs.contains { $0.optimizerState == "own" } }
-    static let meaningOfPrivateCopies =
-        "With private copies, each worker updates its own weights, and merges them often."
+    static let meaningOfReplicas =
+        "With replicas, each worker updates its own weights, and merges them often."
     /// Whether the rows needed of workers without a lock come from a replay on one thread.
     var hasReplayedRaces: Bool { arrival?.own.isReplayed == true && writesInPlace }
     static let meaningOfReplayed =

@@ -72,7 +72,7 @@ struct StudyColumn {
                         ? "over " + mark + bound($0.rowsNeeded.value) : mark + Quantity.times($0.rowsNeeded)
                 }
             },
-            StudyColumn(header: "arrives", isText: true, cell: arrival),
+            StudyColumn(header: "time to target", isText: true, cell: arrival),
         ]
     }
 
@@ -186,9 +186,9 @@ struct StudyColumn {
         let loss = first.points[0].rmse == nil ? "loss" : "squared error"
         let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
         let price = "extra \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
-        let cost = "the part of the price that a twin avoids: a copy of the run with fresh gradients"
+        let cost = "the part of the excess loss that a twin avoids: a copy of the run with fresh gradients"
         return [
-            StudyColumn(header: "price", meaning: price) { one in
+            StudyColumn(header: "excess loss", meaning: price) { one in
                 one.workers > 1 && one.divergedRuns > 0 ? "diverges" : one.price.map { LossPercent.cell($0.ratio) }
             },
             StudyColumn(header: "staleness cost", meaning: cost) { one in

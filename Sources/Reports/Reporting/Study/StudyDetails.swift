@@ -35,7 +35,7 @@ package struct StudyDetails {
         let onGradients = lines.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
         let explained = [
             (
-                "The final loss, and the price of N workers where it was measured",
+                "The final loss, and the excess loss of N workers where it was measured",
                 [StudyTable(pricesOf: lines).text, StudyReport.wrapped(findings.furtherSentences)]
             ),
             (

@@ -124,7 +124,7 @@ package struct StudyReport {
         let hasGivenStep = race.lines.contains { $0.arrival != nil && $0.race?.isTuned == false }
         let remarks = [
             hasGivenStep ? "These runs start with the given step size, which falls linearly to 0." : nil,
-            race.lines.contains(where: \.hasPrivateCopies) ? StudiedLine.meaningOfPrivateCopies : nil,
+            race.lines.contains(where: \.hasReplicas) ? StudiedLine.meaningOfReplicas : nil,
             race.lines.contains(where: \.hasReplayedRaces) ? StudiedLine.meaningOfReplayed : nil,
         ]
         let table = StudyTable(race.lines, StudyColumn.ofGains, remarks: remarks, keepsEmptyLines: true)

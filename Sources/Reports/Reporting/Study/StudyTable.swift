@@ -39,7 +39,7 @@ struct StudyTable {
         let target = races.count == 1 ? races[0].onTarget : "Each problem has its own target."
         let onGains = [
             errors, races.isEmpty ? nil : "All columns compare with the best single worker. \(target)",
-            lines.contains(where: \.hasPrivateCopies) ? StudiedLine.meaningOfPrivateCopies : nil,
+            lines.contains(where: \.hasReplicas) ? StudiedLine.meaningOfReplicas : nil,
             lines.contains(where: \.hasReplayedRaces) ? StudiedLine.meaningOfReplayed : nil,
         ]
         let onTau = [
@@ -56,14 +56,15 @@ struct StudyTable {
 
     private static func remarks(onPricesOf lines: [StudiedLine]) -> [String?] {
         let outlasts = lines.contains(where: \.outlastsSingles)
-        let onBaseline = outlasts ? "the price compares with a longer run than the line for N = 1 shows" : nil
+        let onBaseline = outlasts ? "the excess loss compares with a longer run than the one shown for N = 1" : nil
         // If a stop rule has ended runs, the price does not belong to the losses in the table.
         let repeats = lines.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
         let epochs = repeats.compactMap(\.stale.epochs)
         guard let least = epochs.min(), let most = epochs.max() else { return [onBaseline] }
         let range = [least, most].map { Quantity.shortest($0, digits: 2) }.distinct.joined(separator: " to ")
         return [
-            "the price is measured without the stop rule, after \(range) epoch\(range == "1" ? "" : "s")", onBaseline,
+            "the excess loss is measured without the stop rule, after \(range) epoch\(range == "1" ? "" : "s")",
+            onBaseline,
         ]
     }
 

@@ -85,7 +85,7 @@ struct TauTable {
         let varies = showsNames && lines.contains { $0.runs.count == 1 && !$0.record.deterministic }
         let workers = knowsWorkers ? "N is the number of workers, and ± a" : "± is a"
         return "\(workers) standard error. A dot is a very low bar."
-            + (varies ? " Each line is a single run, and the next may differ; \(Setting.seeds) makes several." : "")
+            + (varies ? " Each configuration ran once; the next run may differ. \(Setting.seeds) makes several." : "")
     }
 
     /// The sentences on workers that stand out, on other units, and on the lines without a histogram.

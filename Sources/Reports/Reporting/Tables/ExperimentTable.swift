@@ -204,7 +204,7 @@ package struct ExperimentTable {
             isTuned ? "step sizes tuned by " + criterion : nil,
             hidden == 0
                 ? nil
-                : "the best \(rows.count - hidden) of \(rows.count) lines\(divergedNote), \(Setting.details) shows all",
+                : "the best \(rows.count - hidden) of \(rows.count) configurations\(divergedNote), \(Setting.details) shows all",
         ]
         return parts.compactMap(\.self) + codecs
     }

@@ -94,8 +94,8 @@ public enum TrainingTables {
     private static func mergeDelay(of record: RunRecord) -> String {
         let all = record.staleness.all
         return
-            "each worker's copy was \(Quantity.grouped(UInt64(all.mean.rounded()))) unmerged updates behind the others on "
-            + "average, at most \(Quantity.grouped(all.max)) (merge delay); copies have no tau, but "
+            "each worker's replica was \(Quantity.grouped(UInt64(all.mean.rounded()))) unmerged updates behind the others on "
+            + "average, at most \(Quantity.grouped(all.max)) (merge delay); replicas have no tau, but "
             + "hogwild:layout=shared does\n"
     }
 

@@ -61,7 +61,7 @@ def test_the_table_of_a_study_is_a_data_frame_also_after_loading(tmp_path):
         pandas.testing.assert_frame_equal(other.to_pandas(study=True), table)
     printed = str(loaded).splitlines()
     assert "sooner" in str(loaded) and "Staleness tau" in str(loaded)
-    assert "price" in loaded.details() and "price" not in str(loaded)
+    assert "excess loss" in loaded.details() and "excess loss" not in str(loaded)
     assert printed[:8] == str(runs).splitlines()[:8]
 
 

@@ -72,7 +72,7 @@ def test_a_resumed_study_repeats_no_trial(tmp_path):
 
 def test_plot_draws_sooner_beside_the_speed_up(tuned):
     table, ax = tuned.to_pandas(study=True), tuned.plot("sooner")
-    (speed_up,) = (line for line in ax.lines if line.get_label() == "asgd: speed-up")
+    (speed_up,) = (line for line in ax.lines if line.get_label() == "asgd: in rows/s")
     np.testing.assert_array_equal(speed_up.get_ydata(), table["speedUp"])
     np.testing.assert_array_equal(ax.containers[0][0].get_ydata(), table["sooner"])
     assert "simulated" in ax.get_xlabel()
