@@ -34,12 +34,13 @@ struct TensorComparison: PlannedBenchmark {
         let largest = tensors.max { $0.count < $1.count }!
         self.largest = largest.count
         var memory = MemoryEstimate()
-        memory.add(plan.memory(for: largest.count))
+        memory.add(plan.memory.bytes(forFloats: largest.count))
         try memory.requireFit(
             at: try file.file(of: largest).place(of: largest.name),
             "the shape \(largest.shape) for \(Quantity.plural(plan.workers, "worker"))")
         try request.requireMemory(memory.bytes, at: 4 * largest.count, for: file.name)
-        try plan.check(Set(tensors.map(\.shape)).sorted { $0.lexicographicallyPrecedes($1) })
+        let shapes = Set(tensors.map(\.shape)).sorted { $0.lexicographicallyPrecedes($1) }
+        try plan.memory.checkMessages(ofShapes: shapes, freeBytes: request.freeBytes)
         let placed = try request.place(workers: plan.workers)
         placement = placed.placements[0]
         notes =
@@ -72,7 +73,8 @@ struct TensorComparison: PlannedBenchmark {
         let contest = contest(byCodec)
         result.answer = choices?.answer ?? []
         let table = TextTable(totals, fields).rendered(width: nil)
-        result.extras = plan.extras(of: table, totals, choices)
+        let extras = CodecExtras(table: table, totals: totals, choices: choices)
+        result.extras = extras.inOrder(mayOmitCodecs: plan.request.codecs.isEmpty)
         result.tables =
             heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
             + table + CodecTotal.copyLine(totals)

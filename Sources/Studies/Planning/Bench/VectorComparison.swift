@@ -36,7 +36,7 @@ struct VectorComparison: PlannedBenchmark {
                 at: "-e", found: "vectors of \(largest) bytes",
                 expected: "less than 16G, because codecs count floats with 32 bits")
         }
-        try request.requireMemory(plan.memory(for: largest / 4), at: largest)
+        try request.requireMemory(plan.memory.bytes(forFloats: largest / 4), at: largest)
         guard largest > 0 else {
             throw InputError(
                 at: "-e", found: "vectors of up to \(request.largestBytes ?? 0) bytes",
@@ -45,7 +45,7 @@ struct VectorComparison: PlannedBenchmark {
         self.plan = plan
         self.input = input
         self.sizes = sizes.filter { $0 > 0 }
-        try plan.check(self.sizes.map { [$0 / 4] })
+        try plan.memory.checkMessages(ofShapes: self.sizes.map { [$0 / 4] }, freeBytes: request.freeBytes)
         let placed = try request.place(workers: plan.workers)
         placement = placed.placements[0]
         notes = placed.notes + request.notesOnTime(bytes: largest, contestants: plan.configurations.count)
@@ -69,7 +69,8 @@ struct VectorComparison: PlannedBenchmark {
         result.answer = choices?.answer ?? []
         if let bytes = ofLargest.first?.bytes {
             let table = tables(shown, isDetailed: isDetailed)
-            result.extras = plan.extras(of: table, totals, choices)
+            let extras = CodecExtras(table: table, totals: totals, choices: choices)
+            result.extras = extras.inOrder(mayOmitCodecs: plan.request.codecs.isEmpty)
             result.tables =
                 heading(bytes: bytes, isDetailed: isDetailed) + table
                 + CodecTotal.copyLine(totals) + (choices?.text(of: "a vector of \(Quantity.bytes(largest))") ?? "")
