@@ -145,9 +145,9 @@ extension ReportFigures {
     }
 
     private var payingCodecs: Finding? {
-        let rows = breakEvenRows
+        let rows = codecBreakEvens
         if rows.isEmpty { return nil }
-        let parts = rows.map { "\(Quantity.number($0.gigabits, digits: 3)) for \($0.codec)" }
+        let parts = rows.map { "\(Quantity.number($0.gigabitsPerSecond, digits: 3)) for \($0.codec)" }
         return Finding(
             text: "A codec saves time on links slower than this, in Gbit/s: \(parts.joined(separator: ", ")).",
             figures: [breakEven])
