@@ -67,7 +67,7 @@ struct RunGroup {
 
     /// The key by which runs are grouped. If a seed occurs twice, `repetition` puts the second run into another group.
     private struct Pool: Hashable {
-        let series: Series
+        let series: SeriesKey
         let file: String?
         var repetition = 0
     }
@@ -82,7 +82,7 @@ struct RunGroup {
             record.runs.map { _ in name }
         }
         let settings = records.flatMap(RunSettings.all)
-        var names = SeriesName.all(of: runs, settings)
+        var names = SeriesNaming.names(of: runs, settings)
         let series = names.map { $0.text(without: [Setting.workers.name]) }
         let bySeed = Dictionary(grouping: runs.indices) {
             "\(series[$0]) \(runs[$0].settings.workers) \(runs[$0].settings.seed)"
@@ -94,8 +94,8 @@ struct RunGroup {
         for (number, run) in runs.enumerated() {
             if repeated.contains(series[number]) { names[number].file = files[number] }
             let algorithm = names[number].text(without: [Setting.workers.name])
-            let known = Series(run, settings[number])
-            let named = Series(named: algorithm, workers: run.settings.workers)
+            let known = SeriesKey(run, settings[number])
+            let named = SeriesKey(named: algorithm, workers: run.settings.workers)
             var pool = Pool(series: known ?? named, file: names[number].file)
             while known != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
             let index = pools[pool] ?? pools.count
