@@ -72,9 +72,9 @@ struct StalenessCommand: VerbCommand {
         var record = RunRecord(log: log, staleness)
         record.notes = notes.map { Note($0) }
         if output.showsTables {
-            output.show(StudyReport.text(ofLog: record))
+            output.show(LogReport(record).text)
             if output.isDetailed {
-                output.show(StudyReport.laws(ofLog: record) + "\n" + TrainingTables.staleness(of: record))
+                output.show(LogReport(record).fits + "\n" + TrainingTables.staleness(of: record))
             }
         }
         try output.writeCSV(StalenessRow.all(of: [record]))

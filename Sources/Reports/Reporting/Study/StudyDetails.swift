@@ -11,7 +11,7 @@ package struct StudyDetails {
 
     init(_ lines: [StudiedLine]) { self.lines = lines }
 
-    package init(_ report: StudyReport) { self.init(report.lines) }
+    package init(_ report: StudyReport) { self.init(report.configurations) }
 
     /// The tables on the trials and the runs, with their titles. None is empty.
     var ofRuns: [(title: String, table: StudyTable)] {
@@ -36,14 +36,14 @@ package struct StudyDetails {
         let explained = [
             (
                 "The final loss, and the excess loss of N workers where it was measured",
-                [StudyTable(pricesOf: lines).text, StudyReport.wrapped(findings.furtherSentences)]
+                [StudyTable(pricesOf: lines).text, Paragraphs.wrapped(findings.furtherSentences)]
             ),
             (
                 "Where the time goes, and how wrong stale gradients are",
-                [findings.controlsTable, StudyReport.wrapped(findings.explanations + onGradients)]
+                [findings.controlsTable, Paragraphs.wrapped(findings.explanations + onGradients)]
             ),
         ]
-        let sections = ofRuns.map { ($0.title, $0.table.text) } + explained.map { ($0, StudyReport.paragraphs($1)) }
+        let sections = ofRuns.map { ($0.title, $0.table.text) } + explained.map { ($0, Paragraphs.joined($1)) }
         return sections.filter { !$1.isEmpty }.map { "\n\($0)\n\n\($1)" }.joined()
     }
 
@@ -55,7 +55,7 @@ package struct StudyDetails {
                 + "its mass would have to move. Concurrency is the part of tau that arises while a worker computes, "
                 + "and interruption the part while it is paused. A read span is the updates made during one read.",
         ]
-        return "\n" + StudyReport.paragraphs(legend.map { StudyReport.wrapped([$0]) })
+        return "\n" + Paragraphs.joined(legend.map { Paragraphs.wrapped([$0]) })
             + records.map { run in
                 "\n\(run.variantName), N = \(run.settings.workers), seed \(run.settings.seed)\n"
                     + TrainingTables.staleness(of: run)
