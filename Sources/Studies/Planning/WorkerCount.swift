@@ -64,7 +64,7 @@ extension VariantData {
         if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
             return WorkerCount(count: request.ranksOfNetwork, reason: "the ranks that the network names")
         } else if request.clock == .virtual {
-            preferred.reason = "the default in virtual time"
+            preferred.reason = "the default on the virtual clock"
         } else if algorithms.allSatisfy(\.facts.isSerial) {
             return WorkerCount(count: machine.threads(evaluating: rows.problem))
         } else if !needsSeveralWorkers, let count = automatic?.workers(cores: cores, batchSize: request.batchSize) {

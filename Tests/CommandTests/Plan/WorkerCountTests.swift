@@ -13,7 +13,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("local-sgd --batch-size 4", 8, "the default in virtual time"), ("dsgd", 2, "too few rows for 8"),
+        ("local-sgd --batch-size 4", 8, "the default on the virtual clock"), ("dsgd", 2, "too few rows for 8"),
         ("dsgd --batch-size 25", 6, "too few rows"),
         ("dsgd:topology=hypercube --batch-size 25", 4, "not possible with 6"),
         ("dsgd --faults stop:9:0:1", 10, "not possible with 2"), ("dsgd:topology=file:graph", 11, "not possible"),
