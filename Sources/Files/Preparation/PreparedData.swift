@@ -149,7 +149,7 @@ public struct PreparedData {
             if let rows = train.rows.dense { try reader.checkWidth(of: test, features: rows.columnCount) }
             return test.rows
         }
-        let input = try DataInput(path, format: .libsvm, encoding: reader.plan.encoding ?? reader.earlier?.encoding)
+        let input = try DataInput(path, format: .libsvm, encoding: reader.plan.encoding, earlier: reader.earlier)
         let test = try reader.read(input, like: train.columns, for: .testing)
         try reader.checkWidth(of: test, features: rows.featureCount)
         if isNumbered { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }

@@ -127,6 +127,30 @@ struct RememberedReadingTests {
         #expect(try Set(predictions(["x,c", "-999,c1", "none,c1", "NA,c1", "-999.0,c1", "\"1,036\",c1"])).count == 2)
     }
 
+    @Test(arguments: [("windows-1252", "é"), ("utf-16le", "é"), ("utf-16le", "e")], [0, 20_000])
+    func `a file in UTF-8 is never read in the model's encoding`(
+        earlier: (encoding: String, name: String), rowsBefore: Int
+    )
+        throws
+    {
+        let text = "c,y\n" + (0..<24).map { $0 % 2 == 0 ? "\(earlier.name),9.5\n" : "a,1.5\n" }.joined()
+        try workspace.write(
+            "first", text.utf16.flatMap { earlier.encoding == "utf-16le" ? [UInt8($0), 0] : [UInt8($0)] })
+        try output("train first --label y --encoding \(earlier.encoding) \(Self.run) --model-out m")
+        let expected = try #require(
+            try output("predict m first --out -").split(separator: "\n").first.flatMap { Double($0) })
+        let rows = ["c,y"] + Array(repeating: "a,1.5", count: rowsBefore) + ["\(earlier.name),9.5"]
+        #expect(try predictions(rows, "--encoding utf-8").last == expected)
+        try expectRefusal("predict m new --out p", in: workspace, [earlier.encoding, "--encoding utf-8"])
+    }
+
+    @Test func `a remembered encoding reads the files that it does not garble`() throws {
+        try train(["c,y", "é,1.5", "a,2.5"], "--label y --encoding utf-8")
+        #expect(try Set(predictions(["c", "é", "a"])).count == 2)
+        try train(["c,y", "b,1.5", "a,2.5"], "--label y --encoding windows-1252")
+        #expect(try Set(predictions(["c", "b", "a"])).count == 2)
+    }
+
     // MARK: Rows on their own
 
     @Test func `a file that clearly has another spelling is read by that`() throws {

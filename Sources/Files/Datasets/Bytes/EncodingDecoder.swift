@@ -16,9 +16,12 @@ internal import Platform
     private var unread = 0..<0
     private var line = 1
     private var isAtEnd = false
+    /// Whether text in UTF-8 must be refused, because nobody has named the encoding for this file.
+    private var refusesUTF8: Bool
 
-    /// `encoding` is a name that `iconv -l` lists. `name` is the file's name for errors.
-    init(_ decoder: any Decoder, encoding: String, name: String) throws(InputError) {
+    /// `encoding` is a name that `iconv -l` lists. `name` is the file's name for errors. `isRemembered` means that the
+    /// encoding is that of a model's earlier files.
+    init(_ decoder: any Decoder, encoding: String, isRemembered: Bool = false, name: String) throws(InputError) {
         let input = try PageBuffer<UInt8>(count: 64 << 10)
         let output = try PageBuffer<UInt8>(count: 64 << 10)
         // For iconv, an empty name means the locale's encoding, and a slash begins options such as //IGNORE.
@@ -32,6 +35,7 @@ internal import Platform
         self.decoder = decoder
         self.encoding = encoding
         self.name = name
+        refusesUTF8 = isRemembered
         unsafe self.converter = unsafe converter
         self.input = input
         self.output = output
@@ -64,10 +68,27 @@ internal import Platform
         var left = unconverted.count
         var room = output.count
         let isInvalid = unsafe iconv(converter, &source, &left, &target, &room) == -1 && errno == EILSEQ
+        let converted = unconverted.dropLast(left)
         unconverted = unconverted.suffix(left)
         unread = 0..<output.count - room
+        if refusesUTF8 { try refuseUTF8(in: converted) }
         line += unread.count { unsafe output.pointer[$0] == UInt8(ascii: "\n") }
         if isInvalid { throw refusal("bytes that are not text in \(encoding)") }
+    }
+
+    /// Throws if these bytes of `input` are text in UTF-8 that the conversion has garbled.
+    private func refuseUTF8(in range: Range<Int>) throws(InputError) {
+        let bytes = unsafe Array(UnsafeBufferPointer(start: input.pointer + range.lowerBound, count: range.count))
+        let newline = UInt8(ascii: "\n")
+        // The first and the last character may be cut.
+        let pieces = String(decoding: bytes, as: UTF8.self).unicodeScalars.split(separator: "\u{FFFD}")
+        refusesUTF8 = pieces.count <= 1 && !bytes.contains(0)
+        let hasLostLines = bytes.contains(newline) && !unread.contains { unsafe output.pointer[$0] == newline }
+        let isChanged = unsafe !bytes.elementsEqual(UnsafeBufferPointer(start: output.pointer, count: unread.count))
+        guard refusesUTF8, isChanged, hasLostLines || pieces.joined().contains(where: { !$0.isASCII }) else { return }
+        throw InputError(
+            at: name, found: "text that looks like UTF-8, but the model's data were in \(encoding)",
+            expected: "\(Setting.encoding) utf-8 or \(Setting.encoding) \(encoding)")
     }
 
     /// Appends bytes to the incomplete character that `input` may still have.

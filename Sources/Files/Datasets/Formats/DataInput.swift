@@ -89,8 +89,8 @@ public final class DataInput {
         let isArray = DataFormat.ofArray(head: head.head) != nil
         // A byte order mark of UTF-8 and the first line of a data frame from Python both state the encoding.
         let isUTF8 = head.head.starts(with: "\u{FEFF}".utf8) || head.head.starts(with: DeclaredColumns.mark)
-        if let encoding = encoding ?? earlier?.encoding, !isArray, !isUTF8 {
-            let text = try EncodingDecoder(head, encoding: encoding, name: file.name)
+        if let known = encoding ?? earlier?.encoding, !isArray, !isUTF8 {
+            let text = try EncodingDecoder(head, encoding: known, isRemembered: encoding == nil, name: file.name)
             head = try HeadDecoder(text, byteCount: Self.headBytes)
             isConverted = true
         }
