@@ -94,6 +94,8 @@ extension GradientServerAlgorithm where Self: ServerLoop {
         try sparse.pull()
         let server = RowServer(sparse)
         if let board = layout.board {
+            // A server hardly ever leaves the lock free, so a worker that still needed it for its first read would starve.
+            try communicator.barrier()
             try runLoop(sparse, DelegatedRowLock(server, board, longestRow: sparse.steps.longestRow))
         } else if worker.workers == 1 {
             try runLoop(sparse, SoleRowLock(server: server))
