@@ -70,8 +70,9 @@ extension ReportFigures {
             $0.workers == hogwild.workers ? $0.meanTauText : nil
         }
         return
-            "With \(hogwild.workers) workers, a gradient of hogwild on one shared model misses \(tau) updates on average (tau)."
-            + (asgd.map { " Under asgd, which has a lock, it misses \($0)." } ?? "")
+            "With \(hogwild.workers) workers, a gradient of hogwild on one shared model misses \(tau) finished updates on average (tau)."
+            + " Writes that are still under way do not count."
+            + (asgd.map { " Under asgd, whose lock allows none, it misses \($0)." } ?? "")
     }
 
     private func meanStaleness(_ lines: [StudiedLine]) -> Finding? {
