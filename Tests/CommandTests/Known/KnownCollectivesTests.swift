@@ -19,6 +19,23 @@ import Testing
         return CollectiveRow([round], of: CollectivePart(sweep: sweep, placement: nil), predictedSeconds: 16e-6)
     }
 
+    @Test func `a coarse clock times short exchanges in batches, and the figures are those of one exchange`() throws {
+        func measure(isCoarse: Bool) throws -> (batches: [Int], sentBytes: [Double]) {
+            var sweep = CollectiveSweep(
+                collective: .allReduce(.ring), workers: 3, clock: .native, computeSeconds: 0, straggler: .none,
+                sizes: [96, 96 << 10], warmups: 0, keptEvents: 0)
+            sweep.hasCoarseClock = isCoarse
+            sweep.iterations = [2, 2]
+            let rounds = try sweep.run(placement: .unpinned(workers: 3), isChecked: true).round
+            #expect(rounds.map(\.wrong) == [0, 0])
+            return (sweep.sizes.map(sweep.exchangesPerTiming), rounds.map(\.sentBytes))
+        }
+        let fine = try measure(isCoarse: false)
+        let coarse = try measure(isCoarse: true)
+        #expect(fine.batches == [1, 1] && coarse.batches == [37, 1])
+        #expect(fine.sentBytes == [384, 393_216] && coarse.sentBytes == fine.sentBytes)
+    }
+
     @Test func `the tables`() {
         func details(isModel: Bool) -> String {
             TextTable([row()], CollectiveRow.details([.allReduce(.ring)], isModel: isModel, namesWorkers: false))

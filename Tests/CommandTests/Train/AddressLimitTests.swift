@@ -14,6 +14,15 @@ struct AddressLimitTests {
         #expect(outcome.errors.contains("of address space") && outcome.errors.contains("ulimit -v"))
     }
 
+    @Test func `the allocator's arenas leave room for sixteen workers`() throws {
+        let workspace = try Workspace()
+        try workspace.write("data", sampleRows(2_048))
+        let outcome = try workspace.shell(
+            "unset GLIBC_TUNABLES MALLOC_ARENA_MAX; ulimit -v 819200; relaxed train data --algorithm asgd --workers 16 --quiet"
+        )
+        #expect(outcome.code == 0, "\(outcome.errors)")
+    }
+
     @Test(arguments: ["train data --workers 2", "bench collectives --workers 8 -b 16 -e 16 -n 1 --rounds 2"])
     func `threads start although the stack limit is as large as the address limit`(line: String) throws {
         let workspace = try Workspace()

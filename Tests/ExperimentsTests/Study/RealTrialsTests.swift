@@ -1,5 +1,6 @@
 import Measurement
 import Testing
+import Training
 
 @testable import Experiments
 
@@ -25,6 +26,18 @@ import Testing
         try trials.study()
         let found = try rows(trials, tau: 31)
         #expect(abs(found.ratio - 1) < 0.1 && !found.isReplayed)
+    }
+
+    /// A timing for a speed returns no delays here, so the replay can only have the delays of another kind of timing.
+    @Test func `speeds are timed apart from the delays that are replayed`() throws {
+        let trials = trials()
+        trials.failsOnThreads = true
+        try trials.study()
+        #expect(trials.timingsOfSpeed.keys.sorted() == [0, 1])
+        #expect(trials.record.tables.contains { $0.delays == [[10, 1]] })
+        #expect(StalenessRecording.exact.sparingSpeed == .sampled(every: 127))
+        #expect(StalenessRecording.sampled(every: 31).sparingSpeed == .sampled(every: 31))
+        #expect(StalenessRecording.off.sparingSpeed == .off)
     }
 
     @Test func `without their result, the replay stays and is marked`() throws {

@@ -64,6 +64,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     var failsOnThreads = false
     /// The kind of each call so far.
     private(set) var calls: [String] = []
+    /// The timings that asked for a speed alone, by line.
+    private(set) var timingsOfSpeed: [Int: Int] = [:]
     /// When each call other than trials has ended, such as `run 3`.
     private(set) var events: [(name: String, seconds: Double)] = []
     /// When each line first had its rows to the target in the record.
@@ -194,7 +196,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     ) {
         let pace = script[line.number].secondsPerRow
         try spend("timing", runs: 1, of: line.number, rows: min(rows, (seconds ?? .infinity) / pace))
-        return (1, pace, measuredDelays)
+        if forSpeed { timingsOfSpeed[line.number, default: 0] += 1 }
+        return (1, pace, forSpeed ? nil : measuredDelays)
     }
 
     func watchingDistance(during round: () -> Void) -> LineSpan? {
