@@ -1,5 +1,6 @@
 import Collectives
 import Messaging
+import Platform
 import Reporting
 import Testing
 
