@@ -1,7 +1,6 @@
-// Creates each worker's row sampler and gradient buffers. The coordinator's thread uses this code.
+// Divides the rows among the workers, and creates their gradient buffers. The coordinator's thread uses this code.
 
 internal import DataRows
-internal import Measurement
 internal import Platform
 
 extension RunPlan {
@@ -34,25 +33,6 @@ extension RunPlan {
     /// Whether a worker skips the rows at the end of a pass that do not fill a minibatch.
     var dropsLastRows: Bool { capabilities.host?.facts.dropsLast ?? false }
 
-    /// The row sampler of a worker. `rows` is the result of `partitions()`.
-    func sampler(_ rows: RowPartitions?, worker: Int) throws(InputError) -> RowSampler {
-        let partitions = partitionCount
-        // Asynchronous workers visit their rows as `sgd` does.
-        let beginsAnywhere = !options.algorithm.facts.evaluates.countsUpdates
-        if let own = try samplerOfOwnFile(worker: worker, beginsAnywhere: beginsAnywhere) { return own }
-        if let rows {
-            return try RowSampler(
-                options.order, of: rows, rank: worker, seed: options.seed, batchSize: options.batchSize,
-                beginsAnywhere: beginsAnywhere
-            ).following(self)
-        }
-        return try RowSampler(
-            options.order, rowCount: problem.rowCount, rank: worker % partitions, workers: partitions,
-            seed: options.seed, batchSize: options.batchSize, name: problem.summary.train.name,
-            beginsAnywhere: beginsAnywhere, rowsPerBlock: rowsPerBlock
-        ).following(self)
-    }
-
     /// The rows of a worker, if `--partition` does not assign them.
     func partition(ofWorker worker: Int) -> Partition {
         let partitions = partitionCount
@@ -68,7 +48,7 @@ extension RunPlan {
 
     /// The number of partitions of the rows, normally one per worker. Asynchronous workers share partitions if they
     /// outnumber the rows.
-    private var partitionCount: Int {
+    var partitionCount: Int {
         guard options.algorithm.facts.evaluates.countsUpdates else { return workers }
         let length = rowsPerBlock
         return max(1, min(workers, (problem.rowCount + length - 1) / length))

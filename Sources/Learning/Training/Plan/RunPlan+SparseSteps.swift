@@ -1,11 +1,8 @@
-// Decides whether ranks take sparse steps, and whether they sum lists of nonzeros.
+// Decides whether ranks take sparse steps.
 
-internal import Collectives
 internal import DataRows
-internal import Measurement
 internal import Messaging
 internal import Platform
-internal import SwitchModel
 
 extension RunPlan {
     /// The problem, if ranks can take sparse steps, and if listing the nonzeros of this many `minibatches` takes less
@@ -73,56 +70,4 @@ extension RunPlan {
 
     /// Whether the model is so large that a pass over it matters to a user.
     var hasLargeModel: Bool { problem.parameterCount >= 1 << 16 }
-
-    /// Like `reducer()`, but the result sums lists of nonzeros if that is faster. The algorithm must then take sparse
-    /// steps. With `steps`, the lists hold the changes of that many local steps. Otherwise they hold gradients.
-    func reducerOfSparseSteps(changesOf steps: Int? = nil) throws(InputError) -> any Reducer {
-        let dense = try reducer()
-        let isModel = options.clock.kind.isModel
-        let mayList = !options.exchange.sendsZeros && (!timesNonzeros || dense.isExact)
-        guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
-            return dense
-        }
-        let plain = try plainSum()
-        let hasOwners =
-            steps == nil && hasLockedWindows && workers >= OwnedSum.fewestWorkers
-            && plain.name == AllReduceAlgorithm.direct.rawValue
-        // An owner handles its own list and about as many entries of others.
-        guard let rows = listedRows(listing: hasOwners ? 2 : workers.multiplied(by: steps ?? 1)) else { return dense }
-        let lists = ListSum(
-            rows, by: plain, pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
-        return hasOwners ? try OwnedSum(rows, like: lists) : lists
-    }
-}
-
-extension RankPlan {
-    /// Says that the run's codec sends `factor` times as many bytes as lists of nonzeros, and how to send those.
-    func remarkOnLists(shorterBy factor: Double) -> FigureText {
-        """
-        the codec sends about \(.number(factor, digits: 2)) times as many bytes as plain lists of nonzeros, which \
-        gradient-aggregation sends without a codec
-        """
-    }
-
-    /// The setting that causes the passes, or makes them rarer.
-    var remedyForPasses: String {
-        let options = run.options
-        if options.exchange.sendsZeros { return "\(Setting.denseMessages) causes the passes" }
-        if let obstacle { return run.noteOnDenseSteps(causedBy: obstacle) }
-        let hasPeriod = listedRows != nil && options.algorithm.facts.hasSetting("period")
-        return hasPeriod
-            ? "\(options.algorithm.facts.name):period=\(max(32, exchange.period.multiplied(by: 4))) makes fewer passes"
-            : "a larger \(Setting.batchSize) makes fewer passes"
-    }
-
-    /// The option without which this algorithm could take sparse steps.
-    private var obstacle: Setting? {
-        let rule = run.options.stepRule
-        guard store != nil || algorithm is any StepsSparsely else { return nil }
-        if let obstacle = run.obstacleToSparseSteps { return obstacle }
-        guard listedRows == nil, store != nil || federation != nil else { return nil }
-        if run.capabilities.listedRows?.listShape.penalty ?? 0 > 0 { return .l2 }
-        if rule.weightDecay != 0 { return .weightDecay }
-        return rule.clipNorm != nil && federation == nil ? .clipGradient : nil
-    }
 }

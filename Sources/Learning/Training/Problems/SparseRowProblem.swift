@@ -5,19 +5,6 @@ internal import Kernels
 internal import Losses
 internal import Platform
 
-/// A range of adjacent parameters that a row's gradient changes together.
-struct ParameterRun: BitwiseCopyable {
-    var first: Int
-    var count: Int
-
-    /// Prefetches the run in a vector with `floatsEach` floats for each parameter.
-    @inline(__always) func prefetch(in vector: UnsafeRawPointer, floatsEach: Int = 1) {
-        let start = unsafe vector + 4 &* floatsEach &* first
-        guard count > 1 else { return unsafe prefetchForReading(start) }
-        unsafe prefetchWeights(start, of: 0, classes: floatsEach &* count)
-    }
-}
-
 /// A problem in which the gradient of a row is 0 except at a few coordinates.
 protocol SparseRowProblem: InPlaceProblem, AnyObject {
     /// The maximum number of `ParameterRun`s in a row, and the maximum number of parameters.

@@ -4,22 +4,8 @@
 internal import DataRows
 package import Losses
 public import Measurement
-internal import Messaging
 public import Platform
 public import SwitchModel
-
-/// The progress of a run, for display.
-public struct TrainingProgress: Sendable {
-    public let epoch: Double
-    public let epochs: Int
-    public let updates: UInt64
-    /// Seconds of training so far, without evaluations.
-    public let seconds: Double
-    /// The loss at the last evaluation.
-    public let loss: Double
-    /// The evaluation that was just made; nil between evaluations.
-    public let point: TrainingPoint?
-}
 
 /// The result of a run.
 public struct TrainingResult: Sendable {
@@ -300,16 +286,5 @@ public final class TrainingRun {
         return TrainingResult(
             record: record, parameters: result.parameters, updateLog: result.updateLog, order: result.order,
             computeTrace: result.computeTrace, timeline: result.timeline)
-    }
-}
-
-extension SparseDataset {
-    var recordSummary: RunRecord.Data {
-        RunRecord.Data(name: name, rows: rowCount, features: featureCount, nonzeros: nonzeroCount)
-    }
-
-    /// The mean of norm(x)^2 over the rows, plus 1 for an intercept.
-    func meanRowNormSquared(intercept: Bool) -> Double {
-        meanRowNormSquared + (intercept ? 1 : 0)
     }
 }

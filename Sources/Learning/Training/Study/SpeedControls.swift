@@ -4,23 +4,6 @@ internal import Losses
 internal import Measurement
 internal import Platform
 
-/// An algorithm whose workers race on one shared model, and that supports `RunAttachments.controlModels`.
-protocol SharingOneModel {
-    /// Alternative algorithms that share less memory, the most promising first.
-    func remedies(for run: RunPlan) -> [SharingRemedy]
-    /// See `TrainingOptions.algorithmWithCopies`.
-    func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm?
-    /// Whether its settings give the workers private copies after all.
-    var asksForCopies: Bool { get }
-}
-
-/// An algorithm that differs from the studied one only in what its workers share.
-struct SharingRemedy {
-    let algorithm: Algorithm
-    /// What the workers no longer share, as a phrase; nil if each has a whole model.
-    let unshared: String?
-}
-
 /// The control runs of one finished run. Each comparison is repeated, and its two sides take turns, so that a change in
 /// the machine's speed affects both.
 struct SpeedControls {

@@ -136,4 +136,9 @@ extension RunPlan {
 
     /// Whether workers in shared memory can train on replicas, whose merges are damped for plain SGD.
     var allowsReplicas: Bool { InPlaceRule(self) == nil }
+
+    /// Whether workers that update a model in place need logs: for a timeline, or to be slowed down.
+    var logsInPlace: Bool {
+        needsLogs && options.algorithm.type is any LoggedAlgorithm.Type
+    }
 }

@@ -2,22 +2,6 @@
 
 internal import Platform
 
-/// How many copies of the model hogwild uses.
-enum HogwildLayout: String, CaseIterable, Sendable {
-    /// The fastest layout, by a trial or an estimate.
-    case auto
-    /// One model, which all workers update.
-    case shared
-    /// A copy of the frequent features for each worker. All workers share the other features.
-    case frequent
-    /// One replica per worker.
-    case perCore = "per-core"
-    /// One replica for the workers whose cores share a last-level cache.
-    case perCache = "per-cache"
-    /// One replica for the workers whose memory is on the same node.
-    case perNode = "per-node"
-}
-
 /// The copies of a model, and the tree along which they are merged. Replicas merge into a copy for their last-level
 /// cache, these merge into a copy for their NUMA node, and these merge into the model. A level is skipped if its copy
 /// would have only one child, or would cover all replicas.

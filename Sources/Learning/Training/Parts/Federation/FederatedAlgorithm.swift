@@ -12,10 +12,3 @@ public protocol FederatedAlgorithm: MessageAlgorithm {
     /// The clients and their server, such as `Rounds.federation`.
     var federation: Federation { get }
 }
-
-/// An algorithm whose server may drive the run in rounds, but without a `Federation`. Its clients then have their own x
-/// and gradient.
-protocol RoundLeader: MessageAlgorithm {
-    /// The number of minibatches that all clients together compute in a round; nil if no server leads the run.
-    var minibatchesPerRound: Int? { get }
-}

@@ -3,7 +3,7 @@
 public import Collectives
 internal import Compression
 internal import Messaging
-public import Platform
+internal import Platform
 internal import SwitchModel
 
 extension RunPlan {
@@ -49,23 +49,10 @@ extension RunPlan {
         }
     }
 
-    /// Whether messages may leave out the zeros of sparse gradients.
-    var omitsZeros: Bool {
-        options.algorithm.facts.options.contains(.denseMessages) && problem.hasSparseGradients
-            && !options.exchange.sendsZeros
-    }
-
     /// The mean or robust rule for a round in which `clients` clients each send a vector.
     func clientMean(of clients: Int) throws(InputError) -> any ClientMean {
         if options.exchange.robustSetting != nil { return try InspectedMean(for: self, clients: clients) }
         return try WeightedMean(count: problem.parameterCount)
-    }
-
-    /// The given settings that select a reducer other than the plain sum.
-    var reducerSettings: [Setting] {
-        let exchange = options.exchange
-        return [exchange.codec.map { _ in .codec }, exchange.layerwise?.setting, exchange.robustSetting]
-            .compactMap(\.self).filter(options.algorithm.facts.canUse)
     }
 
     /// The reducer for averaging models after local steps. It ignores the codec unless the algorithm declares what it
@@ -84,34 +71,11 @@ extension RunPlan {
         return PlainSum(.flat(try allReduce()), for: self)
     }
 
-    /// The groups of `hierarchical`; nil for other collectives. Unless its settings or a network file give them, they
-    /// follow the workers' cores.
-    private func hierarchy() throws(InputError) -> Hierarchy? {
-        let text = options.exchange.collective ?? ""
-        let links = options.clock.kind.cost?.links
-        let place = "\(Setting.collective)"
-        guard text == Hierarchy.name, links?.groups.isEmpty ?? true else {
-            return try Hierarchy(parsing: text, workers: workers, links: links, at: place)
-        }
-        let places = options.attached.places ?? Placement.unpinned(workers: workers).workers
-        return try Hierarchy(following: places, at: place)
-    }
-
     /// The compressed mean for an algorithm whose codec is optional. A biased codec gets error feedback, unless the
     /// algorithm compresses whole models, whose errors do not accumulate.
     private func chosen(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
         let isBiased = try codec.needsFeedback(count: problem.parameterCount)
         return try compressedMean(codec, hasFeedback: isBiased && options.algorithm.facts.averaged != nil)
-    }
-
-    /// The codec in the options. Default: the codec named `standard`.
-    func codec(default standard: String) throws(InputError) -> CodecConfiguration {
-        if let codec = options.exchange.codec { codec } else { try CodecConfiguration(parsing: standard) }
-    }
-
-    /// `codec`, configured with the shapes of the model's tensors; nil if it does not use shapes.
-    func layered(_ codec: CodecConfiguration) throws(InputError) -> CodecConfiguration? {
-        try codec.layered(problem.parameterShapes)
     }
 
     /// Creates a mean that compresses vectors with `codec`, and uses the collective that the options name.
@@ -142,45 +106,30 @@ extension RunPlan {
             codec, by: routes.first { $0.name == name } ?? standard, hasFeedback: hasFeedback, for: self)
     }
 
-    /// The value of `--collective`, if it is given. Throws unless it is one of `names`.
-    private func collectiveName(among names: [String], or: String = "") throws(InputError) -> String? {
-        guard let name = options.exchange.collective, !names.contains(name) else { return options.exchange.collective }
-        if let sum = AllReduceAlgorithm(rawValue: name).map({ ExchangeRoute.summed($0).name }), names.contains(sum) {
-            throw InputError(at: .collective, found: "\(name) for \(options.algorithm.name)", expected: sum + or)
-        }
-        let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names)
-        throw InputError(
-            at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
-    }
-
-    /// The choice that `--collective` names. Default: `standard`. Throws if it names anything else.
-    public func collective(
-        of choices: [AllReduceAlgorithm], default standard: AllReduceAlgorithm
-    ) throws(InputError) -> AllReduceAlgorithm {
-        try collectiveName(among: choices.map(\.rawValue)).flatMap(AllReduceAlgorithm.init) ?? standard
-    }
-
-    /// The AllReduce algorithm that `--collective` names.
-    ///
-    /// Default: `direct` in shared memory, the fastest one on a modelled clock, and the ring across processes. Throws if
-    /// the name is unknown, or if `direct` is requested on a modelled clock.
-    public func allReduce() throws(InputError) -> AllReduceAlgorithm {
-        if let cost = networkOfChoice, case .flat(let fastest) = fastestSum(over: cost, isFlat: true) { return fastest }
-        let isModel = options.clock.kind.isModel
-        let sharesMemory = !isModel && options.clock.processes == nil
-        let found = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
-        if found == .direct && isModel {
-            throw InputError(
-                at: .collective, found: "direct, which sends no messages, on a modelled clock",
-                expected: "another collective, such as ring-allreduce")
-        }
-        return found
-    }
-
     /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
     public func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
         // A run never chooses a collective with a dedicated server.
         let isChosen = networkOfChoice != nil && collective.ranks(workers: workers) == workers
         return PlainSum(.flat(collective), isChosen: isChosen, for: self).exchange
+    }
+
+    /// Like `reducer()`, but the result sums lists of nonzeros if that is faster. The algorithm must then take sparse
+    /// steps. With `steps`, the lists hold the changes of that many local steps. Otherwise they hold gradients.
+    func reducerOfSparseSteps(changesOf steps: Int? = nil) throws(InputError) -> any Reducer {
+        let dense = try reducer()
+        let isModel = options.clock.kind.isModel
+        let mayList = !options.exchange.sendsZeros && (!timesNonzeros || dense.isExact)
+        guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
+            return dense
+        }
+        let plain = try plainSum()
+        let hasOwners =
+            steps == nil && hasLockedWindows && workers >= OwnedSum.fewestWorkers
+            && plain.name == AllReduceAlgorithm.direct.rawValue
+        // An owner handles its own list and about as many entries of others.
+        guard let rows = listedRows(listing: hasOwners ? 2 : workers.multiplied(by: steps ?? 1)) else { return dense }
+        let lists = ListSum(
+            rows, by: plain, pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
+        return hasOwners ? try OwnedSum(rows, like: lists) : lists
     }
 }

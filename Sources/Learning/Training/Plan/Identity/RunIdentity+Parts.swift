@@ -30,19 +30,6 @@ extension RunIdentity {
     mutating func addFile(checksum: String?) {
         if let checksum { self[Self.files] = self[Self.files].map { $0 + "," + checksum } ?? checksum }
     }
-
-    /// A stored identity as this version would write it. `RecordMigration` needs that.
-    package var inTodaysNotation: RunIdentity {
-        var new = self
-        // Only the built-in algorithms are known here.
-        if let algorithm = self[.algorithm].flatMap({ try? Algorithm(parsing: $0) }) {
-            new[.algorithm] = algorithm.identity(among: OptimizerKind.builtIn).description
-        }
-        new[.codec] = self[.codec].map {
-            SettingTree(parsing: $0, CodecConfiguration.syntax).identityOfCodec.description
-        }
-        return new
-    }
 }
 
 extension Algorithm {

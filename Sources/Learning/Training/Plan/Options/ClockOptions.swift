@@ -93,35 +93,6 @@ public struct ClockOptions: Sendable {
             throw InputError(at: setting, found: "\(seconds)", expected: "seconds, 0 to 1e9")
         }
     }
-
-    private static let longestWaitSeconds = 3_600.0
-
-    /// Throws if an iteration of N workers would take more than an hour on the wall clock, on average. Such a setting
-    /// is surely a mistake.
-    ///
-    /// For variable-length messages, the estimate counts only the latency. It ignores exchanges that have no
-    /// communication pattern. Workers compute in parallel. If there are fewer `ranks` than workers, each rank computes
-    /// for several workers in turn.
-    func checkWait(_ shape: ExchangeShape, workers: Int, ranks: Int) throws(InputError) {
-        guard case .wall(let network) = kind else { return }
-        let cost = network.slowest
-        let turns = Double((workers + min(ranks, workers) - 1) / min(ranks, workers))
-        let compute = (straggler.isTrace ? 1 : computeSeconds ?? 0) * straggler.meanFactor * turns
-        let megabytes = shape.varies ? 0 : Double(shape.bytes) / 1e6
-        let exchange =
-            workers == 1
-            ? 0
-            : (shape.pattern?.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds ?? 0)
-                / Double(shape.period)
-        let networkPlace = network.links?.name ?? "\(cost.latencySeconds > 0 ? Setting.latency : Setting.bandwidth)"
-        let computePlace = straggler.meanFactor > 1 || straggler.isTrace ? "\(Setting.straggler)" : "\(Setting.compute)"
-        let (place, seconds, what) =
-            exchange > compute ? (networkPlace, exchange, "messages") : (computePlace, compute, "computation")
-        guard seconds > Self.longestWaitSeconds else { return }
-        throw InputError(
-            at: place, found: "\(seconds) seconds of \(what) per iteration on the wall clock, for \(workers) workers",
-            expected: "at most an hour in all, or \(Setting.clock) virtual")
-    }
 }
 
 extension FabricClock {

@@ -191,3 +191,13 @@ public struct RecordedOrder: Sendable, Equatable {
     /// The number of gradients per update.
     var group: Int { facts.first { $0.key == Self.groupKey }.flatMap { Int($0.value) } ?? 1 }
 }
+
+extension RecordedOrder {
+    static let rowsPerBlockKey = "rowsPerBlock"
+
+    /// Whether the recorded run divided its rows in whole blocks. Released versions did that however few rows there
+    /// were, and a replay must give each worker the same rows.
+    var keepsWholeBlocks: Bool { value(Self.rowsPerBlockKey) == nil }
+
+    func value(_ key: String) -> String? { facts.first { $0.key == key }?.value }
+}

@@ -242,10 +242,3 @@ extension NetworkStep: TableStep {
         return unsafe OuterProduct(row, of: rows, times: factors, width: part.width, weightPrefetch)
     }
 }
-
-/// The nonzeros of a row, or some of them.
-@unsafe struct SparseRow {
-    let indices: UnsafePointer<UInt32>
-    let values: UnsafePointer<Float>
-    let count: Int
-}

@@ -121,11 +121,6 @@ internal import SwitchModel
         return unsafe .inStorageOrder(nonzeros: nonzeros, distance: max(64, 2 * nonzeros / max(1, rows.rowCount)))
     }
 
-    /// The step size per row of this worker's next update.
-    func stepSizePerRow(_ stepSize: EpochStepSize) -> Double {
-        Double(stepSize.value(updates &* UInt64(workers))) / Double(fullBatch)
-    }
-
     /// The share by which an L2 penalty shrinks dense weights now; nil for none. `decay` is the step size times the
     /// penalty. A tiny shrinkage would be lost to rounding, so it is accumulated until a float can represent it to within
     /// 1 percent.

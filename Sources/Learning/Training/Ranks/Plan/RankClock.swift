@@ -2,6 +2,7 @@
 
 internal import Messaging
 internal import Platform
+internal import SwitchModel
 
 /// The properties of a run's clock that its ranks need.
 struct RankClock: Sendable {
@@ -51,24 +52,33 @@ struct ComputeTime: Sendable {
     var wasMeasured = false
 }
 
-extension TrainingOptions {
-    /// Whether evaluations would disturb asynchronous clients, by making all of them wait for the slowest.
-    var pausesDelayClients: Bool {
-        algorithm.type is any FederatedAlgorithm.Type && algorithm.facts.evaluates.countsUpdates
-            && !clock.kind.isVirtual && evaluationsPerEpoch > 0
+extension ClockOptions {
+    /// Throws if an iteration of N workers would take more than an hour on the wall clock, on average. Such a setting
+    /// is surely a mistake.
+    ///
+    /// For variable-length messages, the estimate counts only the latency. It ignores exchanges that have no
+    /// communication pattern. Workers compute in parallel. If there are fewer `ranks` than workers, each rank computes
+    /// for several workers in turn.
+    func checkWait(_ shape: ExchangeShape, workers: Int, ranks: Int) throws(InputError) {
+        guard case .wall(let network) = kind else { return }
+        let cost = network.slowest
+        let turns = Double((workers + min(ranks, workers) - 1) / min(ranks, workers))
+        let compute = (straggler.isTrace ? 1 : computeSeconds ?? 0) * straggler.meanFactor * turns
+        let megabytes = shape.varies ? 0 : Double(shape.bytes) / 1e6
+        let exchange =
+            workers == 1
+            ? 0
+            : (shape.pattern?.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds ?? 0)
+                / Double(shape.period)
+        let networkPlace = network.links?.name ?? "\(cost.latencySeconds > 0 ? Setting.latency : Setting.bandwidth)"
+        let computePlace = straggler.meanFactor > 1 || straggler.isTrace ? "\(Setting.straggler)" : "\(Setting.compute)"
+        let (place, seconds, what) =
+            exchange > compute ? (networkPlace, exchange, "messages") : (computePlace, compute, "computation")
+        guard seconds > Self.longestWaitSeconds else { return }
+        throw InputError(
+            at: place, found: "\(seconds) seconds of \(what) per iteration on the wall clock, for \(workers) workers",
+            expected: "at most an hour in all, or \(Setting.clock) virtual")
     }
-}
 
-extension RunPlan {
-    /// Whether windows are vectors behind locks in shared memory. Otherwise each server is a rank of its own.
-    var hasLockedWindows: Bool { !options.clock.sendsMessages }
-
-    /// Whether mailboxes hold copies of the messages in flight.
-    var hasMailboxes: Bool { !options.clock.kind.isVirtual }
-
-    /// Whether only one rank runs at a time.
-    var ranksTakeTurns: Bool { options.clock.kind.isVirtual }
-
-    /// Whether messages wait for the ports of the switch model.
-    var hasPorts: Bool { options.clock.kind.isModel }
+    private static let longestWaitSeconds = 3_600.0
 }

@@ -3,7 +3,6 @@
 internal import Measurement
 internal import Messaging
 internal import Platform
-internal import SwitchModel
 
 /// The plan of a run whose workers exchange messages: its algorithm, ranks, steps, clock and recording.
 final class RankPlan: Sendable {
@@ -124,15 +123,6 @@ final class RankPlan: Sendable {
         clock.computeSeconds = computeSeconds
         try clock.checkWait(exchange, workers: run.workers, ranks: rankCount)
     }
-
-    /// Makes the runner and its buffers without touching them.
-    func layOut(threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) -> RankRunner {
-        let local = try MemoryBudget(plan: self).count(evaluators: evaluators.count) { () throws(InputError) in
-            try LocalRanks(self, threads: threads, evaluators: evaluators, stop: stop)
-        }
-        guard let processes else { return try RankRunner(local) }
-        return try RankRunner(ProcessRanks(local, in: processes))
-    }
 }
 
 extension RunPlan {
@@ -141,5 +131,26 @@ extension RunPlan {
         guard let radius = options.startSpread, options.algorithm.facts.canUse(.start) else { return nil }
         guard workers > 1 else { throw InputError(at: "\(Setting.start) spread", "needs at least 2 workers") }
         return StartSpread(radius: radius, seed: options.seed)
+    }
+
+    /// Throws if the ranks of `algorithm` do not fit into the processes, or cannot train on a file for each process.
+    func check(_ algorithm: any MessageAlgorithm, in layout: RankLayout) throws(InputError) {
+        let count = algorithm.ranks(workers: workers)
+        let name = options.algorithm.name
+        if count > layout.capacity {
+            let needed = layout.process(of: count - 1) + 1
+            throw InputError(
+                at: name,
+                "needs \(count) ranks for \(workers) worker\(workers == 1 ? "" : "s"), but the processes have only "
+                    + "\(layout.capacity); start \(needed) processes"
+                    + (count > workers ? ", because a server is a rank, too" : ""))
+        }
+        guard options.attached.files != nil else { return }
+        let readsOthers = (0..<count).contains { rank in
+            algorithm.partitions(rank: rank, of: count, workers: workers).contains { $0 != rank }
+        }
+        if readsOthers || options.algorithm.facts.needsAllRows {
+            throw InputError(at: name, "needs all rows in every process, so the name of the data cannot have %d")
+        }
     }
 }

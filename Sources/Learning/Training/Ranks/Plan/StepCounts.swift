@@ -1,6 +1,5 @@
 // Counts the steps of a run of ranks, and divides them into segments.
 
-internal import DataRows
 internal import Platform
 
 /// The number and size of a run's steps, and the segments between its evaluations.
@@ -98,32 +97,9 @@ extension RunPlan {
             perEvaluation: options.stepsPerEvaluation.map { max(1, Double($0) * perMinibatch) })
     }
 
-    /// The number of epochs in the run. If its length is given in rounds or steps, a partial epoch counts as one.
-    func epochsOfRounds() throws(InputError) -> Int {
-        if let steps = options.steps, options.algorithm.facts.ownSettings.contains(.steps) {
-            return epochs(inPlaceFor: steps)
-        }
-        guard options.steps != nil || options.rounds != nil && options.algorithm.facts.takesRounds,
-            case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made)
-        else { return options.epochs }
-        let steps = steps(of: algorithm)
-        let epochs = Double(steps.total) * steps.rows / rowsPerEpoch(of: algorithm)
-        return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
-    }
-
-    /// The epochs in which even the worker with the fewest rows makes its `steps`.
-    private func epochs(inPlaceFor steps: Int) -> Int {
-        let blockLength = options.order.rowsPerBlock(dividing: rowCount, among: workers)
-        let rows = (0..<workers).map {
-            Partition(rowCount: rowCount, blockLength: blockLength, rank: $0, workers: workers).rowCount
-        }
-        let perEpoch = (Double(max(1, rows.min() ?? 1)) / Double(max(1, options.rowsPerUpdate))).rounded(.up)
-        return max(1, Int((Double(steps) / perEpoch).rounded(.up)))
-    }
-
     /// The number of rows that an epoch visits. This ignores the incomplete minibatches that federated clients drop,
     /// because they drop them per round and not per epoch.
-    private func rowsPerEpoch(of algorithm: any MessageAlgorithm) -> Double {
+    func rowsPerEpoch(of algorithm: any MessageAlgorithm) -> Double {
         guard dropsLastRows, !(algorithm is any FederatedAlgorithm) else { return Double(rowCount) }
         let rowsOfAll = workers.multiplied(by: options.batchSize)
         return Double(rowCount < rowsOfAll ? rowCount : rowCount - rowCount % rowsOfAll)

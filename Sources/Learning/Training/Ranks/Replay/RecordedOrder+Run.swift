@@ -2,8 +2,6 @@
 // data and options. The coordinator's thread uses this code.
 
 internal import DataRows
-internal import Losses
-internal import Messaging
 package import Platform
 
 extension RecordedOrder {
@@ -118,14 +116,6 @@ extension RecordedOrder {
 
     /// Whether a pilot found the recorded run's step size. A saved model remembers such a step size.
     package var hasPilotedStep: Bool { value(Self.pilotKey) != nil }
-
-    private static let rowsPerBlockKey = "rowsPerBlock"
-
-    /// Whether the recorded run divided its rows in whole blocks. Released versions did that however few rows there
-    /// were, and a replay must give each worker the same rows.
-    var keepsWholeBlocks: Bool { value(Self.rowsPerBlockKey) == nil }
-
-    private func value(_ key: String) -> String? { facts.first { $0.key == key }?.value }
 
     /// The facts that may differ in a replay. Evaluations do not change the updates, and the checksum of the data
     /// shows their scales. The step size has a fact of its own.

@@ -32,14 +32,6 @@ extension RunPlan {
         return .byMessages(sender)
     }
 
-    /// Whether the run's options force an algorithm that works on single rows to exchange messages instead of sharing
-    /// memory.
-    var rulesOutSingleRowsInPlace: Bool {
-        options.batchSize > 1 || options.partitioning != nil || options.exchange.collective != nil
-            || options.clock.sendsMessages || !options.stepRule.isPlain || !reducerSettings.isEmpty
-            || options.settingInSteps != nil
-    }
-
     /// The number of threads that the ranks need. Nil if workers update in place, for replays and under the virtual
     /// clock.
     func rankThreads() throws(InputError) -> Int? {

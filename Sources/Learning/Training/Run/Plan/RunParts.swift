@@ -136,3 +136,14 @@ struct RunParts {
         return (runner, MemoryEstimate(max(0, bytes)).peakBytes)
     }
 }
+
+extension RankPlan {
+    /// Makes the runner and its buffers without touching them.
+    func layOut(threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) -> RankRunner {
+        let local = try MemoryBudget(plan: self).count(evaluators: evaluators.count) { () throws(InputError) in
+            try LocalRanks(self, threads: threads, evaluators: evaluators, stop: stop)
+        }
+        guard let processes else { return try RankRunner(local) }
+        return try RankRunner(ProcessRanks(local, in: processes))
+    }
+}

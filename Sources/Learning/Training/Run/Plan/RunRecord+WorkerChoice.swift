@@ -67,12 +67,6 @@ extension RunRecord {
     }
 }
 
-/// A layout that was chosen together with the number of workers. `layout=auto` uses it instead of making an estimate.
-struct ChosenLayout: Equatable {
-    let layout: HogwildLayout
-    let wasTimed: Bool
-}
-
 extension TrainingOptions {
     /// Makes `hogwild` take the layout of `choice`, if that has one.
     package mutating func use(_ choice: RunRecord.WorkerChoice) {

@@ -3,9 +3,6 @@
 internal import Messaging
 package import Platform
 
-/// An algorithm whose single worker makes the steps of plain SGD, because it only averages with itself.
-protocol PlainWhenAlone: MessageAlgorithm {}
-
 extension RunParts {
     private var algorithm: any TrainingAlgorithm {
         switch workers {
@@ -90,12 +87,6 @@ extension RunParts {
 }
 
 extension RunPlan {
-    /// Whether the workers have threads of their own. In virtual time, one thread runs them all.
-    var hasThreads: Bool { !options.clock.kind.isVirtual }
-
-    /// Whether the times of the run are measured, and not modelled.
-    var hasRealTimes: Bool { !options.clock.kind.isModel }
-
     /// Makes the twin of a run that has one, and returns it with the bytes that it reserves. `team` has the run's
     /// workers, if they share memory. A host program is told that a new run begins.
     func makeTwin(team: WorkerTeam, stop: StopRequest) throws(InputError) -> (twin: any Twin, bytes: Int) {

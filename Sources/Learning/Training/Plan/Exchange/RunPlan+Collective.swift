@@ -1,0 +1,80 @@
+// Reads the collective and the codec from a run's options. The coordinator's thread uses this code.
+
+public import Collectives
+internal import Compression
+internal import Messaging
+public import Platform
+internal import SwitchModel
+
+extension RunPlan {
+    /// Whether messages may leave out the zeros of sparse gradients.
+    var omitsZeros: Bool {
+        options.algorithm.facts.options.contains(.denseMessages) && problem.hasSparseGradients
+            && !options.exchange.sendsZeros
+    }
+
+    /// The given settings that select a reducer other than the plain sum.
+    var reducerSettings: [Setting] {
+        let exchange = options.exchange
+        return [exchange.codec.map { _ in .codec }, exchange.layerwise?.setting, exchange.robustSetting]
+            .compactMap(\.self).filter(options.algorithm.facts.canUse)
+    }
+
+    /// The codec in the options. Default: the codec named `standard`.
+    func codec(default standard: String) throws(InputError) -> CodecConfiguration {
+        if let codec = options.exchange.codec { codec } else { try CodecConfiguration(parsing: standard) }
+    }
+
+    /// `codec`, configured with the shapes of the model's tensors; nil if it does not use shapes.
+    func layered(_ codec: CodecConfiguration) throws(InputError) -> CodecConfiguration? {
+        try codec.layered(problem.parameterShapes)
+    }
+
+    /// The groups of `hierarchical`; nil for other collectives. Unless its settings or a network file give them, they
+    /// follow the workers' cores.
+    func hierarchy() throws(InputError) -> Hierarchy? {
+        let text = options.exchange.collective ?? ""
+        let links = options.clock.kind.cost?.links
+        let place = "\(Setting.collective)"
+        guard text == Hierarchy.name, links?.groups.isEmpty ?? true else {
+            return try Hierarchy(parsing: text, workers: workers, links: links, at: place)
+        }
+        let places = options.attached.places ?? Placement.unpinned(workers: workers).workers
+        return try Hierarchy(following: places, at: place)
+    }
+
+    /// The value of `--collective`, if it is given. Throws unless it is one of `names`.
+    func collectiveName(among names: [String], or: String = "") throws(InputError) -> String? {
+        guard let name = options.exchange.collective, !names.contains(name) else { return options.exchange.collective }
+        if let sum = AllReduceAlgorithm(rawValue: name).map({ ExchangeRoute.summed($0).name }), names.contains(sum) {
+            throw InputError(at: .collective, found: "\(name) for \(options.algorithm.name)", expected: sum + or)
+        }
+        let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names)
+        throw InputError(
+            at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
+    }
+
+    /// The choice that `--collective` names. Default: `standard`. Throws if it names anything else.
+    public func collective(
+        of choices: [AllReduceAlgorithm], default standard: AllReduceAlgorithm
+    ) throws(InputError) -> AllReduceAlgorithm {
+        try collectiveName(among: choices.map(\.rawValue)).flatMap(AllReduceAlgorithm.init) ?? standard
+    }
+
+    /// The AllReduce algorithm that `--collective` names.
+    ///
+    /// Default: `direct` in shared memory, the fastest one on a modelled clock, and the ring across processes. Throws if
+    /// the name is unknown, or if `direct` is requested on a modelled clock.
+    public func allReduce() throws(InputError) -> AllReduceAlgorithm {
+        if let cost = networkOfChoice, case .flat(let fastest) = fastestSum(over: cost, isFlat: true) { return fastest }
+        let isModel = options.clock.kind.isModel
+        let sharesMemory = !isModel && options.clock.processes == nil
+        let found = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
+        if found == .direct && isModel {
+            throw InputError(
+                at: .collective, found: "direct, which sends no messages, on a modelled clock",
+                expected: "another collective, such as ring-allreduce")
+        }
+        return found
+    }
+}

@@ -1,0 +1,111 @@
+// Completes and checks the options of a run, and refuses what its execution mode cannot do.
+
+internal import DataRows
+internal import Messaging
+internal import Platform
+
+extension RunPlan {
+    /// Throws if an option is out of range. Options that the algorithm does not support are ignored.
+    static func checked(
+        _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
+    ) throws(InputError) -> RunPlan {
+        try options.check()
+        try TrainingRun.check(penalty: problem.summary.l2)
+        try problem.capabilities.checkLabels?()
+        guard workers >= 1 else {
+            throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
+        }
+        var options = options
+        options.epochs = try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
+        RunDefaults.complete(&options, for: problem)
+        var problem = problem
+        if let share = options.stepRule.denseShare {
+            guard let vary = problem.capabilities.withDenseShare else {
+                throw InputError(
+                    at: .denseShare, "needs \(Setting.hidden) and rows that stay sparse, as with \(Setting.sparse)")
+            }
+            problem = vary(share)
+        }
+        return try RunPlan(
+            problem: problem, workers: options.algorithm.facts.isSerial ? 1 : workers, options: options
+        ).varyingOrder()
+    }
+
+    /// Throws if `--compute-trace` is given, but the steps are too short to be timed individually.
+    func refuseComputeTrace(inSharedMemory: Bool) throws(InputError) {
+        let isLinear = capabilities.linear != nil
+        guard options.keepsComputeTrace, inSharedMemory || isLinear && options.algorithm.facts.evaluates == .window
+        else { return }
+        throw InputError(
+            at: .computeTrace,
+            found: "\(options.algorithm.name) on " + (inSharedMemory ? "a model in shared memory" : "sparse rows"),
+            expected: (isLinear ? "dense rows, or " : "") + Algorithm.namesThatTimeAnyRows.joined(separator: ", "))
+    }
+
+    /// Throws if an option is given in steps. Call this for runs in shared memory, whose workers count rows instead.
+    func refuseSettingsInSteps(for algorithm: any TrainingAlgorithm) throws(InputError) {
+        var options = options
+        if options.algorithm.facts.ownSettings.contains(.steps) { options.steps = nil }
+        guard let setting = options.settingInSteps else { return }
+        let fallsLinearly = options.stepSize.annealing == .linear() && options.stepSize.power == .constant
+        if setting == .stepSize, fallsLinearly, (algorithm as? any SharedAlgorithm)?.annealsLinearly == true { return }
+        let value = setting == .stepSize ? "\(options.stepSize) with " : ""
+        throw InputError(
+            at: setting, found: "\(value)\(options.algorithm.name), which counts only epochs",
+            expected: "an algorithm that has \(Setting.clock), such as minibatch-sgd or asgd")
+    }
+
+    /// Throws if the order of the updates is to be recorded or replayed, but the algorithm has no single order.
+    func checkOrder(of algorithm: any MessageAlgorithm) throws(InputError) {
+        guard options.recordsOrder || options.replay != nil else { return }
+        // With several windows, each has its own order, and a worker may read one window before an update and another
+        // one after it.
+        if (algorithm as? any GradientServerAlgorithm)?.layout.windowCount == 1 { return }
+        throw InputError(
+            at: options.replay == nil ? .recordOrder : .replay, found: "\(Setting.algorithm) \(options.algorithm)",
+            expected: "an algorithm with one server whose updates are atomic")
+    }
+
+    /// Throws if real threads cannot follow the straggler model, or if the algorithm does not support the requested
+    /// padding, stragglers or timeline.
+    func checkThreads(_ mode: ExecutionMode) throws(InputError) {
+        guard options.clock.isStrict else { return }
+        let straggler = options.clock.straggler
+        if !options.clock.sendsMessages && straggler.mayShorten {
+            throw InputError(
+                at: .straggler, found: "\(straggler.text), which can shorten a computation",
+                expected: "factors of at least 1 (constant, factors, exponential), or \(Setting.clock) wall or virtual")
+        }
+        guard case .inPlace(let algorithm, _) = mode, !(algorithm is any LoggedAlgorithm) else { return }
+        guard needsLogs else { return }
+        let request =
+            if hasStragglers { "stragglers" } else if paddedSeconds != nil { "\(Setting.compute)" } else { "timeline" }
+        let clock = algorithm is any MessageAlgorithm ? "\(Setting.clock) wall or virtual, " : ""
+        throw InputError(
+            at: .algorithm, found: "\(options.algorithm.name), which has no \(request) in shared memory",
+            expected: clock + "hogwild, or an algorithm that sends messages")
+    }
+
+    /// The number of epochs in the run. If its length is given in rounds or steps, a partial epoch counts as one.
+    func epochsOfRounds() throws(InputError) -> Int {
+        if let steps = options.steps, options.algorithm.facts.ownSettings.contains(.steps) {
+            return epochs(inPlaceFor: steps)
+        }
+        guard options.steps != nil || options.rounds != nil && options.algorithm.facts.takesRounds,
+            case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made)
+        else { return options.epochs }
+        let steps = steps(of: algorithm)
+        let epochs = Double(steps.total) * steps.rows / rowsPerEpoch(of: algorithm)
+        return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
+    }
+
+    /// The epochs in which even the worker with the fewest rows makes its `steps`.
+    private func epochs(inPlaceFor steps: Int) -> Int {
+        let blockLength = options.order.rowsPerBlock(dividing: rowCount, among: workers)
+        let rows = (0..<workers).map {
+            Partition(rowCount: rowCount, blockLength: blockLength, rank: $0, workers: workers).rowCount
+        }
+        let perEpoch = (Double(max(1, rows.min() ?? 1)) / Double(max(1, options.rowsPerUpdate))).rounded(.up)
+        return max(1, Int((Double(steps) / perEpoch).rounded(.up)))
+    }
+}
