@@ -12,40 +12,7 @@ internal import Platform
 /// If the host declares the settings `topology`, `period` and `participants`, they have the same meaning as in the
 /// built-in algorithms. All settings reach the host as text.
 struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
-    /// The host's description of one algorithm.
-    struct Program: Sendable {
-        let facts: AlgorithmFacts
-        let link: HostLink
-        let location: HostedModelLocation
-        let fingerprint: String?
-        /// Whether the host gave its settings as separate values instead of lines of text. Values may contain any
-        /// character.
-        let hasValues: Bool
-        private let defaults: [SettingTree.Entry]
-
-        init(_ part: HostedPart, _ link: HostLink, location: HostedModelLocation, defaults: [SettingTree.Entry]) {
-            self.link = link
-            self.location = location
-            self.defaults = defaults
-            fingerprint = part.fingerprint
-            hasValues = part.settings != nil
-            let hasRounds = location.hasServer || defaults.contains { $0.key == "period" }
-            facts = AlgorithmFacts(
-                name: part.shownName ?? part.name, summary: "your own algorithm", section: "",
-                settings: defaults.map { SettingFacts($0.key, default: $0.value?.text, "") }, options: location.options,
-                ownSettings: hasRounds ? [.rounds] : [], evaluates: location.evaluates, isRacing: location.hasWindow,
-                underFaults: "such messages never arrive")
-        }
-
-        /// Returns `tree` with defaults added for the missing settings.
-        func completed(_ tree: SettingTree) -> SettingTree {
-            var result = tree
-            result.entries += defaults.filter { tree[$0.key] == nil }
-            return result
-        }
-    }
-
-    /// A placeholder: each `Program` has facts of its own.
+    /// A placeholder: each `HostedProgram` has facts of its own.
     static let facts = AlgorithmFacts(name: "own", summary: "your own algorithm", section: "")
 
     let plan: RunPlan
@@ -168,5 +135,11 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         let rank = HostedRank(self, worker, backend)
         if location.hasServerProgram && !worker.isServer { return try communicator.withoutPauses(rank.run) }
         try rank.run()
+    }
+}
+
+extension Algorithm {
+    init(_ hosted: HostedProgram, given: [SettingTree.Entry]) {
+        self.init(HostedAlgorithm.self, SettingTree(hosted.facts.name, given, syntax: Self.syntax), hosted: hosted)
     }
 }

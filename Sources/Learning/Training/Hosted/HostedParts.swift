@@ -65,8 +65,10 @@ package struct HostedParts: Sendable {
                 stepSizes[name] = StepSize(1, annealing: StepSize.Annealing(HostedSchedule(name: name, link: link)))
             case .algorithm(let location, let settings):
                 let declared = settings.map { SettingTree.Entry($0.key, $0.standard.map { SettingValue(parsing: $0) }) }
-                let program = HostedAlgorithm.Program(
-                    part, link, location: location, defaults: part.settings?.map(\.entry) ?? declared)
+                let program = HostedProgram(
+                    name: part.shownName ?? part.name, link, location: location,
+                    defaults: part.settings?.map(\.entry) ?? declared,
+                    fingerprint: part.fingerprint, hasValues: part.settings != nil)
                 algorithms[name] = Algorithm(program, given: part.settings?.filter(\.isGiven).map(\.entry) ?? [])
             }
         }
@@ -79,7 +81,7 @@ package struct HostedParts: Sendable {
                 options.stepRule.optimizer.facts.name, options.exchange.codec?.description,
                 options.stepSize.annealing?.hosted?.name,
             ]
-            + OuterStep.optimizerKeys.map { options.algorithm.tree[$0]?.text }
+            + Algorithm.outerOptimizerKeys.map { options.algorithm.tree[$0]?.text }
         return names.compactMap(\.self).filter { links[$0] != nil }
     }
 

@@ -19,7 +19,7 @@ extension RunPlan {
 extension TrainingOptions {
     /// Whether evaluations would disturb asynchronous clients, by making all of them wait for the slowest.
     var pausesDelayClients: Bool {
-        algorithm.type is any FederatedAlgorithm.Type && algorithm.facts.evaluates.countsUpdates
+        algorithm.kind.isFederated && algorithm.facts.evaluates.countsUpdates
             && !clock.kind.isVirtual && evaluationsPerEpoch > 0
     }
 }

@@ -25,7 +25,7 @@ extension RunPlan {
     var obstacleToSparseSteps: Setting? {
         let rule = options.stepRule
         // A federated client resets all of its optimizer's state in each round.
-        if rule.optimizer.skipsZeros && !(options.algorithm.type is any FederatedAlgorithm.Type) {
+        if rule.optimizer.skipsZeros && !options.algorithm.kind.isFederated {
             if rule.weightDecay != 0 { return .weightDecay }
             let penalty = capabilities.listedRows?.listShape.penalty ?? 0
             return penalty > 0 ? .l2 : nil
@@ -57,7 +57,7 @@ extension RunPlan {
     /// Says that `obstacle` makes the steps dense, and names an optimizer that would not.
     func noteOnDenseSteps(causedBy obstacle: Setting) -> String {
         let note = "\(obstacle) makes every step dense"
-        guard let lazy = options.stepRule.lazyOptimizer, !(options.algorithm.type is any FederatedAlgorithm.Type)
+        guard let lazy = options.stepRule.lazyOptimizer, !options.algorithm.kind.isFederated
         else { return note }
         let algorithm = options.algorithm
         let spreadsPenalty =

@@ -77,7 +77,7 @@ public struct RunPlan: Sendable {
     /// rows in the same shuffled order, but more slowly.
     var movedBytes: Int {
         let hasOwnRows = options.partitioning != nil && options.algorithm.facts.options.contains(.partition)
-        let usesOrder = (options.algorithm.type as? any SharedAlgorithm.Type)?.usesRowOrder ?? true
+        let usesOrder = options.algorithm.kind.usesRowOrder
         let keepsOrder = options.order == .shuffleOnce && !options.attached.reshufflesRows
         guard keepsOrder, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes else { return 0 }
         // Querying the free memory takes longer than moving a few rows.

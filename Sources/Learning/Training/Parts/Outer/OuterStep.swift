@@ -29,13 +29,6 @@ public struct OuterStep: Sendable {
         var forwarded: [String] = []
     }
 
-    /// For each of `settings`, the settings of individual algorithms that it replaces. If the user gives the general
-    /// setting, the defaults of the replaced ones do not apply.
-    static let otherNames = ["outer": ["server", "momentum", "beta", "step"], "outer-step": ["step", "alpha"]]
-
-    /// The settings that name the optimizer.
-    static let optimizerKeys = ["outer", "server"]
-
     /// The outer step size eta.
     let size: Float
     private let optimizer: OptimizerConfiguration

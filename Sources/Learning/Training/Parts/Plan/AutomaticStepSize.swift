@@ -82,9 +82,8 @@ extension RunPlan {
     /// workers, because a delay of one step already halves the stable step size.
     private func curvature(of steps: StepFacts, _ curvature: NetworkCurvature) -> Double {
         let facts = options.algorithm.facts
-        let type = options.algorithm.type
         let sharesModel =
-            steps.staleness != nil || facts.evaluates == .rank0 && !(type is any FederatedAlgorithm.Type)
+            steps.staleness != nil || facts.evaluates == .rank0 && !options.algorithm.kind.isFederated
         let usesAllRows = facts.automaticStep == .forGradients && !facts.options.contains(.batchSize)
         let batch = usesAllRows ? problem.rowCount : options.batchSize
         return (steps.curvatureFactor ?? (facts.isRacing ? 2 : 1))

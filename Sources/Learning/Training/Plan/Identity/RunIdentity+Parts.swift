@@ -47,7 +47,7 @@ extension Algorithm {
         // keeps all settings, even those that equal their usual defaults.
         let values = values
         let hasOwnOuterStep = facts.settings.contains {
-            (OuterStep.optimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard
+            (Self.outerOptimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard
         }
         return settled(among: kinds).identity { _ in hasOwnOuterStep ? [] : facts.settings }
     }

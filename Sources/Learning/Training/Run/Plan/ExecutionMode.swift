@@ -47,7 +47,7 @@ extension RunPlan {
         if !hasRowSteps, let other = (options.algorithm.type as? any SharedAlgorithm.Type)?.withoutRowSteps {
             return try fitting { () throws(InputError) in try options.algorithm.make(as: other, for: self) }
         }
-        if capabilities.isHosted && !(options.algorithm.type is any MessageAlgorithm.Type) {
+        if capabilities.isHosted && options.algorithm.worksOnlyInPlace {
             let serial = options.algorithm.facts.isSerial ? ", or gradient-aggregation with one worker" : ""
             throw InputError(
                 at: .algorithm, found: "\(options.algorithm.name), which steps in place on a built-in model",
@@ -62,7 +62,7 @@ extension RunPlan {
         _ body: () throws(InputError) -> Made
     ) throws(InputError) -> (made: Made, bytes: Int) {
         let train = problem.summary.train
-        let isInPlace = !(options.algorithm.type is any MessageAlgorithm.Type)
+        let isInPlace = options.algorithm.worksOnlyInPlace
         return try MemoryCount.layOut(
             at: train.name,
             isInPlace

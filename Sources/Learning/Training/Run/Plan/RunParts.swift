@@ -41,7 +41,7 @@ struct RunParts {
     private var beginning: HostCall {
         let options = run.options
         let facts = run.options.algorithm.facts
-        let hasClients = updatesAreRounds || options.algorithm.type is any FederatedAlgorithm.Type
+        let hasClients = updatesAreRounds || options.algorithm.kind.isFederated
         let steps: HostCall.Steps =
             if hasClients { .ofClients } else if facts.evaluates == .rank0 { .same } else { .own }
         return .begin(seed: options.seed, hasClients: options.partition?.groupColumn != nil, steps: steps)

@@ -16,7 +16,7 @@ extension TrainingRun {
         if plan.hasEqualVotes, let rule = options.exchange.aggregate {
             return "with \(Setting.aggregate) \(rule) \(effect)"
         }
-        if options.algorithm.type is any FederatedAlgorithm.Type, options.algorithm.facts.evaluates.countsUpdates {
+        if options.algorithm.kind.isFederated, options.algorithm.facts.evaluates.countsUpdates {
             return "in \(options.algorithm.name) each upload counts the same, however many rows its client has"
         }
         guard case .byMessages(let algorithm) = plan.executionMode(of: try options.algorithm.make(for: plan)),

@@ -1,0 +1,16 @@
+// Defines what every algorithm has.
+
+internal import Compression
+internal import Graphs
+public import Platform
+
+/// An algorithm: its description, and an initialiser that rejects unsupported runs. `SharedAlgorithm` and
+/// `MessageAlgorithm` add the training loop.
+public protocol TrainingAlgorithm: Sendable {
+    static var facts: AlgorithmFacts { get }
+
+    /// Creates the algorithm with its settings for one run.
+    ///
+    /// Throws if the algorithm does not support a setting, an option, a codec or the kind of data.
+    init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError)
+}
