@@ -33,7 +33,7 @@ import Testing
                 // Clipping needs whole vectors, even if no gradient is as long as the limit.
                 options.stepRule.clipNorm = limit
                 let run = try trainingRun(problem, workers: 1, options)
-                let store = (run.runner as! RankRunner).group.local.plan.gradientServer?.store
+                let store = (run.runner as! RankRunner).group.local.plan.serverAlgorithm?.store
                 let sendsRows = if case .coordinates = store { true } else { false }
                 #expect(sendsRows == (limit == nil))
                 return try run.run().parameters

@@ -1,7 +1,5 @@
 // Lists the built-in algorithms, and parses `--algorithm`.
 
-internal import Compression
-internal import Graphs
 public import Platform
 
 extension Algorithm {

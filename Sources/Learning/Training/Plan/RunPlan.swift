@@ -1,7 +1,6 @@
 // Defines what an algorithm knows about its run.
 
 internal import DataRows
-internal import Measurement
 internal import Platform
 
 /// The problem, the worker count and the options of a run. An algorithm receives this when it is created.

@@ -66,7 +66,7 @@ final class ProcessRanks: RankGroup {
             {
                 fabric.setHandler(of: .parameters, on: server.rank, try algorithm.handler(on: server, schedule))
             }
-            guard let algorithm = plan.gradientServer else { return }
+            guard let algorithm = plan.serverAlgorithm else { return }
             for index in plan.chunks.indices where fabric.localRanks.contains(local.owner(ofChunk: index)) {
                 try fabric.setRule(
                     ServerRule(algorithm, schedule, chunk: index), of: .parameters(chunk: index),

@@ -1,6 +1,5 @@
 // Makes the local steps of clients. Runs on the thread of each client.
 
-internal import DataRows
 internal import Kernels
 internal import Messaging
 internal import Platform
@@ -160,9 +159,4 @@ struct LocalTraining: Sendable {
             return true
         }
     }
-}
-
-extension RankWorker {
-    /// The number of this worker's own rows.
-    var rowCount: Int { sampler.partition.rowCount }
 }

@@ -1,7 +1,5 @@
 // Defines what every algorithm has.
 
-internal import Compression
-internal import Graphs
 public import Platform
 
 /// An algorithm: its description, and an initialiser that rejects unsupported runs. `SharedAlgorithm` and

@@ -19,7 +19,7 @@ final class ServerWindowSource: EvaluatedModelSource {
                 serverState: index == 0 ? plan.algorithm.serverStateCount : 0,
                 isCounted: index == plan.chunks.count - 1,
                 lastVersion: plan.counting == nil ? UInt64(plan.steps.total) : .max,
-                isFair: plan.gradientServer?.layout.lock ?? .fifo == .fifo)
+                isFair: plan.gradientServer?.hasFairLock ?? true)
             // All workers read and write this window equally often.
             vector.place(onNodes: ranks.placement?.replicaNodes ?? [])
             windows.append(vector)

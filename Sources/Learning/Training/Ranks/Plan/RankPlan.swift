@@ -8,8 +8,8 @@ internal import Platform
 final class RankPlan: Sendable {
     let run: RunPlan
     let algorithm: any MessageAlgorithm
-    /// The same algorithm, if its workers push gradients to a server.
-    let gradientServer: (any GradientServerAlgorithm)?
+    /// Nil unless the workers push gradients to a server.
+    let gradientServer: GradientServerFacts?
     /// The same algorithm, if its progress is measured by counting its gradients.
     let counting: (any CountingAlgorithm)?
     var submitting: (any SubmittingAlgorithm)? { algorithm as? any SubmittingAlgorithm }
@@ -17,8 +17,8 @@ final class RankPlan: Sendable {
     let listedRows: (any ListsGradients)?
     /// The form in which gradients wait until they are applied; nil if they do not wait.
     let store: GradientStore?
-    /// The algorithm's server and clients, if it is federated.
-    let federation: Federation?
+    /// Nil unless the algorithm is federated.
+    let federation: (any FederatedRounds)?
     /// Whether a step is a round of a server and its clients.
     let hasRounds: Bool
     let stepSize: StepSize
@@ -45,18 +45,21 @@ final class RankPlan: Sendable {
     let preparesAtStart: Bool
 
     /// Throws if the ranks do not fit into the processes, or if a step would take hours on the wall clock.
-    init(_ run: RunPlan, _ algorithm: any MessageAlgorithm, _ stepSize: StepSize) throws(InputError) {
+    init(
+        _ run: RunPlan, _ algorithm: any MessageAlgorithm, _ stepSize: StepSize, gradientServer: GradientServerFacts?,
+        federation: (any FederatedRounds)?, isBuiltIn: Bool
+    ) throws(InputError) {
         let options = run.options
         let d = run.problem.parameterCount
         let evaluates = options.algorithm.facts.evaluates
         self.run = run
         self.algorithm = algorithm
         self.stepSize = stepSize
-        gradientServer = algorithm as? any GradientServerAlgorithm
+        self.gradientServer = gradientServer
+        self.federation = federation
         counting = algorithm as? any CountingAlgorithm
         listedRows = (algorithm as? any StepsSparsely)?.listedRows
         store = (algorithm as? any StoresGradients)?.store
-        federation = (algorithm as? any FederatedAlgorithm)?.federation
         hasRounds = federation != nil || (algorithm as? any RoundLeader)?.minibatchesPerRound != nil
         exchange = algorithm.exchange
         rankCount = algorithm.ranks(workers: run.workers)
@@ -69,7 +72,7 @@ final class RankPlan: Sendable {
             case .windows: WindowMeanSource.self
             }
         chunks = evaluates == .window ? algorithm.chunks(parameters: d) : []
-        steps = run.steps(of: algorithm).probed(for: run)
+        steps = run.steps(of: algorithm, federation: federation).probed(for: run)
         clock = RankClock(options.clock)
         let isVirtual = options.clock.kind.isVirtual
         pauses = PauseRule(
@@ -79,10 +82,10 @@ final class RankPlan: Sendable {
             canBeMissed: !isVirtual || options.replay != nil)
         recording = RankRecording(
             run, exchange, steps, windows: chunks.count, isFederated: federation != nil,
-            hasMutex: gradientServer?.layout.lock == .mutex)
+            hasMutex: gradientServer?.hasMutex ?? false)
         workerFloats = gradientServer?.needsOwnVectors ?? true ? d : 0
         startSpread = try run.startSpread()
-        preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }
+        preparesAtStart = !isBuiltIn
         if let processes { try run.check(algorithm, in: processes) }
         try checkWait(computeSeconds: options.clock.computeSeconds)
     }

@@ -65,15 +65,14 @@ struct StepCounts: Sendable {
 }
 
 extension RunPlan {
-    func steps(of algorithm: any MessageAlgorithm) -> StepCounts {
+    func steps(of algorithm: any MessageAlgorithm, federation: (any FederatedRounds)?) -> StepCounts {
         let facts = options.algorithm.facts
-        let federation = (algorithm as? any FederatedAlgorithm)?.federation
         let areUpdates = facts.evaluates.countsUpdates
         let ofRound = federation?.clientsPerRound ?? (algorithm as? any RoundLeader)?.minibatchesPerRound
         let gradients = ofRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)
         let rows = federation?.rowsPerRound ?? Double(gradients) * Double(options.batchSize)
         func steps(epochs: Int) -> Int {
-            max(1, Int(min(0x1p60, (Double(epochs) * rowsPerEpoch(of: algorithm) / rows).rounded())))
+            max(1, Int(min(0x1p60, (Double(epochs) * rowsPerEpoch / rows).rounded())))
         }
         let minibatches = federation?.minibatchesPerRound ?? Double(algorithm.gradientsTaken ?? gradients)
         let perMinibatch = Double(workers) / minibatches
@@ -99,8 +98,8 @@ extension RunPlan {
 
     /// The number of rows that an epoch visits. This ignores the incomplete minibatches that federated clients drop,
     /// because they drop them per round and not per epoch.
-    func rowsPerEpoch(of algorithm: any MessageAlgorithm) -> Double {
-        guard dropsLastRows, !(algorithm is any FederatedAlgorithm) else { return Double(rowCount) }
+    var rowsPerEpoch: Double {
+        guard dropsLastRows, !options.algorithm.kind.isFederated else { return Double(rowCount) }
         let rowsOfAll = workers.multiplied(by: options.batchSize)
         return Double(rowCount < rowsOfAll ? rowCount : rowCount - rowCount % rowsOfAll)
     }

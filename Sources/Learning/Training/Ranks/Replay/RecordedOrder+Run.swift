@@ -7,10 +7,10 @@ package import Platform
 extension RecordedOrder {
     /// Takes the order from the log of a run, which has an entry for each gradient.
     init(
-        _ log: [UpdateLogEntry], _ algorithm: any GradientServerAlgorithm, _ plan: RunPlan, _ stepSize: StepSize,
+        _ log: [UpdateLogEntry], _ server: GradientServerFacts, _ plan: RunPlan, _ stepSize: StepSize,
         evaluations: [UInt64]
     ) throws(InputError) {
-        let group = algorithm.gradientsPerUpdate
+        let group = server.gradientsPerUpdate
         var sorted = log.sorted { ($0.writeVersion, $0.part) < ($1.writeVersion, $1.part) }
         // Removes gradients that were collected for an update that the run did not complete.
         sorted.removeLast(sorted.count % group)
@@ -19,7 +19,7 @@ extension RecordedOrder {
                 $0.element.writeVersion == UInt64($0.offset / group) && $0.element.part == $0.offset % group
             }, "updates are missing")
         self.init(
-            facts: try Self.facts(of: plan, algorithm, stepSize),
+            facts: try Self.facts(of: plan, server, stepSize),
             updates: sorted.map {
                 Update(
                     worker: UInt32($0.worker), minibatch: $0.minibatch,
@@ -31,14 +31,14 @@ extension RecordedOrder {
     /// The facts that a replay is checked against: everything that determines the model, and how often the model was
     /// evaluated.
     private static func facts(
-        of plan: RunPlan, _ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize
+        of plan: RunPlan, _ server: GradientServerFacts, _ stepSize: StepSize
     ) throws(InputError) -> [Fact] {
         let options = plan.options
         let summary = plan.problem.summary
         let isSparse = plan.capabilities.linear != nil && plan.hasLockedWindows
         let start = try plan.startParameters()
         let startSum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }
-        let table = algorithm.delayed.tableChecksum
+        let table = server.delayed.tableChecksum
         // These facts are optional, because most runs do not have them, and older files of format 2 lack them.
         var optional: [Fact] = options.steps.map { [Fact(key: "steps", value: "\($0)")] } ?? []
         if case let rule = options.stepRule, rule.needsOptimizer {
@@ -53,8 +53,8 @@ extension RecordedOrder {
             Fact(key: "algorithm", value: options.algorithm.description),
             Fact(key: "stepTable", value: table.map { String($0, radix: 16) } ?? "none"),
             Fact(key: "workers", value: "\(plan.workers)"),
-            Fact(key: groupKey, value: "\(algorithm.gradientsPerUpdate)"),
-            Fact(key: underWayKey, value: "\(algorithm.layout.pipelined)"),
+            Fact(key: groupKey, value: "\(server.gradientsPerUpdate)"),
+            Fact(key: underWayKey, value: "\(server.pipelined)"),
             Fact(key: "seed", value: "\(options.seed)"),
             Fact(key: "batchSize", value: "\(options.batchSize)"),
             Fact(key: "order", value: plan.order.rawValue),
@@ -122,8 +122,8 @@ extension RecordedOrder {
     private static let free: Set = ["evaluationsPerEpoch", scalingKey, pilotKey]
 
     /// Throws if the run differs from the recorded one.
-    func check(_ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize) throws(InputError) {
-        let own = try Self.facts(of: algorithm.plan, algorithm, stepSize).filter { !Self.free.contains($0.key) }
+    func check(_ plan: RunPlan, _ server: GradientServerFacts, _ stepSize: StepSize) throws(InputError) {
+        let own = try Self.facts(of: plan, server, stepSize).filter { !Self.free.contains($0.key) }
         let facts = facts.filter { !Self.free.contains($0.key) }
         for (index, fact) in own.enumerated() {
             let recorded = index < facts.count && facts[index].key == fact.key ? facts[index].value : "nothing"

@@ -1,8 +1,12 @@
 // Charges modelled time for computations other than one plain minibatch. The rank's thread calls these members.
 
+internal import DataRows
 internal import Messaging
 
 extension RankWorker {
+    /// The number of this worker's own rows.
+    var rowCount: Int { sampler.partition.rowCount }
+
     /// Runs `body`, and charges it to the clock as `steps` computations. Computation k takes `share(k)` times as long
     /// as a minibatch.
     ///

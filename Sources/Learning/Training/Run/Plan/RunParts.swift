@@ -30,7 +30,7 @@ struct RunParts {
     /// The settings of the algorithm whose values depend on the run.
     var chosenSettings: [String: String] {
         guard case .ranks(let plan) = workers, run.options.algorithm.facts.hasSetting("lock"),
-            let lock = plan.gradientServer?.layout.lock
+            let lock = plan.serverAlgorithm?.layout.lock
         else { return [:] }
         return ["lock": lock.rawValue]
     }
@@ -105,7 +105,7 @@ struct RunParts {
             guard let order = run.options.replay, let server = algorithm as? any GradientServerAlgorithm else {
                 return .ranks(try RankPlan(run, algorithm, step))
             }
-            try order.check(server, step)
+            try order.check(server.plan, server.serverFacts, step)
             // The algorithm keeps the original plan, so it computes its gradients as in the recorded run.
             var options = run.options
             options.clock = ClockOptions()
@@ -134,16 +134,5 @@ struct RunParts {
             }
         }
         return (runner, MemoryEstimate(max(0, bytes)).peakBytes)
-    }
-}
-
-extension RankPlan {
-    /// Makes the runner and its buffers without touching them.
-    func layOut(threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) -> RankRunner {
-        let local = try MemoryBudget(plan: self).count(evaluators: evaluators.count) { () throws(InputError) in
-            try LocalRanks(self, threads: threads, evaluators: evaluators, stop: stop)
-        }
-        guard let processes else { return try RankRunner(local) }
-        return try RankRunner(ProcessRanks(local, in: processes))
     }
 }

@@ -95,7 +95,7 @@ extension RunPlan {
             case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made)
         else { return options.epochs }
         let steps = steps(of: algorithm)
-        let epochs = Double(steps.total) * steps.rows / rowsPerEpoch(of: algorithm)
+        let epochs = Double(steps.total) * steps.rows / rowsPerEpoch
         return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
     }
 
