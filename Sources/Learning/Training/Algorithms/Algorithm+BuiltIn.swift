@@ -130,3 +130,8 @@ extension Algorithm {
         }
     }
 }
+
+extension TrainingOptions {
+    /// Options for `hogwild`, in which every other property has its declared default.
+    public init() { self.init(ignoringDefaultsOf: Algorithm(Hogwild.self)) }
+}

@@ -1,6 +1,5 @@
 // Makes the extra passes of a staleness study, and evaluates their models. Runs on the coordinator's thread.
 
-internal import DataRows
 internal import Losses
 internal import Measurement
 internal import Messaging
@@ -96,9 +95,6 @@ extension WorkerTeam {
 extension RunPlan {
     /// The rows on which a record reports the loss.
     var rowsOfLoss: EvaluationFigures { problem.summary.test == nil ? .training : .heldOut }
-
-    /// The memory that a study may spend on extra models. It is of the order of what the training itself takes.
-    var spareModelBytes: Int { max(64 << 20, 16 * problem.parameterCount, 4 * problem.summary.train.nonzeros) }
 
     /// The same run with changed options.
     func changing(_ change: (inout TrainingOptions) -> Void) -> RunPlan {

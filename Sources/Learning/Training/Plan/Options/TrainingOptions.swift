@@ -7,7 +7,8 @@ package import Platform
 
 /// All options of a run except its data and its placement.
 public struct TrainingOptions: Sendable {
-    public var algorithm = Algorithm(Hogwild.self)
+    /// Default: `hogwild`.
+    public var algorithm: Algorithm
     public var epochs = 5
     /// For algorithms with local steps: the number of rounds, each of which ends with an average or a server step. It
     /// replaces `epochs`.
@@ -99,7 +100,8 @@ public struct TrainingOptions: Sendable {
     package var derived = DerivedDefaults()
     package var attached = RunAttachments()
 
-    public init() {}
+    /// Ignores the defaults that `algorithm` has for the batch size, the row order and the step size.
+    init(ignoringDefaultsOf algorithm: Algorithm) { self.algorithm = algorithm }
 
     /// The default options of `algorithm`: batch size, row order and step size.
     public init(_ algorithm: Algorithm) {

@@ -1,5 +1,7 @@
 // Decides which extra runs a staleness study can make for a run. The coordinator's thread uses this code.
 
+internal import DataRows
+internal import Measurement
 internal import Messaging
 package import Platform
 
@@ -86,32 +88,6 @@ extension RunParts {
     var countsSteps: Bool { if case .ranks = workers { true } else { run.options.steps != nil } }
 }
 
-extension RunPlan {
-    /// Makes the twin of a run that has one, and returns it with the bytes that it reserves. `team` has the run's
-    /// workers, if they share memory. A host program is told that a new run begins.
-    func makeTwin(team: WorkerTeam, stop: StopRequest) throws(InputError) -> (twin: any Twin, bytes: Int) {
-        var options = options
-        options.attached.isTrial = true
-        options.staleness = .off
-        options.clock.straggler = .none
-        options.clock.removePadding()
-        options.attached.appliedOrder = nil
-        let plan = try RunParts.resolve(problem, workers: workers, options, team: team)
-        let (twin, bytes) = try plan.run.fitting { () throws(InputError) -> any Twin in
-            if case .inPlace(let algorithm as any TwinnedInPlace, let problem) = plan.workers {
-                return try algorithm.makeTwin(
-                    for: InPlaceSetup(plan.run, problem, plan.step.size, team: team, stop: stop))
-            }
-            guard case .ranks(let ranks) = plan.workers, let algorithm = ranks.algorithm as? any TwinnedByRanks else {
-                preconditionFailure("\(options.algorithm) has no twin")
-            }
-            return try RankTwin(algorithm, ranks, stop: stop)
-        }
-        plan.announceBeginning()
-        return (twin, bytes)
-    }
-}
-
 extension TrainingOptions {
     /// The same algorithm with the most promising private copies for the workers of `placement`.
     /// Nil unless these workers share one model, and could have copies of it.
@@ -119,4 +95,9 @@ extension TrainingOptions {
         let plan = try? RunParts.check(problem, workers: placement.workers.count, self)
         return plan.flatMap { $0.sharingOneModel?.withCopies(for: $0.run, on: placement) }
     }
+}
+
+extension RunPlan {
+    /// The memory that a study may spend on extra models. It is of the order of what the training itself takes.
+    var spareModelBytes: Int { max(64 << 20, 16 * problem.parameterCount, 4 * problem.summary.train.nonzeros) }
 }
