@@ -152,7 +152,7 @@ import Testing
         var options = try optimizing(algorithm, with: optimizer)
         options.needsStaleness = true
         let parts = try RunParts.check(sparseProblems()[0], workers: 2, options)
-        let made = try #require(InPlaceRule(parts.run)).makeOptimizers(workers: 2).builtIn
+        let made = try InPlaceOptimizers(for: parts.run, workers: 2).builtIn
         let isSame = made[0].state === made[1].state
         #expect(isSame == isShared && parts.isPlainSGDWithDelays == isShared)
     }

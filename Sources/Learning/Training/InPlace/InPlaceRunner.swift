@@ -20,8 +20,8 @@ struct InPlaceSetup {
     /// One model for each worker, in a control run that measures the speed without sharing. Otherwise empty.
     let privateModels: [SharedParameters]
     /// Nil for plain steps.
-    let rule: InPlaceRule?
-    let optimizers: InPlaceRule.Optimizers
+    let sparsity: InPlaceSparsity?
+    let optimizers: InPlaceOptimizers
 
     init(
         _ plan: RunPlan, _ problem: any InPlaceProblem, _ stepSize: StepSize, team: WorkerTeam, stop: StopRequest
@@ -37,9 +37,8 @@ struct InPlaceSetup {
             _ throws(InputError) in
             try SharedParameters(count: problem.parameterCount)
         }
-        rule = InPlaceRule(plan)
-        optimizers =
-            try rule?.makeOptimizers(workers: plan.options.algorithm.facts.isSerial ? 1 : team.count) ?? .init()
+        sparsity = InPlaceSparsity(plan)
+        optimizers = try InPlaceOptimizers(for: plan, workers: plan.options.algorithm.facts.isSerial ? 1 : team.count)
         model.interleave(overNodes: team.placement.replicaNodes)
         evaluator = try plan.blending(problem.makeEvaluator(team: team))
         if plan.options.gradientNorm != .never { try evaluator.layOutNorm(parameterCount: problem.parameterCount) }
@@ -227,7 +226,7 @@ final class InPlaceRunner: Runner {
         result.places = team.placement.workers
         result.step = trainer.stepSizeOverride
         try trainer.complete(&result, seconds: state.seconds, status: status)
-        result.figures += run.rule?.figures ?? []
+        result.figures += run.plan.inPlaceStepFigures
         if run.model.count > SharedParameters.blockLength { run.model.releasePages() }
         result.parameters = run.kept.values
         return result

@@ -65,6 +65,6 @@ extension Set<AlgorithmOption> {
     /// The options of an algorithm that uses the run's optimizer for its steps.
     static let optimizer: Self = [.momentum, .nesterov, .weightDecay]
 
-    /// The options that `InPlaceRule` implements.
+    /// The options that `RunPlan.inPlaceStepRule` implements.
     static let inPlaceRule: Self = [.momentum, .nesterov, .clipGradient]
 }

@@ -55,7 +55,7 @@ extension RunParts {
         guard hasTwin else { return false }
         if run.workers > 1, (algorithm as? any SharingOneModel)?.asksForCopies == true { return false }
         // `delayed-sgd` has one state for all gradients.
-        if InPlaceRule(run)?.state == .own { return false }
+        if run.optimizerStateSharing == .own { return false }
         guard let server = algorithm as? any TwinnedByRanks else { return true }
         return server.delayed.isConstant && server.appliesEachGradientUnchanged
     }

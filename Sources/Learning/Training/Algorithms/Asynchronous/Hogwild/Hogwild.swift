@@ -36,7 +36,6 @@
 //     all other steps                               DenseWorkerGradient      the whole model
 
 internal import DataRows
-internal import Kernels
 internal import Measurement
 public import Platform
 
@@ -82,7 +81,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
             SettingFacts(
                 "atomic", default: "no",
                 "with `yes`, each addition to a coordinate is atomic, as the paper assumes, so no write is lost"),
-            InPlaceRule.stateSetting, DelayedStep.setting,
+            OptimizerStateSharing.setting, DelayedStep.setting,
         ], options: Set<AlgorithmOption>.inPlaceRule.union([.batchSize, .stalenessEvery, .stalenessOut, .updateLog]),
         ownSettings: [.steps], isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
@@ -122,7 +121,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
                 at: settings.place, found: "merge=\(rows) with layout=\(layout.rawValue)",
                 expected: "a layout with replicas: frequent, per-core, per-cache or per-node")
         }
-        try InPlaceRule.checkState(&settings, for: run)
+        try OptimizerStateSharing.check(&settings, for: run)
         try run.requireSharedMemory(for: Self.facts)
     }
 
@@ -190,7 +189,7 @@ extension Hogwild: GradientComparing, SharingOneModel {
     /// Hogwild in `layout`, with the optimizer's state kept as in `run`.
     private static func algorithm(_ layout: HogwildLayout, like run: RunPlan) -> Algorithm {
         var algorithm = Algorithm(Self.self, settings: "layout=\(layout.rawValue)")
-        let key = InPlaceRule.stateSetting.key
+        let key = OptimizerStateSharing.setting.key
         if let state = run.options.algorithm.tree[key] { algorithm.tree[key] = state }
         return algorithm
     }

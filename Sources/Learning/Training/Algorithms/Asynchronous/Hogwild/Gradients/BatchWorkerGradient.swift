@@ -9,7 +9,7 @@ final class BatchWorkerGradient: UncopiedGradient {
 
     /// Nil unless the run takes plain steps, and its problem has such a step.
     init?(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
-        guard run.rule == nil, run.plan.options.attached.gradientProbe == nil else { return nil }
+        guard run.plan.inPlaceStepRule == nil, run.plan.options.attached.gradientProbe == nil else { return nil }
         let setup = BatchSetup(
             worker: worker, model: run.model(of: worker.rank), spreadsPenalty: true, isAtomic: isAtomic)
         guard let step = try run.problem.makeBatchStep(setup) else { return nil }

@@ -37,7 +37,7 @@ final class DenseWorkerGradient: WorkerGradient {
         xAtWrite = try PageBuffer(count: gradientProbe == nil ? 0 : run.model.count)
         source = try run.plan.makeGradients(batchSize: worker.batchSize)
         hosted = source.hosted
-        let skipsZeros = run.rule?.skipsZeros ?? true
+        let skipsZeros = run.sparsity?.skipsZeros ?? true
         isListed = hosted?.canList == true && gradientProbe == nil && skipsZeros
         ranges = [0..<run.model.count]
         x = try PageBuffer(count: isListed ? 0 : run.model.count)

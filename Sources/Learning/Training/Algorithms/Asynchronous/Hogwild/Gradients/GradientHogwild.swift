@@ -32,7 +32,7 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
         }
         isAtomic = try Hogwild.isAtomic(&settings)
         delayed = try DelayedStep(&settings, workers: run.workers)
-        try InPlaceRule.checkState(&settings, for: run)
+        try OptimizerStateSharing.check(&settings, for: run)
         try run.requireNativeClock(for: Self.facts)
         triesWorkerCounts = !run.capabilities.isHosted && !run.options.hasHostedSteps
     }

@@ -1,7 +1,6 @@
 // Runs Hogwild with whole gradients. The coordinator calls the trainer, and each worker's thread runs its own loop.
 
 internal import DataRows
-internal import Kernels
 internal import Measurement
 internal import Platform
 internal import SwitchModel
@@ -17,7 +16,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         self.isAtomic = isAtomic
         // By default every update gets time stamps, because reading the clock three times costs little compared to a
         // dense gradient.
-        let stampsAll = run.plan.options.staleness == .sampled(every: nil) && run.rule?.sparseRows == nil
+        let stampsAll = run.plan.options.staleness == .sampled(every: nil) && run.sparsity?.sparseRows == nil
         try super.init(nil, run, recording: stampsAll ? .exact : nil, delayed: delayed)
         for worker in workers { loops.append(try GradientLoop(worker, run, isAtomic: isAtomic)) }
     }
@@ -119,12 +118,12 @@ private final class GradientLoop {
     init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
         self.worker = worker
         gradientProbe = run.plan.options.attached.gradientProbe
-        let needsNoCopy = run.rule?.stepsAlongRows == true && !isAtomic && worker.delay == nil
+        let needsNoCopy = run.sparsity?.stepsAlongRows == true && !isAtomic && worker.delay == nil
         if needsNoCopy, let table = try TableWorkerGradient(worker, run) {
             gradient = table
         } else if needsNoCopy, let rating = try RatingWorkerGradient(worker, run) {
             gradient = rating
-        } else if let problem = run.rule?.sparseRows {
+        } else if let problem = run.sparsity?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
         } else if worker.delay == nil, let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
             gradient = batch

@@ -16,7 +16,7 @@ internal import Platform
 
     /// Nil unless the problem has ratings.
     init?(_ worker: SharedWorker, _ run: InPlaceSetup) throws(InputError) {
-        guard let problem = run.rule?.sparseRows else { return nil }
+        guard let problem = run.sparsity?.sparseRows else { return nil }
         let shared = run.model(of: worker.rank)
         guard case .rating(let step) = try problem.makeSteps(spreadsPenalty: false)(worker, shared) else { return nil }
         self.worker = worker

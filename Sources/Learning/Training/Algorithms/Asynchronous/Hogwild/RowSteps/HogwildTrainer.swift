@@ -38,7 +38,7 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 // merge one at a time.
                 takesTurns: isSkewed && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
-            if let linear = run.rule?.linearRows {
+            if let linear = run.sparsity?.adagradProblem {
                 frequent = try SummedGradients(of: linear, setup)
             } else {
                 frequent = try features.source.makeCopies(setup)
