@@ -101,9 +101,4 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         try settings.finish()
         return optimizer
     }
-
-    func makeOuterOptimizer(_ setup: OptimizerSetup) throws(InputError) -> any OuterOptimizer {
-        let optimizer = try makeOptimizer(setup)
-        return optimizer as? any OuterOptimizer ?? PseudoGradients(optimizer: optimizer)
-    }
 }

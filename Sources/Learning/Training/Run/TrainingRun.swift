@@ -104,13 +104,18 @@ public final class TrainingRun {
         try RunParts.resolve(problem, workers: workers, options).step.size.start
     }
 
-    /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
-    public static func check(penalty l2: Double) throws(InputError) {
-        guard l2 >= 0, Float(l2).isFinite else {
-            throw InputError(
-                at: .l2, found: "\(l2)", expected: "a number that is not negative, finite as a float")
-        }
+    /// A note for the user if the workers have very different numbers of rows, but the run cannot weight the workers
+    /// accordingly; otherwise nil. Such a run minimises the mean of the workers' losses instead of the mean loss over
+    /// all rows.
+    package static func whyWorkersCountEqually(
+        problem: any MinibatchProblem, workers: Int, options: TrainingOptions
+    ) throws(InputError) -> String? {
+        guard options.partition?.hasUnequalSizes == true else { return nil }
+        return try RunPlan.checked(problem, workers: workers, options).whyWorkersCountEqually()
     }
+
+    /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
+    public static func check(penalty l2: Double) throws(InputError) { try RunPlan.check(penalty: l2) }
 
     /// Throws the same errors as `init`, without allocating the run's buffers. Use it to check several runs before the
     /// first one starts.

@@ -4,7 +4,7 @@ internal import Measurement
 internal import Platform
 
 extension RunPlan {
-    /// The step rule of `hogwild` or `sgd`. Nil if their steps are plain SGD without clipping, and for other algorithms.
+    /// The step rule of `hogwild` or `sgd`. Nil for plain SGD without clipping, and for other algorithms.
     var inPlaceStepRule: StepRule? {
         var rule = options.stepRule
         // These algorithms do not support the run's weight decay, but only an optimizer's own.

@@ -1,4 +1,4 @@
-// Makes the plan of a run of ranks from its algorithm, and the runner from that plan. The coordinator's thread uses this code.
+// Makes the plan of a run of ranks, and its runner. The coordinator's thread uses this code.
 
 internal import Messaging
 internal import Platform

@@ -10,7 +10,7 @@ extension RunPlan {
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
     ) throws(InputError) -> RunPlan {
         try options.check()
-        try TrainingRun.check(penalty: problem.summary.l2)
+        try check(penalty: problem.summary.l2)
         try problem.capabilities.checkLabels?()
         guard workers >= 1 else {
             throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
@@ -107,5 +107,13 @@ extension RunPlan {
         }
         let perEpoch = (Double(max(1, rows.min() ?? 1)) / Double(max(1, options.rowsPerUpdate))).rounded(.up)
         return max(1, Int((Double(steps) / perEpoch).rounded(.up)))
+    }
+
+    /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
+    static func check(penalty l2: Double) throws(InputError) {
+        guard l2 >= 0, Float(l2).isFinite else {
+            throw InputError(
+                at: .l2, found: "\(l2)", expected: "a number that is not negative, finite as a float")
+        }
     }
 }
