@@ -4,22 +4,8 @@
 internal import DataRows
 package import Losses
 public import Measurement
-internal import Messaging
 public import Platform
 public import SwitchModel
-
-/// The progress of a run, for display.
-public struct TrainingProgress: Sendable {
-    public let epoch: Double
-    public let epochs: Int
-    public let updates: UInt64
-    /// Seconds of training so far, without evaluations.
-    public let seconds: Double
-    /// The loss at the last evaluation.
-    public let loss: Double
-    /// The evaluation that was just made; nil between evaluations.
-    public let point: TrainingPoint?
-}
 
 /// The result of a run.
 public struct TrainingResult: Sendable {
@@ -118,13 +104,18 @@ public final class TrainingRun {
         try RunParts.resolve(problem, workers: workers, options).step.size.start
     }
 
-    /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
-    public static func check(penalty l2: Double) throws(InputError) {
-        guard l2 >= 0, Float(l2).isFinite else {
-            throw InputError(
-                at: .l2, found: "\(l2)", expected: "a number that is not negative, finite as a float")
-        }
+    /// A note for the user if the workers have very different numbers of rows, but the run cannot weight the workers
+    /// accordingly; otherwise nil. Such a run minimises the mean of the workers' losses instead of the mean loss over
+    /// all rows.
+    package static func whyWorkersCountEqually(
+        problem: any MinibatchProblem, workers: Int, options: TrainingOptions
+    ) throws(InputError) -> String? {
+        guard options.partition?.hasUnequalSizes == true else { return nil }
+        return try RunPlan.checked(problem, workers: workers, options).whyWorkersCountEqually()
     }
+
+    /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
+    public static func check(penalty l2: Double) throws(InputError) { try RunPlan.check(penalty: l2) }
 
     /// Throws the same errors as `init`, without allocating the run's buffers. Use it to check several runs before the
     /// first one starts.
@@ -300,16 +291,5 @@ public final class TrainingRun {
         return TrainingResult(
             record: record, parameters: result.parameters, updateLog: result.updateLog, order: result.order,
             computeTrace: result.computeTrace, timeline: result.timeline)
-    }
-}
-
-extension SparseDataset {
-    var recordSummary: RunRecord.Data {
-        RunRecord.Data(name: name, rows: rowCount, features: featureCount, nonzeros: nonzeroCount)
-    }
-
-    /// The mean of norm(x)^2 over the rows, plus 1 for an intercept.
-    func meanRowNormSquared(intercept: Bool) -> Double {
-        meanRowNormSquared + (intercept ? 1 : 0)
     }
 }

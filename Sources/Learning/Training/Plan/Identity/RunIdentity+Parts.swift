@@ -30,19 +30,6 @@ extension RunIdentity {
     mutating func addFile(checksum: String?) {
         if let checksum { self[Self.files] = self[Self.files].map { $0 + "," + checksum } ?? checksum }
     }
-
-    /// A stored identity as this version would write it. `RecordMigration` needs that.
-    package var inTodaysNotation: RunIdentity {
-        var new = self
-        // Only the built-in algorithms are known here.
-        if let algorithm = self[.algorithm].flatMap({ try? Algorithm(parsing: $0) }) {
-            new[.algorithm] = algorithm.identity(among: OptimizerKind.builtIn).description
-        }
-        new[.codec] = self[.codec].map {
-            SettingTree(parsing: $0, CodecConfiguration.syntax).identityOfCodec.description
-        }
-        return new
-    }
 }
 
 extension Algorithm {
@@ -60,7 +47,7 @@ extension Algorithm {
         // keeps all settings, even those that equal their usual defaults.
         let values = values
         let hasOwnOuterStep = facts.settings.contains {
-            (OuterStep.optimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard
+            (Self.outerOptimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard
         }
         return settled(among: kinds).identity { _ in hasOwnOuterStep ? [] : facts.settings }
     }

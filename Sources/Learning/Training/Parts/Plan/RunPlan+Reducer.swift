@@ -1,0 +1,135 @@
+// Chooses how the workers' vectors are combined. The coordinator's thread uses this code.
+
+public import Collectives
+internal import Compression
+internal import Messaging
+internal import Platform
+internal import SwitchModel
+
+extension RunPlan {
+    /// The reducer that the options select. Options that the algorithm does not support are ignored.
+    ///
+    /// With `needsServers`, the collective is a single or sharded parameter server, so that `reduceToServers` can be
+    /// used. The algorithm exchanges its vector in this many `parts`.
+    func reducer(needsServers: Bool = false, parts: Int = 1) throws(InputError) -> any Reducer {
+        let exchange = options.exchange
+        let asked = reducerSettings
+        if asked.count > 1 { throw InputError(at: asked[0], "cannot be combined with \(asked[1])") }
+        switch asked.first {
+        case .codec?: return try chosen(exchange.codec!)
+        case .byzantine?, .aggregate?:
+            if let other = exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
+                throw InputError(
+                    at: .collective, found: "\(other) with \(asked[0])",
+                    expected: "parameter-server, where one rank sees each worker's vector")
+            }
+            return try RobustMean(exchange.aggregate ?? .mean, against: exchange.attack, for: self)
+        case .overlap?, .layerwise?:
+            let whole = try plainSum(parts: max(1, capabilities.layers?.parameters.count ?? 1))
+            guard let layers = capabilities.layers, layers.parameters.count > 1 else {
+                throw InputError(at: asked[0], "needs a model with several layers: \(Setting.hidden)")
+            }
+            return LayerwiseSum(whole, layers: layers, overlaps: exchange.layerwise == .overlapping)
+        case _ where exchange.collective == Pattern.allGather.rawValue && !needsServers:
+            return try compressedMean(CodecConfiguration(parsing: "identity"), hasFeedback: false)
+        default:
+            let plain =
+                needsServers
+                ? PlainSum(
+                    .flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
+                : try plainSum(parts: parts)
+            guard omitsZeros, let collective = CompressedCollective(rawValue: plain.name) else { return plain }
+            // Between threads, encoding takes longer than sending the zeros. The ring gives the same bits either way.
+            // Servers would round differently, so that the clock would change the model.
+            if collective == .ring && !options.clock.sendsMessages { return plain }
+            // This codec is lossless.
+            return try CompressedMean(
+                CodecConfiguration(parsing: "nonzeros"), by: .coded(collective), hasFeedback: false,
+                isChosen: plain.isChosen, for: self)
+        }
+    }
+
+    /// The mean or robust rule for a round in which `clients` clients each send a vector.
+    func clientMean(of clients: Int) throws(InputError) -> any ClientMean {
+        if options.exchange.robustSetting != nil { return try InspectedMean(for: self, clients: clients) }
+        return try WeightedMean(count: problem.parameterCount)
+    }
+
+    /// The reducer for averaging models after local steps. It ignores the codec unless the algorithm declares what it
+    /// averages, because an algorithm from another package may apply the codec itself.
+    func reducerOfRounds(parts: Int) throws(InputError) -> any Reducer {
+        options.algorithm.facts.averaged == nil ? try plainSum(parts: parts) : try reducer(parts: parts)
+    }
+
+    /// An uncompressed sum through the collective that the options name. See `allReduce` for the default and the
+    /// errors.
+    func plainSum(parts: Int = 1) throws(InputError) -> PlainSum {
+        if let cost = networkOfChoice {
+            return PlainSum(fastestSum(over: cost, parts: parts), isChosen: true, for: self)
+        }
+        if let hierarchy = try hierarchy() { return PlainSum(.hierarchical(hierarchy), for: self) }
+        return PlainSum(.flat(try allReduce()), for: self)
+    }
+
+    /// The compressed mean for an algorithm whose codec is optional. A biased codec gets error feedback, unless the
+    /// algorithm compresses whole models, whose errors do not accumulate.
+    private func chosen(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
+        let isBiased = try codec.needsFeedback(count: problem.parameterCount)
+        return try compressedMean(codec, hasFeedback: isBiased && options.algorithm.facts.averaged != nil)
+    }
+
+    /// Creates a mean that compresses vectors with `codec`, and uses the collective that the options name.
+    ///
+    /// The default collective is the first of `collectives`. For a codec that uses tensor shapes, the default is
+    /// `natural` if its messages can be summed, and an all-gather otherwise. If the options name an unsupported
+    /// collective, `insteadOfOthers` is appended to the error. With `natural`, all plain AllReduces are supported, too.
+    func compressedMean(
+        _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
+        insteadOfOthers: String = "", hasFeedback: Bool
+    ) throws(InputError) -> CompressedMean {
+        var routes = collectives.map(ExchangeRoute.coded)
+        var standard = routes[0]
+        if collectives.contains(.natural) {
+            if let hierarchy = try hierarchy() {
+                return try CompressedMean(
+                    codec, by: .hierarchical(name: Hierarchy.name), in: hierarchy, hasFeedback: hasFeedback, for: self)
+            }
+            routes.append(.allGather)
+            if codec.isSummable {
+                let plain = AllReduceAlgorithm.allCases.filter { $0 != .direct || !options.clock.kind.isModel }
+                routes += plain.map(ExchangeRoute.summed)
+            }
+            standard = .usual(forLayered: try layered(codec)?.makeCodec(count: problem.parameterCount)) ?? standard
+        }
+        let name = try collectiveName(among: routes.map(\.name), or: insteadOfOthers)
+        return try CompressedMean(
+            codec, by: routes.first { $0.name == name } ?? standard, hasFeedback: hasFeedback, for: self)
+    }
+
+    /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
+    public func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
+        // A run never chooses a collective with a dedicated server.
+        let isChosen = networkOfChoice != nil && collective.ranks(workers: workers) == workers
+        return PlainSum(.flat(collective), isChosen: isChosen, for: self).exchange
+    }
+
+    /// Like `reducer()`, but the result sums lists of nonzeros if that is faster. The algorithm must then take sparse
+    /// steps. With `steps`, the lists hold the changes of that many local steps. Otherwise they hold gradients.
+    func reducerOfSparseSteps(changesOf steps: Int? = nil) throws(InputError) -> any Reducer {
+        let dense = try reducer()
+        let isModel = options.clock.kind.isModel
+        let mayList = !options.exchange.sendsZeros && (!timesNonzeros || dense.isExact)
+        guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
+            return dense
+        }
+        let plain = try plainSum()
+        let hasOwners =
+            steps == nil && hasLockedWindows && workers >= OwnedSum.fewestWorkers
+            && plain.name == AllReduceAlgorithm.direct.rawValue
+        // An owner handles its own list and about as many entries of others.
+        guard let rows = listedRows(listing: hasOwners ? 2 : workers.multiplied(by: steps ?? 1)) else { return dense }
+        let lists = ListSum(
+            rows, by: plain, pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
+        return hasOwners ? try OwnedSum(rows, like: lists) : lists
+    }
+}

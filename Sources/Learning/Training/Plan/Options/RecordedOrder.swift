@@ -1,0 +1,203 @@
+// Defines the order of a run's updates, and reads and writes the file that stores it. A replay needs only this file and
+// the data.
+
+internal import DataRows
+public import Platform
+
+/// The gradients that a server has applied during a run, in order. Each has its worker, minibatch, staleness and step
+/// size. The rows of a worker's k-th minibatch follow from the seed.
+///
+/// The file is little-endian:
+///
+/// | bytes | holds |
+/// | --- | --- |
+/// | 16 | `relaxed order 2` and a newline |
+/// | 8 | L, the length of the next part |
+/// | L | facts about the run: lines `key=value`, in UTF-8 |
+/// | 8 | G, the number of gradients: updates times gradients per update |
+/// | 20 G | for each gradient: worker (4 bytes), minibatch (8), tau = t - D(t) (4), step size as a float32 (4) |
+/// | 8 | a checksum of all bytes before it |
+@_documentation(visibility: internal)
+public struct RecordedOrder: Sendable, Equatable {
+    /// One gradient, at its position in the order of application.
+    public struct Update: Sendable, Equatable, BitwiseCopyable {
+        public let worker: UInt32
+        /// k, for the worker's k-th minibatch, from 0. The order omits gradients that were dropped, and those that were
+        /// in flight when the run ended.
+        public let minibatch: UInt64
+        /// The staleness t - D(t).
+        public let tau: UInt32
+        /// gamma_t, before `DelayedStep` adjusts it to the staleness.
+        public let stepSize: Float
+    }
+
+    /// Facts about the run, in the order of the file.
+    public let facts: [Fact]
+    public let updates: [Update]
+    /// The number of updates before each evaluation of the run.
+    public let evaluations: [UInt64]
+
+    public struct Fact: Sendable, Equatable {
+        public let key: String
+        public let value: String
+    }
+
+    private static let magic = "relaxed order 2\n"
+    private static let updateBytes = 20
+    private static let evaluationsKey = "evaluations"
+    /// The size limit for reading a file, enough for about 200 million updates. The log of such a run takes ten times
+    /// as much memory.
+    private static let mostBytes = 1 << 32
+    /// A sanity limit for files, far above the number of workers that a run can have.
+    private static let mostWorkers = 1 << 24
+
+    init(facts: [Fact], updates: [Update], evaluations: [UInt64]) {
+        self.facts = facts
+        self.updates = updates
+        self.evaluations = evaluations
+    }
+
+    // MARK: Writing
+
+    /// The contents of the file.
+    public var bytes: [UInt8] {
+        var bytes = Array(Self.magic.utf8)
+        func add(_ word: some FixedWidthInteger) {
+            unsafe withUnsafeBytes(of: word.littleEndian) { unsafe bytes.append(contentsOf: $0) }
+        }
+        let ends = Fact(key: Self.evaluationsKey, value: evaluations.map { "\($0)" }.joined(separator: ","))
+        let text = (facts + [ends]).map { "\($0.key)=\($0.value)\n" }.joined()
+        add(UInt64(text.utf8.count))
+        bytes.append(contentsOf: text.utf8)
+        add(UInt64(updates.count))
+        bytes.reserveCapacity(bytes.count + Self.updateBytes * updates.count + 8)
+        for update in updates {
+            add(update.worker)
+            add(update.minibatch)
+            add(update.tau)
+            add(update.stepSize.bitPattern)
+        }
+        add(Self.checksum(bytes[...]))
+        return bytes
+    }
+
+    public func write(to path: String, option: String = "\(Setting.recordOrder)") throws {
+        var file = try AtomicFile(replacing: path, option: option)
+        try unsafe file.write(bytes.span.bytes)
+        try file.commit()
+    }
+
+    private static func checksum(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+        unsafe bytes.withUnsafeBytes { unsafe Checksum.of($0) }
+    }
+
+    // MARK: Reading
+
+    /// Reads a file that `write` has written. Refuses files that were changed or truncated, and updates that no run can
+    /// have made.
+    public init(reading path: String, option: String = "\(Setting.replay)") throws(InputError) {
+        let expected = "an unchanged file from \(Setting.recordOrder)"
+        let place = "\(option) \(path)"
+        let all = try InputFiles.contents(
+            of: path, expected: expected, atMost: Self.mostBytes, beginning: Array(Self.magic.utf8)
+        ).bytes[...]
+        func refusal(_ found: String) -> InputError { InputError(at: place, found: found, expected: expected) }
+        var rest = all.dropFirst(Self.magic.utf8.count).dropLast(8)
+        func word(_ bytes: ArraySlice<UInt8>) -> UInt64 { bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) } }
+        guard all.count >= Self.magic.utf8.count + 24 else { throw refusal("\(all.count) bytes") }
+        guard word(all.suffix(8)) == Self.checksum(all.dropLast(8)) else {
+            throw refusal("a wrong checksum")
+        }
+        func take(_ count: UInt64) throws(InputError) -> ArraySlice<UInt8> {
+            guard count <= UInt64(rest.count) else { throw refusal("\(rest.count) bytes where \(count) should follow") }
+            defer { rest = rest.dropFirst(Int(count)) }
+            return rest.prefix(Int(count))
+        }
+        let length = word(try take(8))
+        let lines = String(decoding: try take(length), as: UTF8.self).split(separator: "\n")
+        var facts = lines.map { line in
+            let halves = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            return Fact(key: halves[0], value: halves.count > 1 ? halves[1] : "")
+        }
+        guard let last = facts.popLast(), last.key == Self.evaluationsKey else { throw refusal("no evaluations") }
+        let count = word(try take(8))
+        guard UInt64(rest.count / Self.updateBytes) == count, rest.count.isMultiple(of: Self.updateBytes) else {
+            throw refusal("\(rest.count) bytes for \(count) updates")
+        }
+        var updates: [Update] = []
+        updates.reserveCapacity(Int(count))
+        while !rest.isEmpty {
+            func bytes(_ at: Int, _ count: Int) -> UInt64 {
+                let start = rest.startIndex + at
+                return word(rest[start..<start + count])
+            }
+            func four(_ at: Int) -> UInt32 { UInt32(truncatingIfNeeded: bytes(at, 4)) }
+            updates.append(
+                Update(
+                    worker: four(0), minibatch: bytes(4, 8), tau: four(12), stepSize: Float(bitPattern: four(16))))
+            rest = rest.dropFirst(Self.updateBytes)
+        }
+        // Accept numbers only in the form that `write` produces: no signs, leading zeros or extra commas.
+        let words = last.value.isEmpty ? [] : last.value.split(separator: ",", omittingEmptySubsequences: false)
+        let evaluations = words.compactMap { UInt64($0) }
+        guard !evaluations.isEmpty, evaluations.map({ "\($0)" }).joined(separator: ",") == last.value else {
+            throw refusal("evaluations \(TextLines.shown(last.value))")
+        }
+        self.init(facts: facts, updates: updates, evaluations: evaluations)
+        if let found = inconsistency { throw refusal(found) }
+    }
+
+    /// Describes the first entry that no real run could have produced; nil if all are consistent.
+    private var inconsistency: String? {
+        func number(_ key: String, _ range: ClosedRange<Int>) -> Int? {
+            facts.first { $0.key == key }.flatMap { Int($0.value) }.flatMap { range.contains($0) ? $0 : nil }
+        }
+        guard let workers = number("workers", 1...Self.mostWorkers) else { return "no valid worker count" }
+        guard let group = number(Self.groupKey, 1...Self.mostWorkers) else { return "no valid gradient count" }
+        guard let underWay = number(Self.underWayKey, 1...1_024) else { return "no valid count in flight" }
+        guard updates.count.isMultiple(of: group) else { return "\(updates.count) gradients with \(group) per update" }
+        // Evaluations are in order, and none comes after the last update.
+        guard evaluations == evaluations.sorted(), evaluations.last ?? 0 <= UInt64(updates.count / group) else {
+            return "evaluations out of order"
+        }
+        var minibatches = [UInt64](repeating: 0, count: workers)
+        /// For each worker, the versions that its latest updates produced, one per gradient that can be in flight. The
+        /// worker cannot have read a version older than the first entry.
+        var made = [Int: [Int]]()
+        for (place, update) in updates.enumerated() {
+            let worker = Int(update.worker)
+            let t = place / group
+            if worker >= workers { return "update \(t) by worker \(worker) of \(workers)" }
+            if update.minibatch < minibatches[worker] || update.minibatch == .max {
+                return "update \(t) with a minibatch that worker \(worker) had used before"
+            }
+            minibatches[worker] = update.minibatch + 1
+            let read = t - Int(update.tau)
+            var own = made[worker] ?? []
+            let least = own.count == underWay ? own.removeFirst() : 0
+            // All gradients of an update are computed at the same version.
+            if read < least || group > 1 && update.tau != 0 {
+                return "update \(t) with a version that worker \(worker) cannot have read"
+            }
+            if !update.stepSize.isFinite { return "update \(t) with step size \(update.stepSize)" }
+            own.append(group > 1 ? t : t + 1)
+            made[worker] = own
+        }
+        return nil
+    }
+
+    static let groupKey = "gradientsPerUpdate"
+    static let underWayKey = "underWay"
+    /// The number of gradients per update.
+    var group: Int { facts.first { $0.key == Self.groupKey }.flatMap { Int($0.value) } ?? 1 }
+}
+
+extension RecordedOrder {
+    static let rowsPerBlockKey = "rowsPerBlock"
+
+    /// Whether the recorded run divided its rows in whole blocks. Released versions did that however few rows there
+    /// were, and a replay must give each worker the same rows.
+    var keepsWholeBlocks: Bool { value(Self.rowsPerBlockKey) == nil }
+
+    func value(_ key: String) -> String? { facts.first { $0.key == key }?.value }
+}

@@ -1,0 +1,106 @@
+// Counts the steps of a run of ranks, and divides them into segments.
+
+internal import Platform
+
+/// The number and size of a run's steps, and the segments between its evaluations.
+struct StepCounts: Sendable {
+    /// Whether a step is one update of a window; otherwise it is an iteration of all workers, or a round of clients.
+    let areUpdates: Bool
+    /// The number of minibatch gradients or client updates in one step. `rows` is their total number of rows.
+    let gradients: Int
+    let rows: Double
+    /// The steps per epoch, rounded to a whole number. Evaluations and step size schedules use it.
+    let perEpoch: Int
+    let total: Int
+    /// The number of steps in which each worker computes one minibatch, on average. This is the unit of
+    /// `TrainingOptions.steps`.
+    let perMinibatch: Double
+    /// The steps between two evaluations, at least 1; nil if evaluations follow the epochs.
+    let perEvaluation: Double?
+    private(set) var probes = Probes()
+
+    /// The number of epochs, counting a partial last one.
+    var epochs: Int { (total - 1) / perEpoch + 1 }
+
+    /// The number of segments in the run, counting a partial last one. `segments` is the number per epoch, at most
+    /// `perEpoch`.
+    func segmentCount(perEpoch segments: Int) -> Int { usualCount(perEpoch: segments) + probes.count }
+
+    private func usualCount(perEpoch segments: Int) -> Int {
+        if let perEvaluation {
+            let count = max(1, Int(Double(total) / perEvaluation))
+            return end(ofUsual: count - 1, perEpoch: segments) < total ? count + 1 : count
+        }
+        let rest = total - (epochs - 1) * perEpoch
+        return (epochs - 1) * segments + (rest * segments - 1) / perEpoch + 1
+    }
+
+    /// The first step after a segment. Segments are counted from 0 at the beginning of the run.
+    func end(ofSegment segment: Int, perEpoch segments: Int) -> Int {
+        let (usual, probe) = probes.place(of: segment)
+        return probe ?? end(ofUsual: usual, perEpoch: segments)
+    }
+
+    /// The same steps with the probes of `run`.
+    func probed(for run: RunPlan) -> StepCounts {
+        var steps = self
+        let segments = min(max(1, run.options.evaluationsPerEpoch), perEpoch)
+        steps.probes = Probes(
+            at: run.probedSteps(total: total, firstSegment: end(ofUsual: 0, perEpoch: segments)),
+            among: usualCount(perEpoch: segments)
+        ) { end(ofUsual: $0, perEpoch: segments) }
+        return steps
+    }
+
+    private func end(ofUsual segment: Int, perEpoch segments: Int) -> Int {
+        if let perEvaluation { return Int(min(Double(total), (Double(segment + 1) * perEvaluation).rounded())) }
+        let (epoch, part) = segment.quotientAndRemainder(dividingBy: segments)
+        return min(total, epoch * perEpoch + perEpoch * (part + 1) / segments)
+    }
+
+    /// The steps of a segment, rounded down.
+    func segmentLength(perEpoch segments: Int) -> Int {
+        perEvaluation.map { Int(min(Double(total), $0)) } ?? perEpoch / segments
+    }
+}
+
+extension RunPlan {
+    func steps(of algorithm: any MessageAlgorithm, federation: (any FederatedRounds)?) -> StepCounts {
+        let facts = options.algorithm.facts
+        let areUpdates = facts.evaluates.countsUpdates
+        let ofRound = federation?.clientsPerRound ?? (algorithm as? any RoundLeader)?.minibatchesPerRound
+        let gradients = ofRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)
+        let rows = federation?.rowsPerRound ?? Double(gradients) * Double(options.batchSize)
+        func steps(epochs: Int) -> Int {
+            max(1, Int(min(0x1p60, (Double(epochs) * rowsPerEpoch / rows).rounded())))
+        }
+        let minibatches = federation?.minibatchesPerRound ?? Double(algorithm.gradientsTaken ?? gradients)
+        let perMinibatch = Double(workers) / minibatches
+        let total =
+            if let count = options.steps {
+                max(1, Int(min(0x1p60, (Double(count) * perMinibatch).rounded())))
+            } else if let rounds = options.rounds, facts.takesRounds {
+                min(
+                    1 << 60,
+                    rounds.multiplied(
+                        by: (algorithm as? any CountingAlgorithm)?.stepsPerRound ?? algorithm.exchange.period))
+            } else if ofRound != nil {
+                // A round can be longer than an epoch.
+                steps(epochs: options.epochs)
+            } else {
+                steps(epochs: 1).multiplied(by: options.epochs)
+            }
+        return StepCounts(
+            areUpdates: areUpdates, gradients: gradients, rows: rows, perEpoch: steps(epochs: 1), total: total,
+            perMinibatch: perMinibatch,
+            perEvaluation: options.stepsPerEvaluation.map { max(1, Double($0) * perMinibatch) })
+    }
+
+    /// The number of rows that an epoch visits. This ignores the incomplete minibatches that federated clients drop,
+    /// because they drop them per round and not per epoch.
+    var rowsPerEpoch: Double {
+        guard dropsLastRows, !options.algorithm.kind.isFederated else { return Double(rowCount) }
+        let rowsOfAll = workers.multiplied(by: options.batchSize)
+        return Double(rowCount < rowsOfAll ? rowCount : rowCount - rowCount % rowsOfAll)
+    }
+}
