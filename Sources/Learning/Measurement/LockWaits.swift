@@ -29,7 +29,8 @@ public struct LockWaits: Sendable {
 
     /// Adds a wait during which other workers made `updates` updates, by an update of staleness `staleness`.
     package mutating func record(missed updates: UInt64, of staleness: UInt64) {
-        let (missed, tau) = (Double(updates), Double(staleness))
+        let missed = Double(updates)
+        let tau = Double(staleness)
         sampled.count += 1
         sampled.missed += missed
         sampled.tau += tau
@@ -44,7 +45,8 @@ public struct LockWaits: Sendable {
     /// share of its own tau.
     package static func meanMissed(of waits: [LockWaits], meanTau: Double) -> StalenessParts.Mean? {
         func total(_ part: (LockWaits) -> Double) -> Double { waits.reduce(0) { $0 + part($1) } }
-        let (count, tau) = (total(\.sampled.count), total(\.sampled.tau))
+        let count = total(\.sampled.count)
+        let tau = total(\.sampled.tau)
         guard count > 1, tau > 0 else { return nil }
         let share = total(\.sampled.missed) / tau
         let residuals =

@@ -174,7 +174,8 @@ internal import Synchronization
 
     /// The only slow path. It spins, yields and sleeps, and throws if the peer will not act any more.
     @inline(never) private mutating func wait(for event: Event) throws(FabricError) {
-        let (sleepers, signals, peer) = (sleepers, signals, peer)
+        // A copy, because the condition changes this mailbox.
+        let sleepers = sleepers
         let awaited: RankSleepers.Awaited =
             if case .message = event { .message(from: peer) } else { .reading(by: peer) }
         sleepers.wait(rank, for: awaited) { hasHappened(event) || signals.isLost(peer) }

@@ -24,7 +24,8 @@ struct ConwayMaxwellPoisson: Sendable, Equatable {
         // A wide bell far from 0 is so smooth that a few of its values give the sum.
         let deviation = (centre / nu).squareRoot()
         let width = centre > 10 * deviation ? max(1, (deviation / 8).rounded(.down)) : 1
-        var (sum, moment) = (0.0, 0.0)
+        var sum = 0.0
+        var moment = 0.0
         for (first, step) in [(mode, width), (mode - width, -width)] {
             var tau = first
             while tau >= 0, case let weight = exp(logWeight(of: tau) - peak), weight > 1e-17 {

@@ -69,7 +69,8 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
 
     /// The smallest delay that 99 percent of all do not exceed.
     var p99: Int {
-        var (tau, above) = (largest, 0.0)
+        var tau = largest
+        var above = 0.0
         while tau > 0 {
             above += probability(of: tau)
             if above > 0.01 { break }

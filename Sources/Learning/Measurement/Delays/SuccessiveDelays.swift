@@ -6,7 +6,10 @@ package struct SuccessiveDelays: Sendable, BitwiseCopyable {
     private let largest: UInt64
     /// The last delay; negative if the next one has no predecessor.
     private var last = -1.0
-    private var (pairs, sum, squares, products) = (0.0, 0.0, 0.0, 0.0)
+    private var pairs = 0.0
+    private var sum = 0.0
+    private var squares = 0.0
+    private var products = 0.0
 
     package init(workers: Int) { largest = 8 * UInt64(max(1, workers)) }
 

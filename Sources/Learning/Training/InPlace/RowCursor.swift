@@ -22,7 +22,9 @@
     /// Leaves only these rows of the first block, counted from its start.
     @inline(__always) mutating func keep(_ part: Range<Int>) {
         let first = unsafe Int(starts[block])
-        (row, end, block) = (first + part.lowerBound, first + part.upperBound, endBlock)
+        row = first + part.lowerBound
+        end = first + part.upperBound
+        block = endBlock
     }
 
     /// The next row, or nil after the last one. Uses `step` to prefetch up to `ahead` rows of the next block.

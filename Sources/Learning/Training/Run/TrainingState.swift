@@ -67,7 +67,8 @@ struct TrainingState {
     /// The state as a result shows it.
     var withoutSuspensions: TrainingState {
         var state = self
-        (state.seconds, state.suspendedSeconds) = (awakeSeconds, 0)
+        state.seconds = awakeSeconds
+        state.suspendedSeconds = 0
         return state
     }
 

@@ -74,7 +74,10 @@ final class Line: Hashable {
     private func withoutReplay() -> Line {
         var real = plan
         real.identity["trials"] = "on threads"
-        (real.isReplayed, real.needsRealTrials, real.width, real.stepsPerPass) = (false, false, 1, 1)
+        real.isReplayed = false
+        real.needsRealTrials = false
+        real.width = 1
+        real.stepsPerPass = 1
         let line = Line(number, real, LineLosses(real.identity), trials)
         line.otherSingle = single
         return line

@@ -40,7 +40,9 @@ package struct SparseMatrix {
             throw InputError(at: name, found: "no array \(key)", expected: Self.expected)
         }
         (rowCount, columnCount) = try Self.extents(array("shape"), of: name)
-        (offsets, indices, values) = (try array("indptr"), try array("indices"), try array("data"))
+        offsets = try array("indptr")
+        indices = try array("indices")
+        values = try array("data")
         self.name = name
         declaredLabels = labels
         guard offsets.count == rowCount + 1, indices.count == values.count, columnCount > 0 || values.count == 0

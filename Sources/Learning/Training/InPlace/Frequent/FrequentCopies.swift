@@ -76,7 +76,7 @@ internal import Platform
             features: Self.aligned(tables.features) + workers * copyTables.features, widths: tables.widths)
         guard wideTables.features <= UInt32.max else {
             throw InputError(
-                at: .algorithm, found: "layout=frequent with \(wideTables.features) features, all copies included",
+                at: .algorithm, found: "layout=frequent with \(wideTables.features) features, all replicas included",
                 expected: "fewer than 2^32, or layout=shared")
         }
         spans = tables.widths.indices.map { [tables, wideTables] table in

@@ -108,6 +108,6 @@ extension LayoutChoice {
         if placement.workers.count == 1 { return "there is one worker" }
         if recordsSingleUpdates || run.options.needsStaleness { return "staleness is measured on one model" }
         if run.paddedSeconds != nil { return "gradients are padded, so sharing costs little" }
-        return LayoutEstimate.isShort(run, problem, on: placement) ? "the run is too short to gain from copies" : nil
+        return LayoutEstimate.isShort(run, problem, on: placement) ? "the run is too short to gain from replicas" : nil
     }
 }

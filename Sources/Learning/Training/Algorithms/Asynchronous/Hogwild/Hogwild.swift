@@ -120,7 +120,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
         if rows > 0 && (layout == .shared || layout == .auto) {
             throw InputError(
                 at: settings.place, found: "merge=\(rows) with layout=\(layout.rawValue)",
-                expected: "a layout with copies: frequent, per-core, per-cache or per-node")
+                expected: "a layout with replicas: frequent, per-core, per-cache or per-node")
         }
         try InPlaceRule.checkState(&settings, for: run)
         try run.requireSharedMemory(for: Self.facts)
