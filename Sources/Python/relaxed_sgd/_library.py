@@ -1,4 +1,4 @@
-"""Loads librelaxed.so, and declares what its header relaxed.h declares."""
+"""Loads librelaxed.so, and declares what its two headers declare."""
 
 from __future__ import annotations
 

@@ -51,8 +51,9 @@ def test_the_description_is_the_readme():
     assert opening in DISTRIBUTION.read_text("METADATA")
 
 
-def test_the_library_exports_exactly_the_functions_of_the_header():
-    code = output_of("cc", "-E", "-P", PACKAGE / "include/relaxed.h")
+def test_the_library_exports_exactly_the_functions_of_the_headers():
+    private = TOP / "Sources/C/CRelaxed/include/PythonFunctions.h"
+    code = output_of("cc", "-E", "-P", PACKAGE / "include/relaxed.h", private)
     assert symbols("--defined-only") == set(re.findall(r"\b(relaxed_\w+)\(", code))
 
 

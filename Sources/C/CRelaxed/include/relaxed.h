@@ -47,16 +47,6 @@ const char *relaxed_last_error(void);
 /// prints, installs signal handlers and may end the process. Call it once, as the last thing that the process does.
 int relaxed_command(int argc, const char *const *argv);
 
-/// Describes the library as JSON: `version`, and the `options` of train, staleness and report. Each option has `name`,
-/// `soughtAs` (its names in other programs), `section`, `value` (a placeholder such as "file"; null for a
-/// flag), `choices`, `repeats` (whether it may be given several times), `forOwnProblem` (whether a `relaxed_problem` can
-/// use it) and `help` (a text for each verb that accepts it). `algorithms` has the settings of each built-in algorithm,
-/// and `codecs` and `optimizers` have names.
-///
-/// Like `snprintf`, it writes at most `capacity` bytes, including a final 0, and stores the whole text's length without
-/// that 0 in `length`. `text` may be null if `capacity` is 0.
-int relaxed_describe(char *text, size_t capacity, size_t *length);
-
 // MARK: Jobs
 
 /// A handle of a job: one command line of train, staleness, predict, report or bench, on its own threads. 0 is
@@ -134,26 +124,15 @@ enum relaxed_text {
     RELAXED_ERROR_PLACE = 4
 };
 
-/// Copies a `relaxed_text` of the job, in the same way as `relaxed_describe`.
+/// Copies a `relaxed_text` of the job.
+///
+/// Like `snprintf`, it writes at most `capacity` bytes, including a final 0, and stores the whole text's length without
+/// that 0 in `length`. `text` may be null if `capacity` is 0.
 int relaxed_job_text(relaxed_job job, int which, char *text, size_t capacity, size_t *length);
 
-/// Copies the record of one run as JSON, in the same way as `relaxed_describe`. Runs count from 0, in the order of the
+/// Copies the record of one run as JSON, in the same way as `relaxed_job_text`. Runs count from 0, in the order of the
 /// table.
 int relaxed_run_record(relaxed_job job, int64_t run, char *text, size_t capacity, size_t *length);
-
-/// Summarises a JSON list of records that differ only in their seeds. The result has the form of an entry of `summary`
-/// in a record file. It is copied in the same way as by `relaxed_describe`.
-int relaxed_summarise(const char *records, char *text, size_t capacity, size_t *length);
-
-/// Groups the runs of a record file's JSON into series, and names them as `relaxed report` does. The result is a JSON
-/// list in which each series has a `name` and the indices of its `runs`. It is copied in the same way as by
-/// `relaxed_describe`.
-int relaxed_series(const char *record, char *text, size_t capacity, size_t *length);
-
-/// Reports the staleness study in a record file's JSON. The result is a JSON object with the `text` that `relaxed staleness`
-/// prints, and the `rows` of its table, as under the key `study` of a record. Both are empty if the runs are no study. It
-/// is copied in the same way as by `relaxed_describe`.
-int relaxed_study(const char *record, char *text, size_t capacity, size_t *length);
 
 typedef struct relaxed_run_facts {
     int64_t parameter_count;
@@ -215,7 +194,7 @@ int relaxed_predict(relaxed_model model, const char *path, int form, int count, 
 
 /// Copies the values, row after row. `count` must be rows times columns.
 int relaxed_predictions_copy(uint64_t handle, void *values, int64_t count);
-/// Copies the notes, a line each, in the same way as `relaxed_describe`.
+/// Copies the notes, a line each, in the same way as `relaxed_job_text`.
 int relaxed_predictions_notes(uint64_t handle, char *text, size_t capacity, size_t *length);
 int relaxed_predictions_close(uint64_t handle);
 
@@ -275,21 +254,11 @@ int relaxed_reply_gradient(relaxed_job job, uint64_t id);
 /// all floats count. `ranges` has `count` pairs of a first index and a length. They may overlap.
 int relaxed_list_gradient(relaxed_job job, uint64_t id, const int64_t *ranges, int64_t count);
 
-/// Calls `relaxed_reply_gradient` for `request->id`, then `relaxed_next_request`. It saves one call in languages whose
-/// calls to C are slow.
-int relaxed_reply_and_next(relaxed_job job, int32_t rank, double seconds, relaxed_request *request);
-
 /// Replies with at most 64 named metrics, one of which must be "loss". Tables also show "accuracy" and "auc" (both from
 /// 0 to 1) and "r2". Other names appear under `figures` in the record's points. Metrics that are not finite are left
 /// out, but a loss that is not finite ends the run as "diverged". If this call fails, the request still needs its
 /// reply.
 int relaxed_reply_figures(relaxed_job job, uint64_t id, int count, const char *const *names, const double *values);
-
-/// Keeps `x` and `gradient` of a taken request mapped until `relaxed_release`, even after the job is closed. This is for
-/// languages whose arrays may outlive the reply. The run still changes the floats, so do not write to them after the
-/// reply. Stores 0 in `hold` if the request has no rank: such memory cannot be held.
-int relaxed_hold(relaxed_job job, uint64_t id, uint64_t *hold);
-int relaxed_release(uint64_t hold);
 
 // MARK: Your own optimizers, codecs, step sizes and algorithms
 
@@ -420,7 +389,7 @@ enum relaxed_call_kind {
     /// Write the step sizes of `count` steps to `values`, starting at step `first`. Steps are counted as for --steps.
     RELAXED_STEP_SIZES = 3,
     /// Start the program of `rank`, and answer with its first operation. `values` and `gradient` are the rank's x and
-    /// gradient for the whole run, and `relaxed_hold` can keep them mapped. `number` is N, `first` is the rank's number
+    /// gradient for the whole run. `number` is N, `first` is the rank's number
     /// of rows, and `factor` is N times its share of all rows. `bytes` has a line `key=value` for each setting.
     RELAXED_START = 4,
     /// Take the result of the rank's operation, and answer with its next one. A run can end without resuming a rank.
@@ -583,11 +552,6 @@ int relaxed_mpi_broadcast(int64_t root, void *bytes, size_t length);
 /// all processes at once with that exit code. Use a nonzero code if a job fails, because the other processes may be
 /// waiting for this one.
 int relaxed_mpi_end(int code);
-/// Stores how many processes mpiexec or srun has started: 1 without them. It does not start MPI.
-int relaxed_mpi_launched(int64_t *count);
-/// Sets the function that prints warnings about long waits for other processes. `report` runs on the waiting thread,
-/// and must not call the library. If `report` is NULL, the warnings go to standard error.
-int relaxed_mpi_on_stall(void (*report)(const char *line));
 
 // MARK: Codecs
 
