@@ -347,6 +347,32 @@ let package = Package(
     ] + wide
 )
 
+/// With `RELAXED_BENCH=1`, the package also has the programs of Bench. Other builds need not compile them.
+if Context.environment["RELAXED_BENCH"] == "1" {
+    let libraries: [Target.Dependency] = [
+        "RelaxedSGD", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+    ]
+    func program(_ name: String, in folder: String, with others: [Target.Dependency] = [], _ settings: [SwiftSetting])
+        -> Target
+    {
+        .executableTarget(
+            name: "bench-\(name)", dependencies: libraries + ["BenchSupport"] + others,
+            path: "Bench/Programs/\(folder)", swiftSettings: settings)
+    }
+    package.targets += [
+        .target(name: "BenchSupport", dependencies: libraries, path: "Bench/Programs/Support", swiftSettings: strict),
+        program("sparse-sgd", in: "SparseSGD", strict),
+        program("staleness", in: "Staleness", hot),
+        program("collectives", in: "Collectives", strict),
+        program("codecs", in: "Codecs", strict),
+        program("instruments", in: "Instruments", strict),
+        program("rates", in: "Rates", with: ["RateFixtures"], strict),
+        .testTarget(
+            name: "BenchSupportTests", dependencies: ["BenchSupport"], path: "Bench/Programs/SupportTests",
+            swiftSettings: tests),
+    ]
+}
+
 for (group, modules) in groups {
     for target in package.targets where modules.contains(target.name) {
         target.path = "Sources/\(group)/\(target.name)"

@@ -10,7 +10,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
-import RateExperiments
+import RateFixtures
 import Reporting
 import SwitchModel
 import Theory

@@ -5,7 +5,7 @@ import ArgumentParser
 import BenchSupport
 import Graphs
 import Measurement
-import RateExperiments
+import RateFixtures
 import Reporting
 import Theory
 import Training

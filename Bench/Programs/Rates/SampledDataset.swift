@@ -1,10 +1,10 @@
 // Makes smaller data sets, for experiments that run hundreds of times. Any thread may use it.
 
-public import Datasets
+import Datasets
 
 extension SparseDataset {
     /// Every `step`-th row, starting with the first.
-    public func sample(every step: Int) throws -> SparseDataset {
+    func sample(every step: Int) throws -> SparseDataset {
         try SparseDataset(
             name: name, featureCount: featureCount,
             rows: stride(from: 0, to: rowCount, by: step).map { row in
