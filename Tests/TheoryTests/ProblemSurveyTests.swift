@@ -172,7 +172,7 @@ import Training
 
     private func checkLipschitz(_ data: SparseDataset) throws {
         let survey = try ProblemSurvey(LinearProblem(objective: LinearObjective(), train: data), team: Self.team())
-        let found = try survey.lipschitz()
+        let found = try survey.lipschitz(at: survey.start)
         let expected = try #require(denseHessian(data).eigenvalues().map(\.real).max())
         #expect(abs(found.value / expected - 1) < 0.01, "\(found), not \(expected)")
     }

@@ -20,9 +20,6 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     /// the codec.
     public var pattern: Pattern? { Pattern(rawValue: rawValue) }
 
-    /// The number of ranks that N workers need: one more if there is a dedicated server.
-    public func ranks(workers: Int) -> Int { pattern?.ranks(workers: workers) ?? workers }
-
     /// Whether the collective has servers. A server computes the mean of the whole vector or of one chunk. It holds
     /// that mean uncompressed after the first half of an average.
     public var hasServers: Bool { self == .multiServer || self == .parameterServer }

@@ -279,13 +279,6 @@ public struct CompressedPrograms: RankPrograms {
 }
 
 extension CompressedAverage {
-    /// The predicted seconds until all ranks have finished one average, or with `isPush` one `reduceToServers`.
-    ///
-    /// The result is exact if the codec's messages have a fixed length. Otherwise it is an estimate from the mean
-    /// length of this rank's messages so far. Before the first average it uses the largest possible length.
-    public func predictedSeconds(over cost: NetworkCost, isPush: Bool = false) -> Double {
-        Timeline(running: programs(isPush: isPush), cost: cost, keepingPassages: false).programsEnd
-    }
 
     /// The operations of all ranks in one average, or with `isPush` in one `reduceToServers`.
     ///

@@ -130,13 +130,6 @@ extension DenseModel {
         try safeTensors().write(to: path, option: option)
     }
 
-    /// Reads a model that `write` wrote, from a file, a pipe or, for `-`, standard input.
-    ///
-    /// All numbers must be finite and scales positive. The penalty is set to 0.
-    public init(contentsOf path: String) throws(InputError) {
-        try self.init(SafeTensors(contentsOf: path), name: path == "-" ? "standard input" : path)
-    }
-
     /// Makes a model from the content of its file. `name` is for messages.
     public init(_ file: SafeTensors, name: String) throws(InputError) {
         func text(_ key: Key, _ expected: String) throws(InputError) -> String {

@@ -88,14 +88,6 @@ public struct SafeTensors: Sendable, Equatable {
         self.tensors = tensors
     }
 
-    /// Returns the bytes of the file. The same content gives the same bytes.
-    public func bytes() throws -> [UInt8] {
-        let (header, tensors) = try parts()
-        var all = header
-        for tensor in tensors { tensor.withBytes { unsafe $0.withUnsafeBytes { unsafe all += $0 } } }
-        return all
-    }
-
     /// The bytes of the header, and the tensors in the order of the file.
     private func parts() throws -> (header: [UInt8], tensors: [Tensor]) {
         // Doubles come first, so that they are aligned to 8 bytes.
@@ -107,7 +99,7 @@ public struct SafeTensors: Sendable, Equatable {
     }
 
     /// Writes the file, replacing any file at `path`. `option` is the argument that named it, for errors.
-    func write(to path: String, option: String?) throws {
+    package func write(to path: String, option: String?) throws {
         let (header, tensors) = try parts()
         var file = try AtomicFile(replacing: path, option: option)
         try unsafe file.write(header.span.bytes)
@@ -130,14 +122,6 @@ public struct SafeTensors: Sendable, Equatable {
                 throw InputError(at: name, found: "the \(key) \(found.debugDescription)", expected: expected)
             }
         }
-    }
-
-    /// Reads a file, a pipe or, for `-`, standard input.
-    public init(contentsOf path: String) throws(InputError) {
-        let file = try TextFile(path, expected: SafeTensorsHeader.expectedFile)
-        // Drops the zero byte that `TextFile` adds at the end.
-        let bytes = try file.contents { $0.count < 9 || SavedModel.isDense($0) }
-        try self.init(parsing: bytes.dropLast(), name: path == "-" ? "standard input" : path)
     }
 
     /// Parses the bytes of a file. `name` is for messages.

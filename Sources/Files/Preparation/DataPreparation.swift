@@ -22,13 +22,6 @@ public struct DataPreparation: Sendable {
     /// Like `scaling`, but includes what the encoding of a sparse table does, and what a saved model remembers.
     var scalingOfColumns: ColumnScaling { columns.isSparse ? reading.scaling ?? .unscaled : scaling }
 
-    /// Reads the labelled rows at `plan.path`, and prepares them like the training rows.
-    public func rows(of plan: DataPlan, team: WorkerTeam) throws -> (rows: StoredRows, notes: [String]) {
-        let reader = DataReader(plan, team: team, after: reading)
-        let file = try reader.read(plan.open(after: reading), like: columns, for: .training)
-        return (try scales.applied(to: labels.applied(to: file.rows)), reader.notes)
-    }
-
     /// Scales the features of raw rows like those of the training rows. The labels stay as they are.
     package func scalingFeatures(of rows: StoredRows) throws -> StoredRows {
         try Scales(inputs: scales.inputs, features: scales.features?.withoutTargets).applied(to: rows)

@@ -108,13 +108,6 @@ struct Relaxed: ParsableCommand {
         return command
     }
 
-    /// The type of the command that these words name, such as `bench` and `codecs`; nil if there is none.
-    static func type(of words: [String]) -> (any ParsableCommand.Type)? {
-        words.reduce(Self.self) { type, word in
-            type?.configuration.subcommands.first { $0.configuration.commandName == word }
-        }
-    }
-
     /// Throws if a word in the place of a verb is not a verb.
     private static func checkVerb(_ arguments: some Sequence<String>) throws(InputError) {
         var verbs = configuration.subcommands.map { $0.configuration }

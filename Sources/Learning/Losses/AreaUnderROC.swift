@@ -3,17 +3,6 @@
 internal import Kernels
 internal import Platform
 
-/// Returns the area under the ROC curve: the probability that a positive row has a higher score than a negative one,
-/// where ties count half.
-///
-/// `scores` and `labels` (+1 or -1) must have the same length. nil if a class is missing.
-@_documentation(visibility: internal)
-public func areaUnderROC(scores: some Sequence<Float>, labels: some Sequence<Float>) -> Double? {
-    let scores = Array(scores)
-    let labels = Array(labels)
-    return areaUnderROC(rows: min(scores.count, labels.count)) { RankKey(score: scores[$0], label: labels[$0]) }
-}
-
 /// The AUC of a softmax of the classes 0 and 1, from the two scores of each row; nil if a score is not finite.
 func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {
     guard Blocks.allSatisfy(of: pairs.count, { pairs[$0].allSatisfy(\.isFinite) }) else { return nil }

@@ -88,16 +88,6 @@ public struct DenseSums: Sendable, Equatable {
     public let labels: UnsafePointer<Float>?
     public let labelsPerRow: Int
 
-    /// Makes a view of floats, which is valid while their memory is. Default stride: `width`.
-    @inlinable public init(
-        values: UnsafePointer<Float>, rowCount: Int, width: Int, stride: Int? = nil, labels: UnsafePointer<Float>?,
-        labelsPerRow: Int = 1
-    ) {
-        unsafe self.init(
-            values: .floats(values), rowCount: rowCount, width: width, stride: stride, labels: labels,
-            labelsPerRow: labelsPerRow)
-    }
-
     /// Makes a view of numbers of either type.
     @inlinable public init(
         values: DenseNumbers, rowCount: Int, width: Int, stride: Int? = nil, labels: UnsafePointer<Float>?,

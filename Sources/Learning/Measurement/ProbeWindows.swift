@@ -38,12 +38,6 @@ public struct ProbeWindows: Sendable, Equatable {
     }
 
     /// Creates the windows for a stretch of training that begins about now. About one update in `every` gets time
-    /// stamps. Each window is long enough for at least 64 updates.
-    public init(every: Int, now: UInt64, updateTicks: Double, segment: Int) {
-        self.init(every: every, now: now, updateTicks: updateTicks, segment: segment, shortest: 0)
-    }
-
-    /// Creates the windows for a stretch of training that begins about now. About one update in `every` gets time
     /// stamps.
     ///
     /// - `now`: the time in ticks.

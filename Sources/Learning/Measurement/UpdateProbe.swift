@@ -78,12 +78,6 @@ public import Platform
     private var wasInterrupted: Bool? = false
     private var lastEntryTime: UInt64 = 0
 
-    /// Creates a log that does not detect absences. It has room for `capacity` stamped updates per stretch. An entry
-    /// takes 32 bytes, and only used entries take memory.
-    public convenience init(capacity: Int) throws(InputError) {
-        try self.init(capacity: capacity, thresholds: .none, contextSwitches: { 0 })
-    }
-
     /// A log that also detects absences. `contextSwitches` counts the context switches of the worker's thread, and
     /// `sleeps` the voluntary ones. They are called after each absence.
     public init(
@@ -131,9 +125,6 @@ public import Platform
 
     /// The number of updates to make before the next call of `look`.
     public func updatesUntilLook(completed: UInt64) -> Int { updatesPerLook - Int(completed &- lastCheck.completed) }
-
-    /// Checks whether a window has opened or closed.
-    public func look(at now: UInt64, completed: UInt64) { look(at: now, completed: completed, interrupted: nil) }
 
     /// Checks whether the worker was paused, and whether a window has opened or closed.
     ///

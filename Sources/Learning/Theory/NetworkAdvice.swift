@@ -27,13 +27,6 @@ public struct NetworkAdvice {
         self.codecSecondsPerMegabyte = codecSecondsPerMegabyte
     }
 
-    /// The clock for a candidate. The predicted cost and the training runs use the same clock.
-    public mutating func clock(
-        for candidate: Candidate, over cost: NetworkCost, straggler: Straggler = .none
-    ) throws(InputError) -> ClockOptions {
-        try clock(for: candidate, workers: 1, over: cost, straggler: straggler)
-    }
-
     /// The same for N `workers`, each of which encodes the vector in N chunks.
     package mutating func clock(
         for candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none

@@ -13,7 +13,7 @@ public final class ProblemSurvey {
     let problem: any MinibatchProblem
     let team: WorkerTeam
     let seed: UInt64
-    let start: [Float]
+    package let start: [Float]
     private let evaluator: any ProblemEvaluator
     /// A random sample of the rows, for measurements that take many gradients; nil to use all rows.
     private let sample: [Int]?
@@ -163,14 +163,11 @@ public final class ProblemSurvey {
 
     // MARK: L
 
-    /// Measures the Lipschitz constant L of the gradient, at the starting point only. The problem must have a Hessian.
-    public func lipschitz() throws(InputError) -> EstimatedConstant { try lipschitz(at: start) }
-
     /// Measures the largest modulus of the Hessian's eigenvalues at x, by power iteration. Products H v are computed as
     /// central differences of gradients.
     ///
     /// The standard error is norm(H v - lambda v): H has an eigenvalue within this distance of lambda.
-    func lipschitz(at x: [Float]) throws(InputError) -> EstimatedConstant {
+    package func lipschitz(at x: [Float]) throws(InputError) -> EstimatedConstant {
         var stream = RandomStream(seed: seed, for: .theory, rank: 1)
         var v = x.map { _ in stream.nextNormal() }
         scale(&v, by: 1 / norm(v))

@@ -114,33 +114,9 @@ package struct TensorContainer: Sendable {
 }
 
 extension TensorContainer {
-    /// A container of one row-major tensor. Throws like `ContainerWriter.append`.
-    package static func encode(
-        _ values: Span<Float>, shape: [Int], codec: CodecConfiguration, draw: CodecDraw
-    ) throws -> [UInt8] {
-        var writer = try ContainerWriter(tensorCount: 1, to: [UInt8]())
-        try writer.append(values, name: "tensor", type: "F32", shape: shape, codec: codec, draw: draw)
-        return try writer.finish()
-    }
-
-    /// The shape and the row-major values of a container with one tensor of floats.
-    package static func decode(_ bytes: RawSpan, name: String, of kinds: [CodecKind] = CodecKind.builtIn)
-        throws(InputError) -> (shape: [Int], values: [Float])
-    {
-        let container = try TensorContainer(parsing: bytes, name: name)
-        let entry = try container.onlyEntry()
-        if entry.count == 0 { return (entry.shape, []) }
-        var estimate = MemoryEstimate()
-        estimate.add(4, times: entry.count)
-        try estimate.requireFit(at: name, "a tensor in the shape \(entry.shape)")
-        var values = [Float](repeating: 0, count: entry.count)
-        var span = values.mutableSpan
-        try container.decode(entry, from: bytes, into: &span, of: kinds)
-        return (entry.shape, values)
-    }
 
     /// Throws unless there is exactly one tensor, which is empty or has a codec.
-    func onlyEntry() throws(InputError) -> Entry {
+    package func onlyEntry() throws(InputError) -> Entry {
         guard entries.count == 1, let entry = entries.first else {
             throw InputError(at: name, found: "\(entries.count) tensors", expected: "one")
         }

@@ -143,14 +143,6 @@ package struct TextFile: ~Copyable {
     /// Whether `mapped` can be called.
     var isMappable: Bool { isRegular && status.st_size > 0 }
 
-    /// The text of the file. An uncompressed regular file is memory-mapped. Anything else is read as a stream, and
-    /// decompressed if it begins with the signature of a compression format.
-    func source(roundBytes: Int) throws(InputError) -> any TextSource {
-        try refuseIfEmpty()
-        let (decoder, canBeMapped) = try decoder()
-        return canBeMapped ? try mapped(roundBytes: roundBytes) : try StreamText(decoder, roundBytes: roundBytes)
-    }
-
     func refuseIfEmpty(expected: String = "rows LABEL INDEX:VALUE …") throws(InputError) {
         if isRegular && status.st_size == 0 { throw InputError(at: name, found: "an empty file", expected: expected) }
     }

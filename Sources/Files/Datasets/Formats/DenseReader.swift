@@ -42,11 +42,6 @@ public struct DenseReader: Sendable {
         public var separator: UInt8?
         /// The decimal mark of a table. Default: determined from the first lines.
         public var decimal: DecimalMark?
-        /// Whether a table has decimal commas. Setting this to false resets `decimal` to its default.
-        public var hasDecimalComma: Bool {
-            get { decimal == .comma }
-            set { decimal = newValue ? .comma : nil }
-        }
         /// The columns of the training data, to which the columns of a CSV file are matched. Other columns are left
         /// out. A category that the training data do not have gets 0 in all indicators.
         public var like: [DenseColumn]?

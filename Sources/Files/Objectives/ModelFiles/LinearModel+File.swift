@@ -13,35 +13,9 @@ extension LinearModel {
     /// Whether a label is a whole number of at most 64 bits.
     static func isLabel(_ label: Label) -> Bool { label.isWhole && label.value.magnitude <= 0x1p64 }
 
-    /// Returns the text of the file. Throws if a label is not a whole number, as LIBLINEAR requires. LIBLINEAR's own
-    /// programs read only labels that fit into 32 bits.
-    public func libLinearText() throws(InputError) -> String {
-        let file = try ModelFile(
-            loss: loss, labels: (positiveLabel, negativeLabel), parameters: weights + (intercept.map { [$0] } ?? []),
-            hasIntercept: intercept != nil)
-        return try file.text.string()
-    }
 }
 
 extension LinearModel {
-    /// Reads a model that LIBLINEAR or this project wrote, from a file, a pipe or, for `-`, standard input.
-    ///
-    /// The model must have two classes or be a regression. All numbers must be finite, and labels whole numbers of at
-    /// most 64 bits.
-    public init(contentsOf path: String) throws(InputError) {
-        let file = try TextFile(path, expected: ModelText.expectedFile)
-        try self.init(text: file.contents(recognised: SavedModel.isText), name: path)
-    }
-
-    /// Reads a model from the text of its file, which must end with a zero byte.
-    package init(text: [UInt8], name: String) throws(InputError) {
-        try self.init(ModelText(text, name: name))
-    }
-
-    /// Reads the text of a model file. `name` is for errors.
-    public init(parsing text: String, name: String) throws(InputError) {
-        try self.init(text: Array(text.utf8) + [0], name: name)
-    }
 
     init(_ source: consuming ModelText) throws(InputError) {
         var text = source

@@ -13,14 +13,6 @@ extension SoftmaxModel {
     /// The LIBLINEAR solver that trains all classes together.
     static let solver = "MCSVM_CS"
 
-    /// Returns the text of the file, in which each line after `w` has the K weights of a feature. For K = 2, these
-    /// are (w_0 - w_1) / 2 and its negative.
-    ///
-    /// Throws if a label is not a whole number, as LIBLINEAR requires. LIBLINEAR's own programs read only labels that
-    /// fit into 32 bits.
-    public func libLinearText() throws(InputError) -> String {
-        try ModelFile(self).text.string()
-    }
 }
 
 extension SoftmaxModel {

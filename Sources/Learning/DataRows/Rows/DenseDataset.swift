@@ -143,18 +143,6 @@ public final class DenseDataset: Sendable {
 
     public var columnCount: Int { columns.count }
 
-    /// The categorical columns that were replaced by one-hot indicators, and the number of indicators of each.
-    public var categoryCounts: [(column: String, count: Int)] {
-        columns.reduce(into: []) { counts, column in
-            guard case .indicator(let source, _) = column.kind else { return }
-            if counts.last?.column == source {
-                counts[counts.count - 1].count += 1
-            } else {
-                counts.append((source, 1))
-            }
-        }
-    }
-
     /// Whether the values are stored in at most 32 bits. For CSV and for arrays of 64-bit numbers, this is true only
     /// after a `Standardisation` or `narrowed`.
     public var isNarrow: Bool { if case .doubles = values { false } else { true } }

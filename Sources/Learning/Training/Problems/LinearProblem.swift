@@ -127,14 +127,6 @@ public final class LinearProblem: MinibatchProblem {
             test: test.map(size))
     }
 
-    /// The model with these parameters.
-    public func model(_ parameters: [Float]) -> LinearModel {
-        let classes = train.classes?.modelLabels
-        return LinearModel(
-            loss: objective.loss, weights: Array(parameters[..<train.featureCount]),
-            intercept: objective.intercept ? parameters[train.featureCount] : nil,
-            positiveLabel: classes?.positive ?? 1, negativeLabel: classes?.negative ?? -1)
-    }
 }
 
 extension LinearProblem: InPlaceProblem {

@@ -34,14 +34,6 @@ public let lineFloats = 16
 
     private static var smallest: Float { 0x1p-8 }
 
-    /// The shares for merging one replica.
-    ///
-    /// - `replicas`: the number N of replicas.
-    /// - `steps`: the sum of the step sizes of this replica's rows since its last merge.
-    public init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float) {
-        unsafe self.init(curvatures: curvatures, replicas: replicas, steps: steps, measured: MeasuredCurvature())
-    }
-
     /// Like the initialiser above, but corrects `curvatures` by the curvature that was measured during the run.
     package init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float, measured: MeasuredCurvature) {
         unsafe self.curvatures = unsafe curvatures

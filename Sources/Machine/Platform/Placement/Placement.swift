@@ -62,9 +62,6 @@ public struct Placement: Sendable, Equatable, Encodable {
             == (b.rule, b.workers, b.replicaNodes, b.oversubscription, b.notices)
     }
 
-    /// The number of node-local replicas for these workers, at least 1.
-    public var replicaCount: Int { max(1, replicaNodes.count) }
-
     /// Places `workers` threads on the usable CPUs of a machine. If they outnumber the CPUs, the assignment wraps
     /// around. Default: as many workers as the policy suggests.
     ///

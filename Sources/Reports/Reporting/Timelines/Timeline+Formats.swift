@@ -49,18 +49,6 @@ extension Timeline {
         try svg.commit()
     }
 
-    /// The trace as one JSON object. `name` returns the name of a rank.
-    ///
-    /// Each rank is a process with three threads: its work, its send port and its receive port. A fourth has its
-    /// stages, if it has any. Computations and the parts of messages are slices, and an arrow connects the two ends of
-    /// each message. Times are in microseconds. Starts and ends are rounded to nanoseconds, so that neighbouring slices
-    /// never overlap.
-    public func chromeTrace(rank name: (Int) -> String) -> String {
-        var json = GrowingText()
-        addChromeTrace(to: &json, rank: name)
-        return json.text
-    }
-
     /// Writes the same trace to a file, piece by piece.
     public func writeChromeTrace(to path: String, option: String = "\(Setting.trace)", rank name: (Int) -> String)
         throws

@@ -165,8 +165,5 @@ extension AlgorithmFacts {
         return kind == .dense && options.contains(.clock) && !stepsAlongRows ? StepSize(nil) : stepSize
     }
 
-    /// The default row order for this data format. Dense rows are long, so reading neighbours together gains nothing.
-    public func order(on format: DataFormat) -> RowOrder { order(for: RowKind(format)) }
-
     fileprivate func order(for kind: RowKind) -> RowOrder { kind == .dense ? .shuffled : order }
 }
