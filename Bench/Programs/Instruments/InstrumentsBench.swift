@@ -3,7 +3,7 @@
 
 import ArgumentParser
 import BenchSupport
-@_spi(Bench) import Measurement
+import Measurement
 import Platform
 import Reporting
 

@@ -5,7 +5,7 @@
 import ArgumentParser
 import BenchSupport
 import Datasets
-@_spi(Bench) import Measurement
+import Measurement
 import Platform
 import Reporting
 import Training

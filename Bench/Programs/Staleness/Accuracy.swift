@@ -4,11 +4,11 @@
 
 import BenchSupport
 import Datasets
-@_spi(Bench) import Measurement
+import Measurement
 import Objectives
 import Platform
 import Reporting
-@_spi(Bench) import Training
+import Training
 
 struct Accuracy {
     let loops: [Int]

@@ -4,36 +4,36 @@
 import Reporting
 
 /// Programs that do the same work, and their results in each round. A result is a rate or a time.
-public struct Contest {
+package struct Contest {
     /// A program to measure. `run` does the work once, verifies it, and returns the rate or time.
-    public struct Contestant {
-        public let name: String
+    package struct Contestant {
+        package let name: String
         let run: () throws -> Double
 
-        public init(_ name: String, run: @escaping () throws -> Double) {
+        package init(_ name: String, run: @escaping () throws -> Double) {
             self.name = name
             self.run = run
         }
     }
 
     /// The results of one contestant, by round.
-    public struct Figures {
-        public let name: String
-        public let rounds: [Double]
+    package struct Figures {
+        package let name: String
+        package let rounds: [Double]
 
         /// The quantile: the smallest result that at least `share` of the rounds do not exceed.
-        public func quantile(_ share: Double) -> Double {
+        package func quantile(_ share: Double) -> Double {
             let sorted = rounds.sorted()
             return sorted[min(sorted.count - 1, max(0, Int((share * Double(sorted.count)).rounded(.up)) - 1))]
         }
     }
 
-    public let unit: String
-    public let figures: [Figures]
+    package let unit: String
+    package let figures: [Figures]
 
     /// Runs every contestant once without measuring it, and then `rounds` times. The order is reversed after each
     /// round.
-    public init(rounds: Int, unit: String, _ contestants: [Contestant]) throws {
+    package init(rounds: Int, unit: String, _ contestants: [Contestant]) throws {
         guard rounds > 0 else { throw WrongResult("found \(rounds) rounds, expected at least 1") }
         for contestant in contestants { _ = try contestant.run() }
         var rows = [[Double]](repeating: [], count: contestants.count)
@@ -49,11 +49,11 @@ public struct Contest {
 
     /// Divides one contestant's result by another's in each round, and returns the median of these ratios. Nil if
     /// either contestant is missing.
-    public func ratio(of name: String, to other: String) -> Double? { ratios(of: name, to: other)?.quantile(0.5) }
+    package func ratio(of name: String, to other: String) -> Double? { ratios(of: name, to: other)?.quantile(0.5) }
 
     /// The standard error of the median ratio. It is half the distance between the two ratios that lie sqrt(n) / 2
     /// places below and above the middle of the n sorted ratios.
-    public func standardError(ofRatioOf name: String, to other: String) -> Double? {
+    package func standardError(ofRatioOf name: String, to other: String) -> Double? {
         guard let ratios = ratios(of: name, to: other) else { return nil }
         let share = 0.5 / Double(ratios.rounds.count).squareRoot()
         return (ratios.quantile(0.5 + share) - ratios.quantile(0.5 - share)) / 2
@@ -68,7 +68,7 @@ public struct Contest {
 
     /// A table with a line for each contestant: min, p50, p99, and the ratio to `reference`, or `-` if `reference` did
     /// not run.
-    public func rendered(reference: String) -> String {
+    package func rendered(reference: String) -> String {
         var table = TextTable([
             .text("contestant"), .number("min", unit: unit), .number("p50", unit: unit), .number("p99", unit: unit),
             .number("ratio to \(reference)"),

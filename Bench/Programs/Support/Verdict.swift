@@ -3,9 +3,9 @@
 import Reporting
 
 /// A requirement on the ratio of a measured value to a reference.
-public struct Verdict: CustomStringConvertible {
+package struct Verdict: CustomStringConvertible {
     /// The smallest or the largest permitted ratio.
-    public enum Limit {
+    package enum Limit {
         case atLeast(Double)
         case atMost(Double)
     }
@@ -20,7 +20,7 @@ public struct Verdict: CustomStringConvertible {
 
     /// `ratio` is figure / reference by default. Pass it if it was measured in pairs. If it is close to the limit, also
     /// pass its standard error.
-    public init(
+    package init(
         _ what: String, figure: Double, reference: Double, unit: String, ratio: Double? = nil,
         standardError: Double? = nil, _ limit: Limit
     ) {
@@ -34,14 +34,14 @@ public struct Verdict: CustomStringConvertible {
     }
 
     /// Whether the ratio meets the requirement.
-    public var holds: Bool {
+    package var holds: Bool {
         switch limit {
         case .atLeast(let least): ratio >= least
         case .atMost(let most): ratio <= most
         }
     }
 
-    public var description: String {
+    package var description: String {
         let bound =
             switch limit {
             case .atLeast(let least): ">= \(Quantity.fixed(least, decimals: 2))"
@@ -55,8 +55,8 @@ public struct Verdict: CustomStringConvertible {
 }
 
 /// A program computed a wrong result. This ends the benchmark with exit code 1.
-public struct WrongResult: Error, CustomStringConvertible {
-    public let description: String
+package struct WrongResult: Error, CustomStringConvertible {
+    package let description: String
 
-    public init(_ description: String) { self.description = description }
+    package init(_ description: String) { self.description = description }
 }

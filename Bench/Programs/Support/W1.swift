@@ -5,20 +5,20 @@ import Foundation
 
 /// 200,000 training rows and 50,000 test rows with 47,236 features. Each row has 73 nonzeros. Feature frequencies
 /// follow a power law.
-public struct W1 {
+package struct W1 {
     /// The working folder for reference programs, which read `data/w1.train.bin`.
-    public let scratch: String
+    package let scratch: String
 
-    public var train: String { scratch + "/data/w1.train.libsvm" }
-    public var test: String { scratch + "/data/w1.test.libsvm" }
+    package var train: String { scratch + "/data/w1.train.libsvm" }
+    package var test: String { scratch + "/data/w1.test.libsvm" }
 
     /// The scratch folder in which W1 stays from run to run.
-    public static var defaultScratch: String {
+    package static var defaultScratch: String {
         (ProcessInfo.processInfo.environment["TMPDIR"] ?? "/tmp") + "/yardsticks"
     }
 
     /// Finds the data in `scratch`, or generates them there. If that fails, it prints the reason and returns nil.
-    public init?(scratch: String) {
+    package init?(scratch: String) {
         self.scratch = scratch
         if [train, test].allSatisfy(FileManager.default.fileExists) { return }
         let script = Yardstick.sourceFolder.appendingPathComponent("generate_w1.py")

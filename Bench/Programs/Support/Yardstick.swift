@@ -4,7 +4,7 @@ import Foundation
 import Platform
 
 /// A C reference program, compiled from `Bench/Yardsticks`.
-public struct Yardstick {
+package struct Yardstick {
     private let executable: URL
     private let workingFolder: URL
 
@@ -16,10 +16,10 @@ public struct Yardstick {
     /// The compiler for programs that are written for 512-bit vectors, but also run without AVX-512.
     ///
     /// Without AVX-512 it is Clang, which comes with Swift. gcc would keep such vectors in memory.
-    public static var compilerForWideVectors: String { InstructionSet.avx512.isAvailable ? "gcc" : "clang" }
+    package static var compilerForWideVectors: String { InstructionSet.avx512.isAvailable ? "gcc" : "clang" }
 
     /// Compiles `sources` into `scratch`. If they are missing or do not compile, it prints the reason and returns nil.
-    public init?(
+    package init?(
         _ name: String, compiler: String = "gcc", sources: [String], options: [String], scratch: String
     ) {
         guard
@@ -58,16 +58,16 @@ public struct Yardstick {
     }
 
     /// Runs the program with `arguments` in the scratch folder, and returns its output.
-    public func run(_ arguments: [String]) throws -> String {
+    package func run(_ arguments: [String]) throws -> String {
         try Self.output(of: executable, arguments, in: workingFolder)
     }
 
     /// A program ended with an exit code other than 0.
-    public struct Failure: Error, CustomStringConvertible {
+    package struct Failure: Error, CustomStringConvertible {
         let command: String
         let code: Int32
 
-        public var description: String { "\(command) ended with exit code \(code)" }
+        package var description: String { "\(command) ended with exit code \(code)" }
     }
 
     static func output(of program: URL, _ arguments: [String], in folder: URL) throws -> String {

@@ -3,13 +3,13 @@
 import Foundation
 
 /// A yardstick's C sources, compiled as a shared library.
-@safe public struct YardstickLibrary: @unchecked Sendable {
+@safe package struct YardstickLibrary: @unchecked Sendable {
     // This is safely Sendable, because the library is never closed and so its handle stays valid.
     private let handle: UnsafeMutableRawPointer
 
     /// Compiles and loads `sources`. If they are missing, do not compile or do not load, it prints the reason and
     /// returns nil.
-    public init?(_ name: String, compiler: String = "gcc", sources: [String], options: [String], scratch: String) {
+    package init?(_ name: String, compiler: String = "gcc", sources: [String], options: [String], scratch: String) {
         let library = Yardstick.compile(
             name + ".so", compiler: compiler, sources: sources, options: options + ["-shared", "-fPIC"],
             scratch: scratch)
@@ -22,7 +22,7 @@ import Foundation
     }
 
     /// The function called `name`. Its C type must be `Function`.
-    public func function<Function>(_ name: String, as: Function.Type) throws -> Function {
+    package func function<Function>(_ name: String, as: Function.Type) throws -> Function {
         guard let symbol = unsafe dlsym(handle, name) else { throw WrongResult("the C library has no \(name)") }
         return unsafe unsafeBitCast(symbol, to: Function.self)
     }

@@ -81,7 +81,7 @@ extension FusedFeedbackCodec {
     public func settle(_ memory: inout MutableSpan<Float>) {}
 
     /// Throws if the feedback buffer does not have `feedbackCount` floats.
-    public func checkFeedback(_ memory: borrowing MutableSpan<Float>) throws(CodecError) {
+    package func checkFeedback(_ memory: borrowing MutableSpan<Float>) throws(CodecError) {
         guard memory.count == feedbackCount else { throw .wrongCount(found: memory.count, expected: feedbackCount) }
     }
 }

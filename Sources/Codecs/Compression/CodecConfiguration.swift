@@ -61,7 +61,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
 
     /// Returns a new instance for vectors of `count` floats. Throws `InputError` if the settings do not suit that
     /// length.
-    public func makeCodec(count: Int) throws(InputError) -> any Codec {
+    package func makeCodec(count: Int) throws(InputError) -> any Codec {
         // Message headers store the number of floats in 32 bits.
         guard count <= Int(UInt32.max) else {
             throw InputError(

@@ -47,7 +47,7 @@ public struct CodecFacts: Sendable {
         /// Bytes of a message after its header.
         public let bytes: String
         /// Additional bytes for each bucket; nil if there are no buckets.
-        public let bucketBytes: String?
+        package let bucketBytes: String?
         /// Whether every message has the length that the formula gives. If not, the length depends on the vector.
         public let hasFixedSize: Bool
         public let isUnbiased: Bool

@@ -37,7 +37,7 @@ public struct CodecHeader: Sendable {
     public var count: Int { Int(word >> 32) }
 
     /// The same header for vectors of another length.
-    public func resized(to count: Int) -> CodecHeader { CodecHeader(literalName, number, setting, count) }
+    package func resized(to count: Int) -> CodecHeader { CodecHeader(literalName, number, setting, count) }
 
     /// Writes the header to the start of `bytes`, which must hold at least `byteCount` bytes.
     public func write(into bytes: inout MutableRawSpan) {

@@ -1,8 +1,7 @@
 // Defines rounding modes and their errors.
 
 /// How a codec chooses between the two representable values on either side of a float.
-@_documentation(visibility: internal)
-public enum Rounding: String, Sendable, CaseIterable {
+package enum Rounding: String, Sendable, CaseIterable {
     /// The upper value, with the probability that makes the mean exact; otherwise the lower one.
     case stochastic
     /// The nearer value.

@@ -55,10 +55,10 @@ extension SummedCodec {
     public var aggregation: CodecAggregation { .sums(self) }
 
     /// Number of floats in all rounds together.
-    public var roundFloats: Int { roundCounts.reduce(0, +) }
+    package var roundFloats: Int { roundCounts.reduce(0, +) }
 
     /// Throws if `floats` does not have `roundFloats` elements.
-    public func checkRounds(_ floats: borrowing MutableSpan<Float>) throws(CodecError) {
+    package func checkRounds(_ floats: borrowing MutableSpan<Float>) throws(CodecError) {
         guard floats.count == roundFloats else { throw .wrongCount(found: floats.count, expected: roundFloats) }
     }
 }

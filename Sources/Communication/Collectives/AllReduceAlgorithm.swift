@@ -14,7 +14,7 @@ public enum AllReduceAlgorithm: String, Sendable, CaseIterable, Encodable {
 
     /// The pattern from which the switch model computes the algorithm's time; nil for `direct`, which sends no
     /// messages.
-    public var pattern: Pattern? { Pattern(rawValue: rawValue) }
+    package var pattern: Pattern? { Pattern(rawValue: rawValue) }
 
     /// The number of ranks that N workers need: one more if there is a dedicated server.
     public func ranks(workers: Int) -> Int { pattern?.ranks(workers: workers) ?? workers }

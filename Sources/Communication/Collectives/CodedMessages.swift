@@ -5,7 +5,6 @@ internal import Platform
 internal import SwitchModel
 
 /// How long encoding and decoding take on a modelled clock. Section 3.1.2 of the book assumes that they take no time.
-@_documentation(visibility: internal)
 public enum CodecTime: Sendable, Equatable {
     case none
     /// The time that a built-in codec declares for a megabyte, in a training run on the virtual clock. Anywhere else,
@@ -19,7 +18,7 @@ public enum CodecTime: Sendable, Equatable {
 
     /// The seconds to encode or decode this many floats once. Nil for `measured`, where the time is not known in
     /// advance.
-    public func seconds(floats: Int) -> Double? {
+    package func seconds(floats: Int) -> Double? {
         switch self {
         case .none, .declared: 0
         case .measured: nil
@@ -108,28 +107,27 @@ final class CodingClock {
 
 /// The base class of compressed exchanges. It holds one rank's codecs, residuals and encoded messages, and counts their
 /// times and sizes.
-@_documentation(visibility: internal)
 public class CodedMessages {
     /// The number of elements of a vector, d.
-    public let elements: Int
+    package let elements: Int
     public let rank: Int
     /// The number of workers, N, without a dedicated server.
     public let workers: Int
-    public let hasFeedback: Bool
-    public var codecTime: CodecTime { coding.codecTime }
+    package let hasFeedback: Bool
+    var codecTime: CodecTime { coding.codecTime }
     /// Seconds of processor time spent on encoding and decoding. For short vectors this is an estimate from the elapsed
     /// time of some calls.
-    public var codecSeconds: Double { coding.seconds }
+    package var codecSeconds: Double { coding.seconds }
     /// The number of floats that were encoded or decoded during `codecSeconds`.
-    public var codedFloats: Int { coding.floats }
+    package var codedFloats: Int { coding.floats }
     /// The size of everything that was encoded, at 4 bytes for each float.
-    public private(set) var uncompressedBytes = 0
+    package private(set) var uncompressedBytes = 0
     /// The size of the encoded messages. `uncompressedBytes / encodedBytes` is the codec's true compression ratio K.
-    public private(set) var encodedBytes = 0
+    package private(set) var encodedBytes = 0
     /// Bytes of the messages that this rank has sent and received.
-    public private(set) var exchangedBytes = 0
+    private(set) var exchangedBytes = 0
     /// The number of messages that this rank has sent and received.
-    public private(set) var exchangedMessages = 0
+    private(set) var exchangedMessages = 0
 
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }

@@ -5,7 +5,7 @@ public import Platform
 public import SwitchModel
 
 /// How compressed vectors are averaged. In the formulas, Q is the codec and v_n is the vector of worker n.
-public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
+package enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     /// Q(1/N sum of Q(v_n)), where each worker is the server of one chunk (eq. 3.2 of the book).
     case multiServer = "multi-server"
     /// Q(1/N sum of Q(v_n)) through one dedicated server, rank N (section 3.3 of the book).
@@ -18,11 +18,11 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
 
     /// The pattern from which the switch model computes the collective's time; nil for `natural`, where it depends on
     /// the codec.
-    public var pattern: Pattern? { Pattern(rawValue: rawValue) }
+    package var pattern: Pattern? { Pattern(rawValue: rawValue) }
 
     /// Whether the collective has servers. A server computes the mean of the whole vector or of one chunk. It holds
     /// that mean uncompressed after the first half of an average.
-    public var hasServers: Bool { self == .multiServer || self == .parameterServer }
+    package var hasServers: Bool { self == .multiServer || self == .parameterServer }
 }
 
 /// One rank's part in averaging compressed vectors. It keeps the codecs, messages and residuals between iterations.
@@ -36,8 +36,8 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
 /// Each point at which a rank compresses is called a site. A site has its own random draws and, with error feedback,
 /// its own residual (eq. 3.8 to 3.11). A worker has one site for each chunk, and a server has one for the result that
 /// it sends back.
-public final class CompressedAverage: CodedMessages {
-    public let collective: CompressedCollective
+package final class CompressedAverage: CodedMessages {
+    let collective: CompressedCollective
 
     /// The averaging algorithm. Each algorithm's file describes its sites and message slots.
     enum Scheme {
@@ -54,7 +54,7 @@ public final class CompressedAverage: CodedMessages {
     ///
     /// Throws `InputError` if the codec does not support the length of a chunk, or if there is not enough memory. Also
     /// throws if the collective is `natural` and the codec has no aggregation of its own.
-    public convenience init(
+    package convenience init(
         _ collective: CompressedCollective, codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int,
         rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime = .none
     ) throws(InputError) {
@@ -140,7 +140,7 @@ public final class CompressedAverage: CodedMessages {
     }
 
     /// The largest possible size of one worker's encoded vector: all its messages together.
-    public var largestEncodedBytes: Int {
+    package var largestEncodedBytes: Int {
         if case .sums(let sums) = scheme { return sums.contributedBytes }
         return (0..<min(sites.count, workers)).reduce(0) { $0 + sites.codec(of: $1).maximumEncodedBytes }
     }
@@ -153,7 +153,7 @@ public final class CompressedAverage: CodedMessages {
     ///
     /// Each site gets its own seed, because some codecs ignore a draw's rank, and the errors of equal draws would add
     /// up.
-    public static func draw(seed: UInt64, rank: Int, site: Int, step: UInt64) -> CodecDraw {
+    package static func draw(seed: UInt64, rank: Int, site: Int, step: UInt64) -> CodecDraw {
         let label = UInt32(truncatingIfNeeded: rank)
         var stream = RandomStream(seed: seed, for: .codecSite, rank: label, step: UInt64(site))
         return CodecDraw(seed: stream.next(), rank: label, step: step)
@@ -170,7 +170,7 @@ public final class CompressedAverage: CodedMessages {
     ///   - step: the iteration. Random draws differ between steps.
     ///   - stepSize: gamma_t. It must be above zero, and the same on all ranks.
     ///   - communicator: this rank's communicator.
-    public func average(
+    package func average(
         _ vector: FloatVector, step: UInt64, stepSize: Double = 1, over communicator: Communicator
     ) throws {
         let iteration = Iteration(step: step, stepSize: stepSize)
@@ -221,7 +221,7 @@ public final class CompressedAverage: CodedMessages {
     /// Afterwards each server holds the mean of the compressed vectors, which is not compressed again. With
     /// `multi-server` the mean is in the server's own chunk, and with `parameter-server` in its whole vector. All other
     /// chunks stay as they are.
-    public func reduceToServers(
+    package func reduceToServers(
         _ vector: FloatVector, step: UInt64, stepSize: Double = 1, over communicator: Communicator
     ) throws {
         precondition(collective.hasServers, "\(collective.rawValue) has no servers")
@@ -237,7 +237,7 @@ public final class CompressedAverage: CodedMessages {
     /// residuals as a server, plus 1/N of its residuals as a worker.
     ///
     /// The result of an average is the exact mean + (gamma_(t-1) / gamma_t) Omega_(t-1) - Omega_t.
-    public func addResiduals(to sum: inout [Double]) {
+    package func addResiduals(to sum: inout [Double]) {
         precondition(sum.count == elements, "\(sum.count) numbers for \(elements) elements")
         sites.addResiduals(to: &sum)
         if case .sums(let sums) = scheme { sums.residual?.add(to: &sum, weight: 1 / Double(workers)) }

@@ -5,8 +5,7 @@ public import Platform
 /// One rank's part in sending compressed vectors to its neighbours, step after step.
 ///
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
-@_documentation(visibility: internal)
-public final class CompressedGossip: CodedMessages {
+package final class CompressedGossip: CodedMessages {
     private var rounds = 0
     /// The rounds before the first message that had a value. A vector of zeros, such as a new model, does not count.
     private var emptyRounds = 0
@@ -19,7 +18,7 @@ public final class CompressedGossip: CodedMessages {
     /// also carries the compression error of the previous one.
     ///
     /// Throws `InputError` if the codec does not support that length, or if there is not enough memory.
-    public init(
+    package init(
         codec configuration: CodecConfiguration, hasFeedback: Bool = false, elements: Int, rank: Int, workers: Int,
         seed: UInt64, codecTime: CodecTime = .none
     ) throws(InputError) {
@@ -33,11 +32,11 @@ public final class CompressedGossip: CodedMessages {
 
     /// The size of a message in bytes. If the size varies, this is the mean so far. Before the first message it is the
     /// largest possible size.
-    public var messageBytes: Int { messageBytes(of: 0) }
+    package var messageBytes: Int { messageBytes(of: 0) }
 
     /// Like `messageBytes`, but before the first message it assumes normally distributed numbers instead of the worst
     /// case.
-    public var typicalMessageBytes: Int { messageBytes(of: 0, isTypical: true) }
+    package var typicalMessageBytes: Int { messageBytes(of: 0, isTypical: true) }
 
     /// Encodes `vector` and sends the message to the targets of a round.
     ///
@@ -45,7 +44,7 @@ public final class CompressedGossip: CodedMessages {
     /// source's index in the round and its message. `vector` may change as soon as `decode` is called.
     ///
     /// Throws `FabricError`, or `CodecError` if the vector is not finite.
-    public func exchange(
+    package func exchange(
         _ vector: Vector, step: UInt64, in round: NeighbourRound, over communicator: Communicator,
         _ decode: (_ place: Int?, _ message: CodedMessage) throws(CodecError) -> Void
     ) throws {
@@ -107,8 +106,7 @@ public final class CompressedGossip: CodedMessages {
 }
 
 /// An encoded message that can be decoded without a copy. It is valid only inside the closure that receives it.
-@_documentation(visibility: internal)
-@safe public struct CodedMessage {
+@safe package struct CodedMessage {
     private let codec: SiteCodec
     private let bytes: UnsafeRawBufferPointer
 
@@ -118,12 +116,12 @@ public final class CompressedGossip: CodedMessages {
     }
 
     /// Decodes the message and adds it, times `scale`, to `vector`.
-    public func add(_ scale: Float = 1, to vector: Vector) throws(CodecError) {
+    package func add(_ scale: Float = 1, to vector: Vector) throws(CodecError) {
         try unsafe codec.decode(bytes, adding: scale, to: vector.floats)
     }
 
     /// Decodes the message into `vector`.
-    public func copy(into vector: Vector) throws(CodecError) {
+    package func copy(into vector: Vector) throws(CodecError) {
         try unsafe codec.decode(bytes, scale: nil, into: vector.floats)
     }
 }

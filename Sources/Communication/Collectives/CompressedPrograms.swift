@@ -3,8 +3,7 @@ public import SwitchModel
 
 /// A compressed average as the switch model sees it. Each rank has a sequence of sends and receives with the codec's
 /// message lengths, and of times for encoding and decoding.
-@_documentation(visibility: internal)
-public struct CompressedPrograms: RankPrograms {
+package struct CompressedPrograms: RankPrograms {
     enum Scheme {
         /// `messageBytes` has the message length for each chunk.
         case multiServer(messageBytes: [Int])
@@ -61,7 +60,7 @@ public struct CompressedPrograms: RankPrograms {
         codecTime = .perMegabyte(seconds: codecSecondsPerMegabyte)
     }
 
-    public var rankCount: Int { messages.rankCount }
+    package var rankCount: Int { messages.rankCount }
 
     /// The same operations, in which each message has the size that was measured for it.
     package func sending(_ sizes: MessageSizes) -> any RankPrograms {
@@ -74,7 +73,7 @@ public struct CompressedPrograms: RankPrograms {
     /// approximate if they differ by one float.
     ///
     /// Returns nil if the ranks differ in speed or do not finish together, for groups, and with `isPush`.
-    public func closedForm(over cost: NetworkCost) -> Double? {
+    package func closedForm(over cost: NetworkCost) -> Double? {
         guard !isPush, Set(factors).count <= 1 else { return nil }
         let n = Double(workers)
         let factor = factors.first ?? 1
@@ -136,7 +135,7 @@ public struct CompressedPrograms: RankPrograms {
     }
 
     /// The megabytes that all ranks together send in one average.
-    public var megabytes: Double {
+    package var megabytes: Double {
         let n = Double(workers)
         let share = isPush ? 0.5 : 1
         return switch scheme {
@@ -148,7 +147,7 @@ public struct CompressedPrograms: RankPrograms {
         }
     }
 
-    public func operation(of rank: Int, at step: Int) -> RankOperation? {
+    package func operation(of rank: Int, at step: Int) -> RankOperation? {
         var steps = Steps(left: step)
         return switch scheme {
         case .multiServer: sendToServers(rank, &steps) ?? (isPush ? nil : receiveFromServers(rank, &steps))
@@ -287,7 +286,7 @@ extension CompressedAverage {
     /// - `factors`: each worker's slowdown in encoding and decoding.
     /// - `isTypical`: until real message lengths are known, assume those for normally distributed numbers instead of
     ///   the worst case.
-    public func programs(
+    package func programs(
         isPush: Bool = false, codecSecondsPerMegabyte: Double? = nil, factors: [Double] = [], isTypical: Bool = false
     ) -> CompressedPrograms {
         precondition(!isPush || collective.hasServers, "\(collective.rawValue) has no servers")

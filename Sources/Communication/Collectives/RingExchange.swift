@@ -35,7 +35,6 @@ extension Communicator {
 }
 
 /// A neighbour on the ring.
-@_documentation(visibility: internal)
 public enum RingSide: Sendable {
     case left, right
 }

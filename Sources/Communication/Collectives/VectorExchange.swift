@@ -1,7 +1,6 @@
 public import Messaging
 
 /// The peers with which a rank exchanges vectors in one round, in the order in which it sends and receives.
-@_documentation(visibility: internal)
 public struct NeighbourRound: Sendable {
     /// The target of each time slot; nil if the rank idles for that slot.
     let targets: [Int?]

@@ -13,14 +13,13 @@ public import Platform
 ///
 /// A shortcut may exist if N = m q, where all prime factors of m are at most k + 1. The ranks then average within m
 /// groups of q ranks, and afterwards across the groups with hyper-hypercubes.
-@_documentation(visibility: internal)
-public struct BaseGraph: Graph {
-    public static let facts = GraphFacts(
+package struct BaseGraph: Graph {
+    package static let facts = GraphFacts(
         name: "base", summary: "at most k neighbours per round; the exact mean after one period",
         source: "Takezawa et al. 2023",
         settings: [SettingFacts("k", default: "1", "largest number of neighbours per round")])
 
-    public let workers: Int
+    package let workers: Int
     /// The edges of each rank, by round and slot.
     private let rounds: [[[Edge?]]]
 
@@ -29,7 +28,7 @@ public struct BaseGraph: Graph {
         let weight: Double
     }
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         let k = try settings.integer("k", default: 1, in: 1...1_000)
         self.workers = workers
         var made: [[[Edge?]]] = []
@@ -45,10 +44,10 @@ public struct BaseGraph: Graph {
         rounds = made.isEmpty ? [Array(repeating: [], count: workers)] : made
     }
 
-    public var period: Int { rounds.count }
-    public func targets(of rank: Int, round: Int) -> [Int] { rounds[round][rank].compactMap { $0?.peer } }
-    public func slots(of rank: Int, round: Int) -> [Int?] { rounds[round][rank].map { $0?.peer } }
-    public func weights(of rank: Int, round: Int) -> [Double]? { rounds[round][rank].compactMap { $0?.weight } }
+    package var period: Int { rounds.count }
+    package func targets(of rank: Int, round: Int) -> [Int] { rounds[round][rank].compactMap { $0?.peer } }
+    package func slots(of rank: Int, round: Int) -> [Int?] { rounds[round][rank].map { $0?.peer } }
+    package func weights(of rank: Int, round: Int) -> [Double]? { rounds[round][rank].compactMap { $0?.weight } }
 
     // MARK: Rounds of edges
 

@@ -4,30 +4,29 @@ public import Platform
 /// consensus.
 ///
 /// The last rank and rank 0 do exchange messages, with weight 0, so that the end of a run reaches every rank.
-@_documentation(visibility: internal)
-public struct Disconnected: Graph {
-    public static let facts = GraphFacts(
+package struct Disconnected: Graph {
+    package static let facts = GraphFacts(
         name: "disconnected", summary: "control case: all ranks are connected except the last", source: "5.1, W_3"
     )
 
-    public let workers: Int
+    package let workers: Int
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         guard workers >= 2 else {
             throw InputError(at: settings.place, found: "disconnected for 1 worker", expected: "at least 2")
         }
         self.workers = workers
     }
 
-    public var isDisconnectedOnPurpose: Bool { true }
+    package var isDisconnectedOnPurpose: Bool { true }
 
-    public func targets(of rank: Int, round: Int) -> [Int] {
+    package func targets(of rank: Int, round: Int) -> [Int] {
         let last = workers - 1
         if rank == last { return [0] }
         return (1..<max(1, last)).map { (rank + $0) % last } + (rank == 0 ? [last] : [])
     }
 
-    public func slots(of rank: Int, round: Int) -> [Int?] {
+    package func slots(of rank: Int, round: Int) -> [Int?] {
         // The last rank and rank 0 exchange their messages in the last slot.
         let last = workers - 1
         let own = targets(of: rank, round: round)
@@ -35,7 +34,7 @@ public struct Disconnected: Graph {
         return rank == last ? none + own : own + none
     }
 
-    public func weights(of rank: Int, round: Int) -> [Double]? {
+    package func weights(of rank: Int, round: Int) -> [Double]? {
         let last = workers - 1
         if rank == last { return [0] }
         return Array(repeating: 1 / Double(last), count: last - 1) + (rank == 0 ? [0] : [])

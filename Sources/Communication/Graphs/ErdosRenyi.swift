@@ -4,20 +4,19 @@ public import Platform
 
 /// The random graph G(N, p), in which each edge exists with probability p (Gilbert 1959). It is redrawn until it is
 /// connected.
-@_documentation(visibility: internal)
-public struct ErdosRenyi: Graph {
-    public static let facts = GraphFacts(
+package struct ErdosRenyi: Graph {
+    package static let facts = GraphFacts(
         name: "erdos-renyi", summary: "each pair with the same probability, redrawn until connected",
         source: "Gilbert 1959",
         settings: [SettingFacts("probability", default: nil, "probability of each edge. Default: min(1, 2 ln N / N)")])
 
     private static let mostTries = 200
 
-    public let workers: Int
+    package let workers: Int
     /// The neighbours of each rank, by time slot.
     private let neighbours: [[Int?]]
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         self.workers = workers
         let usual = workers < 2 ? 1 : min(1, 2 * log(Double(workers)) / Double(workers))
         let probability = try settings.positiveNumber("probability", upTo: 1) ?? usual
@@ -42,6 +41,6 @@ public struct ErdosRenyi: Graph {
             expected: "a larger probability: most graphs are connected above ln N / N")
     }
 
-    public func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank].compactMap(\.self) }
-    public func slots(of rank: Int, round: Int) -> [Int?] { neighbours[rank] }
+    package func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank].compactMap(\.self) }
+    package func slots(of rank: Int, round: Int) -> [Int?] { neighbours[rank] }
 }

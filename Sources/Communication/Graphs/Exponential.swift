@@ -2,14 +2,13 @@ public import Platform
 
 /// Rank n sends to n + 2^j mod N for each 2^j < N, about log2 N targets. Edges go one way. The matrix is doubly
 /// stochastic but not symmetric.
-@_documentation(visibility: internal)
-public struct Exponential: Graph {
-    public static let facts = GraphFacts(
+package struct Exponential: Graph {
+    package static let facts = GraphFacts(
         name: "exponential", summary: "the ranks 1, 2, 4, … ahead; edges go one way", source: "Ying et al. 2021")
 
-    public let workers: Int
+    package let workers: Int
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         self.workers = workers
     }
 
@@ -18,14 +17,14 @@ public struct Exponential: Graph {
         Array(sequence(first: 1) { $0 < 1 << 60 ? 2 * $0 : nil }.prefix { $0 < workers })
     }
 
-    public var isVertexTransitive: Bool { true }
-    public var isDirected: Bool { true }
+    package var isVertexTransitive: Bool { true }
+    package var isDirected: Bool { true }
 
-    public func targets(of rank: Int, round: Int) -> [Int] {
+    package func targets(of rank: Int, round: Int) -> [Int] {
         Self.distances(workers: workers).map { (rank + $0) % workers }
     }
 
-    public func sources(of rank: Int, round: Int) -> [Int] {
+    package func sources(of rank: Int, round: Int) -> [Int] {
         Self.distances(workers: workers).map { (rank + workers - $0) % workers }
     }
 }
@@ -34,27 +33,26 @@ public struct Exponential: Graph {
 /// the one it receives.
 ///
 /// If N is a power of 2, m rounds give the exact mean. For other N no number of rounds does.
-@_documentation(visibility: internal)
-public struct OnePeerExponential: Graph {
-    public static let facts = GraphFacts(
+package struct OnePeerExponential: Graph {
+    package static let facts = GraphFacts(
         name: "one-peer-exponential", summary: "one rank per round: 1, 2, 4, … ahead; edges go one way",
         source: "Ying et al. 2021")
 
-    public let workers: Int
+    package let workers: Int
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         self.workers = workers
     }
 
-    public var period: Int { max(1, Exponential.distances(workers: workers).count) }
-    public var isVertexTransitive: Bool { true }
-    public var isDirected: Bool { true }
+    package var period: Int { max(1, Exponential.distances(workers: workers).count) }
+    package var isVertexTransitive: Bool { true }
+    package var isDirected: Bool { true }
 
-    public func targets(of rank: Int, round: Int) -> [Int] {
+    package func targets(of rank: Int, round: Int) -> [Int] {
         workers == 1 ? [] : [(rank + (1 << round)) % workers]
     }
 
-    public func sources(of rank: Int, round: Int) -> [Int] {
+    package func sources(of rank: Int, round: Int) -> [Int] {
         workers == 1 ? [] : [(rank + workers - (1 << round)) % workers]
     }
 }

@@ -9,18 +9,17 @@ public import Platform
 ///
 /// The file may also have a header, the number of nodes in its first line, every edge in both directions, the diagonal
 /// and the zeros of a mixing matrix, or the attributes of NetworkX.
-@_documentation(visibility: internal)
-public struct FileGraph: Graph {
-    public static let facts = GraphFacts(
+package struct FileGraph: Graph {
+    package static let facts = GraphFacts(
         name: "file",
         summary: "edges from a file, one per line, such as `0,1`; `file:PATH`",
         source: "user-defined",
         settings: [SettingFacts("path", default: nil, "path of the file")])
 
-    public let workers: Int
-    public let isDirected: Bool
+    package let workers: Int
+    package let isDirected: Bool
     /// Notes that tell the user how the file was read, one sentence each.
-    public let notes: [String]
+    package let notes: [String]
     /// The targets of each rank, in the order of their slots.
     private let neighbours: [[Int]]
     private let slots: [[Int?]]
@@ -28,7 +27,7 @@ public struct FileGraph: Graph {
     private let heard: [[Int]]
     private let ownWeights: [[Double]]?
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         try self.init(&settings, workers: workers...workers, usual: workers)
     }
 
@@ -96,8 +95,8 @@ public struct FileGraph: Graph {
         }
     }
 
-    public func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank] }
-    public func slots(of rank: Int, round: Int) -> [Int?] { slots[rank] }
-    public func sources(of rank: Int, round: Int) -> [Int] { heard[rank] }
-    public func weights(of rank: Int, round: Int) -> [Double]? { ownWeights?[rank] }
+    package func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank] }
+    package func slots(of rank: Int, round: Int) -> [Int?] { slots[rank] }
+    package func sources(of rank: Int, round: Int) -> [Int] { heard[rank] }
+    package func weights(of rank: Int, round: Int) -> [Double]? { ownWeights?[rank] }
 }

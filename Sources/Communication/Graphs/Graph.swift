@@ -5,7 +5,7 @@ public struct GraphFacts: Sendable {
     public let name: String
     public let summary: String
     /// The section of the book, or the paper, that describes the graph.
-    public let source: String
+    let source: String
     public let settings: [SettingFacts]
 
     public init(name: String, summary: String, source: String, settings: [SettingFacts] = []) {
@@ -74,12 +74,12 @@ extension Graph {
 
     /// The indices of `sources`, in the order in which `rank` receives from them: the source that sends to it earliest
     /// comes first.
-    public func receivingOrder(of rank: Int, round: Int) -> [Int] {
+    package func receivingOrder(of rank: Int, round: Int) -> [Int] {
         Connections.receivingOrder(of: rank, from: sources(of: rank, round: round)) { slots(of: $0, round: round) }
     }
 
     /// The largest number of messages that a rank sends in a round.
-    public var degree: Int {
+    package var degree: Int {
         var most = 0
         for round in 0..<period {
             for rank in 0..<(isVertexTransitive ? min(1, workers) : workers) {
@@ -91,7 +91,7 @@ extension Graph {
 
     /// The number of rounds that information needs to spread from one rank to all others, in the worst case over all
     /// ranks and starting rounds. nil if it never reaches some rank.
-    public var diameter: Int? {
+    package var diameter: Int? {
         var most = 0
         for start in 0..<period {
             for rank in 0..<(isVertexTransitive ? min(1, workers) : workers) {
@@ -132,18 +132,18 @@ extension Graph {
 }
 
 /// The name of a graph with its settings, such as `torus:rows=4`.
-public struct GraphChoice: Sendable, CustomStringConvertible {
-    public let type: any Graph.Type
+package struct GraphChoice: Sendable, CustomStringConvertible {
+    package let type: any Graph.Type
     private let value: SettingValue
 
     /// The graphs of this library.
-    public static let builtIn: [any Graph.Type] = [
+    package static let builtIn: [any Graph.Type] = [
         Ring.self, Path.self, Torus.self, Complete.self, Star.self, Hypercube.self, Exponential.self,
         OnePeerExponential.self, BaseGraph.self, RandomRegular.self, ErdosRenyi.self, FileGraph.self,
         Disconnected.self,
     ]
 
-    public init(_ type: any Graph.Type, settings: String = "") {
+    package init(_ type: any Graph.Type, settings: String = "") {
         self.type = type
         value = SettingValue(parsing: type.facts.name + (settings.isEmpty ? "" : ":") + settings, Self.syntax)
     }
@@ -152,7 +152,7 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
 
     /// Parses `NAME` or `NAME:key=value`. Commas separate settings; within the settings of an algorithm, `+` separates
     /// them.
-    public init(
+    package init(
         parsing text: some StringProtocol, at place: String = "topology", among known: [any Graph.Type] = builtIn
     ) throws(InputError) {
         try self.init(SettingValue(parsing: text, Self.syntax), at: place, among: known)
@@ -169,10 +169,10 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
         self.value = value
     }
 
-    public var description: String { value.text }
+    package var description: String { value.text }
 
     /// Makes the graph for N workers.
-    public func make(workers: Int, seed: UInt64 = 1, at place: String = "topology") throws(InputError) -> any Graph {
+    package func make(workers: Int, seed: UInt64 = 1, at place: String = "topology") throws(InputError) -> any Graph {
         guard workers >= 1 else { throw InputError(at: place, found: "\(workers) workers", expected: "at least 1") }
         var named = try NamedSettings(Self.tree(of: value), at: place)
         let graph = try type.init(&named, workers: workers, seed: seed)
@@ -200,15 +200,14 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
 }
 
 /// Functions on graphs given as lists of targets.
-@_documentation(visibility: internal)
-public enum Connections {
+package enum Connections {
     /// Assigns the messages of a round to time slots. Returns each rank's target in each slot, or nil where the rank
     /// sends nothing.
     ///
     /// In a slot, a rank sends at most one message and receives at most one. The number of slots is the largest number
     /// of messages that any rank sends or receives, so it is as small as possible. Such an assignment always exists
     /// (König 1916): senders and receivers form a bipartite graph, and the slots are colours of its edges.
-    public static func slots(_ targets: [[Int]]) -> [[Int?]] {
+    package static func slots(_ targets: [[Int]]) -> [[Int?]] {
         var incoming = [Int](repeating: 0, count: targets.count)
         for target in targets.joined() { incoming[target] += 1 }
         let count = max(targets.map(\.count).max() ?? 0, incoming.max() ?? 0)
@@ -255,7 +254,7 @@ public enum Connections {
 
     /// The indices of `sources`, in the order in which `rank` receives from them. `slots` returns a source's target in
     /// each time slot.
-    public static func receivingOrder(of rank: Int, from sources: [Int], slots: (_ source: Int) -> [Int?]) -> [Int] {
+    package static func receivingOrder(of rank: Int, from sources: [Int], slots: (_ source: Int) -> [Int?]) -> [Int] {
         var seen: [Int: Int] = [:]
         let turns = sources.map { source in
             let turns = slots(source).enumerated().filter { $0.element == rank }.map(\.offset)

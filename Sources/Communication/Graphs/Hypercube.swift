@@ -1,20 +1,21 @@
 public import Platform
 
 /// For N = 2^m, the neighbours of rank n are n XOR 2^j for each j < m.
-@_documentation(visibility: internal)
-public struct Hypercube: Graph {
-    public static let facts = GraphFacts(
+package struct Hypercube: Graph {
+    package static let facts = GraphFacts(
         name: "hypercube", summary: "the ranks whose number differs in one bit", source: "Nedic et al. 2018")
 
-    public let workers: Int
+    package let workers: Int
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         guard workers.nonzeroBitCount == 1 else {
             throw InputError(at: settings.place, found: "hypercube for \(workers) workers", expected: "a power of 2")
         }
         self.workers = workers
     }
 
-    public var isVertexTransitive: Bool { true }
-    public func targets(of rank: Int, round: Int) -> [Int] { (0..<workers.trailingZeroBitCount).map { rank ^ 1 << $0 } }
+    package var isVertexTransitive: Bool { true }
+    package func targets(of rank: Int, round: Int) -> [Int] {
+        (0..<workers.trailingZeroBitCount).map { rank ^ 1 << $0 }
+    }
 }

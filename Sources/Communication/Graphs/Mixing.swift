@@ -24,13 +24,13 @@ public enum MixingRule: String, CaseIterable, Sendable {
 /// If A is doubly stochastic, the mean over all ranks does not change. `init` makes sure of that, except for a graph's
 /// own weights. In the book's X W, with one column per rank, W is the transpose of A.
 public struct Mixing: Sendable {
-    public let graph: any Graph
-    public let rule: MixingRule
+    package let graph: any Graph
+    package let rule: MixingRule
     /// The weight of each source, by round and rank.
     private let weights: [[[Double]]]
 
     /// The largest N for `fastest`, which computes all eigenvalues in each step.
-    public static let mostForFastest = 64
+    static let mostForFastest = 64
 
     /// Throws if the rule does not suit the graph.
     public init(
@@ -93,7 +93,7 @@ public struct Mixing: Sendable {
     }
 
     /// Whether information from every rank reaches all others along edges with weights above 0.
-    public var isConnected: Bool {
+    package var isConnected: Bool {
         let ranks = 0..<workers
         // Check backwards too: if edges go one way, one rank may reach all others without hearing from any.
         return [false, true].allSatisfy { backwards in
@@ -111,7 +111,7 @@ public struct Mixing: Sendable {
 
     /// Whether the weights between each pair of ranks are equal in both directions, in every round and except for
     /// rounding.
-    public var isSymmetric: Bool {
+    package var isSymmetric: Bool {
         (0..<period).allSatisfy { round in
             var sums: [[Int]: Double] = [:]
             for rank in 0..<workers {
@@ -127,7 +127,7 @@ public struct Mixing: Sendable {
     public var period: Int { graph.period }
 
     /// The weights that `rank` gives to `graph.sources(of:round:)`, in the same order.
-    public func incoming(of rank: Int, round: Int) -> [Double] { weights[round % period][rank] }
+    package func incoming(of rank: Int, round: Int) -> [Double] { weights[round % period][rank] }
 
     /// The sources of `rank` with their weights.
     private func weightedSources(of rank: Int, round: Int) -> Zip2Sequence<[Int], [Double]> {
@@ -135,10 +135,10 @@ public struct Mixing: Sendable {
     }
 
     /// The weight that a rank gives to its own model.
-    public func own(_ rank: Int, round: Int) -> Double { 1 - incoming(of: rank, round: round).reduce(0, +) }
+    package func own(_ rank: Int, round: Int) -> Double { 1 - incoming(of: rank, round: round).reduce(0, +) }
 
     /// The matrix A of one round.
-    public func matrix(round: Int = 0) -> SquareMatrix {
+    package func matrix(round: Int = 0) -> SquareMatrix {
         var matrix = SquareMatrix(count: workers)
         for rank in 0..<workers {
             for (source, weight) in weightedSources(of: rank, round: round) { matrix[rank, source] += weight }

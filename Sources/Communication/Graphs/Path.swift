@@ -1,20 +1,19 @@
 public import Platform
 
 /// The neighbours of rank n are n - 1 and n + 1, if they exist.
-@_documentation(visibility: internal)
-public struct Path: Graph {
-    public static let facts = GraphFacts(
+package struct Path: Graph {
+    package static let facts = GraphFacts(
         name: "path", summary: "a ring without the edge between its ends", source: "Boyd et al. 2006")
 
-    public let workers: Int
+    package let workers: Int
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         self.workers = workers
     }
 
-    public func targets(of rank: Int, round: Int) -> [Int] { slots(of: rank, round: round).compactMap(\.self) }
+    package func targets(of rank: Int, round: Int) -> [Int] { slots(of: rank, round: round).compactMap(\.self) }
 
-    public func slots(of rank: Int, round: Int) -> [Int?] {
+    package func slots(of rank: Int, round: Int) -> [Int?] {
         if workers <= 2 { return workers == 1 ? [] : [1 - rank] }
         return [rank + 1 < workers ? rank + 1 : nil, rank > 0 ? rank - 1 : nil]
     }

@@ -5,20 +5,19 @@ public import Platform
 ///
 /// Each rank gets `degree` stubs (half edges). They are paired at random, stub by stub, without loops or repeated edges
 /// (Steger and Wormald 1999). If that fails, which is rare, or the graph is not connected, it is drawn again.
-@_documentation(visibility: internal)
-public struct RandomRegular: Graph {
-    public static let facts = GraphFacts(
+package struct RandomRegular: Graph {
+    package static let facts = GraphFacts(
         name: "random-regular", summary: "the same number of random neighbours for every rank",
         source: "Steger and Wormald 1999",
         settings: [SettingFacts("degree", default: "3", "neighbours of each rank. N times the degree must be even")])
 
     private static let mostTries = 1_000
 
-    public let workers: Int
+    package let workers: Int
     /// The neighbours of each rank, by time slot.
     private let neighbours: [[Int?]]
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         let isGiven = settings.take("degree")
         let degree = isGiven.flatMap { Int($0) } ?? 3
         guard isGiven == nil || Int(isGiven!) != nil, degree >= 1, degree < workers,
@@ -69,6 +68,6 @@ public struct RandomRegular: Graph {
         return neighbours.map { $0.sorted() }
     }
 
-    public func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank].compactMap(\.self) }
-    public func slots(of rank: Int, round: Int) -> [Int?] { neighbours[rank] }
+    package func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank].compactMap(\.self) }
+    package func slots(of rank: Int, round: Int) -> [Int?] { neighbours[rank] }
 }

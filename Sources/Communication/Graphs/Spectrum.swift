@@ -2,21 +2,21 @@ internal import Glibc
 public import Platform
 
 /// The eigenvalues of a mixing matrix, and how fast the ranks reach consensus.
-public struct Spectrum: Sendable {
+package struct Spectrum: Sendable {
     /// Eigenvalues of W, or of the product over one period, by decreasing real part.
-    public let eigenvalues: [SquareMatrix.Eigenvalue]
+    package let eigenvalues: [SquareMatrix.Eigenvalue]
     /// The factor by which one round reduces the deviation from the mean.
     ///
     /// It is the second-largest modulus of the eigenvalues. If the graph changes between rounds, it is the `period`-th
     /// root of that modulus. rho is 0 if there is only one rank, or if the modulus is no larger than a rounding error.
-    public let rho: Double
+    package let rho: Double
     /// 1 - rho.
-    public var gap: Double { 1 - rho }
-    public let period: Int
+    package var gap: Double { 1 - rho }
+    package let period: Int
     /// Whether the matrix of every round is symmetric.
-    public let isSymmetric: Bool
+    package let isSymmetric: Bool
     /// The smallest eigenvalue; nil unless all are real.
-    public var smallest: Double? {
+    package var smallest: Double? {
         eigenvalues.allSatisfy { $0.imaginary == 0 } ? eigenvalues.last?.real : nil
     }
     /// The number of rounds until the deviation from the mean has fallen to 1e-6 of its initial value, in the worst
@@ -24,24 +24,24 @@ public struct Spectrum: Sendable {
     ///
     /// For some graphs, the number is found by simulation. It is then also nil if more than `mostRounds` rounds are
     /// needed.
-    public let roundsToConsensus: Int?
+    package let roundsToConsensus: Int?
     /// The effective number of neighbours (Vogels et al. 2022): over how many workers the gradient noise in one
     /// worker's model is averaged. It is N on the complete graph, and 1 without edges. It is nil if the graph changes
     /// between rounds.
     ///
     /// The formula is (1/(1 - g)) / ((1/N) sum_i s_i^2 / (1 - g s_i^2)), where the s_i are the singular values of W,
     /// and g is `memory`.
-    public let effectiveNeighbours: Double?
+    package let effectiveNeighbours: Double?
 
     /// The constant g in `effectiveNeighbours`: the fraction of its noise that a random walk keeps from one round to
     /// the next.
-    public static let memory = 0.99
+    package static let memory = 0.99
     private static let consensus = 1e-6
     /// The maximum number of rounds that are simulated to find `roundsToConsensus`.
-    public static let mostRounds = 4_000
+    package static let mostRounds = 4_000
 
     /// Computes the spectrum in N^3 time, for up to about a thousand ranks.
-    public init(_ mixing: Mixing) throws(InputError) {
+    package init(_ mixing: Mixing) throws(InputError) {
         let n = mixing.workers
         period = mixing.period
         let matrices = (0..<period).map { mixing.matrix(round: $0) }

@@ -2,32 +2,31 @@ internal import COpenBLAS
 public import Platform
 
 /// An N x N matrix of doubles, row by row.
-@_documentation(visibility: internal)
-public struct SquareMatrix: Sendable, Equatable {
-    public let count: Int
-    public private(set) var elements: [Double]
+package struct SquareMatrix: Sendable, Equatable {
+    package let count: Int
+    package private(set) var elements: [Double]
 
     /// Makes a matrix of zeros.
-    public init(count: Int) {
+    package init(count: Int) {
         self.count = count
         elements = [Double](repeating: 0, count: count * count)
     }
 
-    public static func identity(_ count: Int) -> SquareMatrix {
+    package static func identity(_ count: Int) -> SquareMatrix {
         var matrix = SquareMatrix(count: count)
         for i in 0..<count { matrix[i, i] = 1 }
         return matrix
     }
 
-    public subscript(row: Int, column: Int) -> Double {
+    package subscript(row: Int, column: Int) -> Double {
         get { elements[row * count + column] }
         set { elements[row * count + column] = newValue }
     }
 
-    public var rows: [[Double]] { (0..<count).map { Array(elements[$0 * count..<($0 + 1) * count]) } }
+    package var rows: [[Double]] { (0..<count).map { Array(elements[$0 * count..<($0 + 1) * count]) } }
 
     /// Whether the matrix equals its transpose, within `tolerance`.
-    public func isSymmetric(within tolerance: Double = 1e-12) -> Bool {
+    package func isSymmetric(within tolerance: Double = 1e-12) -> Bool {
         for i in 0..<count {
             for j in 0..<i where abs(self[i, j] - self[j, i]) > tolerance { return false }
         }
@@ -36,13 +35,13 @@ public struct SquareMatrix: Sendable, Equatable {
 
     /// Whether the matrix commutes with its transpose, as all symmetric and all circulant ones do. Its eigenvalues then
     /// determine the norm of its powers.
-    public func isNormal(within tolerance: Double = 1e-12) -> Bool {
+    func isNormal(within tolerance: Double = 1e-12) -> Bool {
         if isSymmetric(within: tolerance) { return true }
         let difference = self * transposed - transposed * self
         return (0..<count).allSatisfy { i in (0..<count).allSatisfy { abs(difference[i, $0]) <= tolerance } }
     }
 
-    public var transposed: SquareMatrix {
+    package var transposed: SquareMatrix {
         var result = self
         for i in 0..<count {
             for j in 0..<count { result[i, j] = self[j, i] }
@@ -50,7 +49,7 @@ public struct SquareMatrix: Sendable, Equatable {
         return result
     }
 
-    public static func * (left: SquareMatrix, right: SquareMatrix) -> SquareMatrix {
+    package static func * (left: SquareMatrix, right: SquareMatrix) -> SquareMatrix {
         precondition(left.count == right.count, "\(left.count) times \(right.count)")
         var result = SquareMatrix(count: left.count)
         let n = Int32(left.count)
@@ -62,7 +61,7 @@ public struct SquareMatrix: Sendable, Equatable {
         return result
     }
 
-    public static func - (left: SquareMatrix, right: SquareMatrix) -> SquareMatrix {
+    package static func - (left: SquareMatrix, right: SquareMatrix) -> SquareMatrix {
         var result = left
         for i in result.elements.indices { result.elements[i] -= right.elements[i] }
         return result
@@ -77,14 +76,14 @@ public struct SquareMatrix: Sendable, Equatable {
         relaxed_end_blas_threads()
     }()
 
-    public struct Eigenvalue: Sendable, Equatable {
-        public let real: Double
-        public let imaginary: Double
-        public var modulus: Double { (real * real + imaginary * imaginary).squareRoot() }
+    package struct Eigenvalue: Sendable, Equatable {
+        package let real: Double
+        package let imaginary: Double
+        var modulus: Double { (real * real + imaginary * imaginary).squareRoot() }
     }
 
     /// Returns all eigenvalues by decreasing real part, from dsyev for symmetric matrices and dgeev for others.
-    public func eigenvalues() throws(InputError) -> [Eigenvalue] {
+    package func eigenvalues() throws(InputError) -> [Eigenvalue] {
         _ = Self.oneThread
         if isSymmetric() {
             return try symmetricEigen(withVectors: false).values.map { Eigenvalue(real: $0, imaginary: 0) }
@@ -111,7 +110,8 @@ public struct SquareMatrix: Sendable, Equatable {
     }
 
     /// Returns the eigenvalues of a symmetric matrix in decreasing order and, if requested, the eigenvector of each.
-    public func symmetricEigen(withVectors: Bool = true) throws(InputError) -> (values: [Double], vectors: [[Double]]) {
+    package func symmetricEigen(withVectors: Bool = true) throws(InputError) -> (values: [Double], vectors: [[Double]])
+    {
         _ = Self.oneThread
         var n = Int32(count)
         var info = Int32(0)
@@ -137,7 +137,7 @@ public struct SquareMatrix: Sendable, Equatable {
     }
 
     /// The largest singular value.
-    public func spectralNorm() throws(InputError) -> Double {
+    func spectralNorm() throws(InputError) -> Double {
         max(0, try (transposed * self).symmetrised.symmetricEigen(withVectors: false).values.first ?? 0).squareRoot()
     }
 

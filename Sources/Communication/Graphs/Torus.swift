@@ -4,17 +4,16 @@ public import Platform
 ///
 /// With two rows or two columns, both neighbours in that direction are the same rank, which counts once, as on the ring
 /// of two.
-@_documentation(visibility: internal)
-public struct Torus: Graph {
-    public static let facts = GraphFacts(
+package struct Torus: Graph {
+    package static let facts = GraphFacts(
         name: "torus", summary: "a grid that wraps around, with four neighbours per rank", source: "Lian et al. 2017",
         settings: [SettingFacts("rows", default: nil, "rows of the grid. Default: as square as N allows")])
 
-    public let workers: Int
-    public let rows: Int
-    public var columns: Int { workers / rows }
+    package let workers: Int
+    let rows: Int
+    package var columns: Int { workers / rows }
 
-    public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+    package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         let squarest = (1...max(1, Int(Double(workers).squareRoot()))).last { workers.isMultiple(of: $0) } ?? 1
         let given = try settings.integer("rows", default: squarest, in: 1...max(1, workers))
         guard workers.isMultiple(of: given), given > 1, workers / given > 1 else {
@@ -26,9 +25,9 @@ public struct Torus: Graph {
         rows = given
     }
 
-    public var isVertexTransitive: Bool { true }
+    package var isVertexTransitive: Bool { true }
 
-    public func targets(of rank: Int, round: Int) -> [Int] {
+    package func targets(of rank: Int, round: Int) -> [Int] {
         let (row, column) = rank.quotientAndRemainder(dividingBy: columns)
         func at(_ row: Int, _ column: Int) -> Int { (row + rows) % rows * columns + (column + columns) % columns }
         return Array([at(row, column + 1), at(row, column - 1)].prefix(columns - 1))

@@ -26,17 +26,17 @@ public enum FabricClock: Sendable {
     }
 
     /// Whether time is simulated. One thread then runs all ranks.
-    public var isVirtual: Bool {
+    package var isVirtual: Bool {
         if case .virtual = self { true } else { false }
     }
 }
 
 /// A group of N ranks that run the same program and can send each other messages. It works on every clock.
-public final class Fabric: Sendable {
+package final class Fabric: Sendable {
     /// The number of ranks, N.
-    public let count: Int
-    public let clock: FabricClock
-    public let straggler: Straggler
+    let count: Int
+    package let clock: FabricClock
+    let straggler: Straggler
     /// The number of computations that each rank made before this run, for the straggler model.
     let firstStep: UInt64
     /// The memory node of each rank; nil for a rank that is not pinned.
@@ -92,7 +92,7 @@ public final class Fabric: Sendable {
     /// - `straggler`: makes computations uneven; has no effect on the native clock.
     /// - `firstStep`: the straggler's first step, if this run continues an earlier one.
     /// - `placement`: where the ranks run, so that each mailbox lies on its receiver's memory node.
-    public convenience init(
+    package convenience init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
         placement: Placement? = nil, keptEvents: Int = 0
     ) throws(InputError) {
@@ -180,7 +180,7 @@ public final class Fabric: Sendable {
     ///
     /// `team` is as for `PausableRun`. Calls `whileWaiting` on the calling thread ten times a second.
     @discardableResult
-    public func run<Result: Sendable>(
+    package func run<Result: Sendable>(
         on team: WorkerTeam? = nil, whileWaiting: () -> Void = {},
         _ program: @Sendable (Communicator) throws -> Result
     ) throws -> [Result] {
@@ -195,11 +195,11 @@ public final class Fabric: Sendable {
     /// Ends all current and future waits for the wall clock, so that the ranks soon reach their next steps and can
     /// agree to stop. From then on a computation takes only as long as its code, and a message arrives as soon as it is
     /// sent. Any thread may call this. Has no effect on the other clocks.
-    public func endWallWaits() { failure.signals.endWallWaits() }
+    package func endWallWaits() { failure.signals.endWallWaits() }
 
     /// Closes all windows: they take no more updates, and pushes that are still in flight on the wall clock are lost.
     /// Any thread may call this, but not on the virtual clock.
-    public func closeWindows() {
+    package func closeWindows() {
         for window in windows.withLock({ Array($0.values) }) {
             window.withLock {
                 if let wall { window.applyPostedPushes(until: wall.seconds) }
@@ -236,7 +236,7 @@ public final class Fabric: Sendable {
     /// - `isCounted`: whether `Communicator.newestVersion` counts this window's updates.
     /// - `lastVersion`: the window closes after this many updates. Later pushes throw `FabricError.windowClosed`.
     @discardableResult
-    public func openWindow(
+    package func openWindow(
         _ name: WindowName, on owner: Int, count: Int, serverState: Int = 0, isCounted: Bool = true,
         lastVersion: UInt64 = .max
     ) throws(InputError) -> Vector {
@@ -268,19 +268,19 @@ public final class Fabric: Sendable {
     }
 
     /// The number of updates that ranks have counted with `Communicator.countUpdate`.
-    public var updates: UInt64 { counted.value.load(ordering: .relaxed) }
+    package var updates: UInt64 { counted.value.load(ordering: .relaxed) }
 
     // Relaxed: the count is read in a pause or after the run, and both synchronise with every rank.
     func countUpdate() -> UInt64 { counted.value.wrappingAdd(1, ordering: .relaxed).oldValue }
 
     /// The update counts of a window. Call this in a pause or after the run.
-    public func state(of name: WindowName, on owner: Int) -> WindowState {
+    package func state(of name: WindowName, on owner: Int) -> WindowState {
         let window = windowMemory(name, on: owner)
         return window.withLock { window.snapshot }
     }
 
     /// The vector of a window. Call this in a pause or after the run.
-    public func vector(of name: WindowName, on owner: Int) -> Vector { windowMemory(name, on: owner).vector }
+    package func vector(of name: WindowName, on owner: Int) -> Vector { windowMemory(name, on: owner).vector }
 
     /// All windows, in the order in which they were opened.
     var openedWindows: [WindowMemory] { windows.withLock { $0.values.sorted { $0.index < $1.index } } }
@@ -322,7 +322,7 @@ extension Fabric {
     /// - `pairs`: how many ordered pairs (sender, receiver) exchange messages.
     /// - `messages`: the most messages that are in flight at the same time.
     /// - `bytes`: the total size of those messages.
-    public static func memoryBytes(ranks: Int, clock: FabricClock, pairs: Int, messages: Int, bytes: Int) -> Int {
+    package static func memoryBytes(ranks: Int, clock: FabricClock, pairs: Int, messages: Int, bytes: Int) -> Int {
         if clock.isVirtual {
             // Each rank takes a stack and its state. Each pair takes an entry in a hash table that is a quarter to half
             // full. Each message takes a header and a copy of its bytes.
@@ -335,7 +335,7 @@ extension Fabric {
     }
 
     /// The approximate bytes of extra address space that the ranks map on the virtual clock but never touch.
-    public static func reservedBytes(ranks: Int, clock: FabricClock) -> Int {
+    package static func reservedBytes(ranks: Int, clock: FabricClock) -> Int {
         // Each rank maps a stack, plus 56 KB for small buffers and the C library (measured with 16,000 workers).
         clock.isVirtual ? ranks.multiplied(by: FiberRanks.bytesPerRank + (56 << 10)) : 0
     }

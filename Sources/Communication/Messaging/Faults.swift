@@ -31,7 +31,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
 
     /// No faults.
     public static let none = Faults(faults: [], seed: 0, description: "")
-    public var isNone: Bool { faults.isEmpty }
+    package var isNone: Bool { faults.isEmpty }
 
     /// The notation that `init(parsing:)` reads.
     public static let forms =
@@ -102,7 +102,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Whether the rank is stopped in a round, so that it neither computes nor sends.
-    public func isStopped(_ rank: Int, round: UInt64) -> Bool {
+    package func isStopped(_ rank: Int, round: UInt64) -> Bool {
         faults.contains { fault in
             switch fault {
             case .stop(rank, let rounds): rounds.contains(round)
@@ -113,7 +113,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// What happens to the message from rank `from` to rank `to` in a round.
-    public func passage(from: Int, to: Int, round: UInt64) -> Passage {
+    package func passage(from: Int, to: Int, round: UInt64) -> Passage {
         passage(from: from, to: to, round: round, message: round)
     }
 
@@ -143,7 +143,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// The two ranks of each link that is cut at some time.
-    public var cutLinks: [(Int, Int)] {
+    package var cutLinks: [(Int, Int)] {
         faults.compactMap { fault in if case .cut(let ends, _) = fault { (ends[0], ends[1]) } else { nil } }
     }
 }

@@ -17,7 +17,6 @@ internal import Synchronization
 ///
 /// This is only a view. The fabric owns the memory, which outlives the view. There is no reference count, because all
 /// ranks would write to it.
-@_documentation(visibility: internal)
 @safe public struct MemoryRendezvous: @unchecked Sendable {
     // Sendable: only the rank itself writes to its place, before it releases the phase. The others read the place after
     // they have acquired the phase.
@@ -83,7 +82,7 @@ internal import Synchronization
     }
 
     /// The memory that `rank` shows. Valid until this rank calls `finish`.
-    public func memory(of rank: Int) -> UnsafeMutableRawBufferPointer {
+    package func memory(of rank: Int) -> UnsafeMutableRawBufferPointer {
         if let tree { return unsafe tree.shown(by: rank).pointee }
         if rank == self.rank { return unsafe state.pointee.memory }
         let place = unsafe place(rank, state.pointee.phase)

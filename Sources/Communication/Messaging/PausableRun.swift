@@ -5,8 +5,7 @@ internal import Synchronization
 ///
 /// In a pause messages stay in flight and no clock moves. If this object is deallocated before the run has ended, the
 /// run is cancelled.
-@_documentation(visibility: internal)
-public final class PausableRun<Result: Sendable> {
+package final class PausableRun<Result: Sendable> {
     private enum Stage {
         case ready, paused, ended
     }
@@ -62,7 +61,7 @@ public final class PausableRun<Result: Sendable> {
     ///
     /// - `team`: the threads, one for each rank. Only this run may use them until it has ended. Default: new, unpinned
     ///   threads. The virtual clock needs no team, because it runs all ranks on one thread.
-    public init(
+    package init(
         _ fabric: Fabric, on team: WorkerTeam? = nil, _ program: @escaping @Sendable (Communicator) throws -> Result
     ) throws(InputError) {
         let count = fabric.localRanks.count
@@ -90,7 +89,7 @@ public final class PausableRun<Result: Sendable> {
     ///
     /// Throws the error of the first rank that failed. Its peers do not hang: a call that waits for it throws
     /// `FabricError.rankFailed` with its rank. Calls `whileWaiting` on the calling thread ten times a second.
-    public func advance(whileWaiting: () -> Void = {}) throws -> Bool {
+    package func advance(whileWaiting: () -> Void = {}) throws -> Bool {
         let fabric = ranks.fabric
         switch stage {
         case .ended: return false
@@ -130,7 +129,7 @@ public final class PausableRun<Result: Sendable> {
 
     /// Ends a paused run: the next call of each rank throws `FabricError.cancelled`, and no error is reported. The
     /// traffic counts up to that point stay available.
-    public func cancel() {
+    package func cancel() {
         switch stage {
         case .ended: return
         case .ready: stage = .ended
@@ -149,10 +148,10 @@ public final class PausableRun<Result: Sendable> {
     }
 
     /// The result of each rank's program, by rank. Available after `advance` has returned false.
-    public var results: [Result] { ranks.results.withLock { $0 }[ranks.fabric.localRanks].map { $0! } }
+    package var results: [Result] { ranks.results.withLock { $0 }[ranks.fabric.localRanks].map { $0! } }
 
     /// What `rank` has sent and received so far. Call this in a pause or after the run.
-    public func traffic(of rank: Int) -> Communicator.AllTraffic {
+    package func traffic(of rank: Int) -> Communicator.AllTraffic {
         ranks.communicators.withLock { $0[rank] }?.communicator.traffic ?? Communicator.AllTraffic()
     }
 }

@@ -27,7 +27,7 @@ public enum Straggler: Sendable, Equatable {
     }
 
     /// The mean factor of the slowest rank. It is at least 1, except for a trace, whose factors are recorded seconds.
-    public var meanFactor: Double {
+    package var meanFactor: Double {
         switch self {
         case .none, .lognormal: 1
         case .constant(_, let factor): max(1, factor)
@@ -38,10 +38,10 @@ public enum Straggler: Sendable, Equatable {
     }
 
     /// Whether the factors are recorded seconds.
-    public var isTrace: Bool { if case .trace = self { true } else { false } }
+    package var isTrace: Bool { if case .trace = self { true } else { false } }
 
     /// The factor of a rank and step. It depends only on these and the seed, and is positive unless a trace records 0.
-    public func factor(rank: Int, step: UInt64) -> Double {
+    package func factor(rank: Int, step: UInt64) -> Double {
         switch self {
         case .none: return 1
         case .constant(let slow, let factor): return rank == slow ? factor : 1
@@ -93,7 +93,7 @@ extension Straggler {
     private static let largest = (factor: 1e9, sigma: 10.0)
 
     /// The model in the notation of `forms`, without the seed.
-    public var text: String {
+    package var text: String {
         switch self {
         case .none: "none"
         case .constant(let rank, let factor): "constant:\(rank):\(factor)"
@@ -105,7 +105,7 @@ extension Straggler {
     }
 
     /// Whether factors differ between steps.
-    public var isDrawn: Bool {
+    package var isDrawn: Bool {
         switch self {
         case .none, .constant, .factors: false
         case .lognormal, .exponential, .trace: true
@@ -169,10 +169,9 @@ extension Straggler {
 ///
 /// Text format: a line `rank,seconds`, then one line for each computation. The lines of one rank are in order; those of
 /// different ranks may alternate.
-@_documentation(visibility: internal)
 public struct ComputeTrace: Sendable, Equatable {
     /// The name of the file.
-    public let name: String
+    let name: String
     /// The seconds of each computation by rank: at least one computation per rank, all finite and at least 0.
     package let seconds: [[Double]]
 
@@ -185,14 +184,14 @@ public struct ComputeTrace: Sendable, Equatable {
     ///
     /// Throws if a line does not hold a valid rank and a time from 0 to 10^9 seconds, or if a computing rank has no
     /// line.
-    public init(reading path: String, ranks: Int, computing: Int? = nil) throws(InputError) {
+    init(reading path: String, ranks: Int, computing: Int? = nil) throws(InputError) {
         let text = try TextLines(
             reading: path, expected: "a trace of computations: a line \(Self.head), then one such line per computation")
         try self.init(text, ranks: ranks, computing: computing)
     }
 
     /// Reads a trace from lines in memory; otherwise like `init(reading:ranks:computing:)`.
-    public init(_ text: TextLines, ranks: Int, computing: Int? = nil) throws(InputError) {
+    package init(_ text: TextLines, ranks: Int, computing: Int? = nil) throws(InputError) {
         name = text.name
         func refusal(_ line: Int, _ found: some StringProtocol, _ expected: String) -> InputError {
             InputError(at: text.place(line), found: TextLines.shown(found), expected: expected)
@@ -230,13 +229,13 @@ public struct ComputeTrace: Sendable, Equatable {
 
     /// The number of computations per rank that fit into a trace file of the maximum size, with `ranks` ranks. Longer
     /// runs record only their first computations.
-    public static func mostPerRank(of ranks: Int) -> Int { TextLines.maximumBytes / longestLine / max(1, ranks) }
+    package static func mostPerRank(of ranks: Int) -> Int { TextLines.maximumBytes / longestLine / max(1, ranks) }
 
     /// The maximum length of a line in bytes: a rank of nine digits, a number of 24 characters and three separators.
     private static let longestLine = 36
 
     /// The content of a trace file for these computations: `seconds[rank]` lists those of one rank.
-    public static func text(of seconds: [[Double]]) -> String {
+    package static func text(of seconds: [[Double]]) -> String {
         var text = head + "\n"
         for (rank, times) in seconds.enumerated() {
             for time in times { text += CSVRow.text([rank, CSVCell(number: "\(time)")]) }

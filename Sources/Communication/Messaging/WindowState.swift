@@ -1,5 +1,4 @@
 /// The update counts of a window.
-@_documentation(visibility: internal)
 public struct WindowState: Sendable {
     /// Updates applied so far.
     public internal(set) var version: UInt64 = 0
@@ -12,11 +11,11 @@ public struct WindowState: Sendable {
     public func updates(by rank: Int) -> UInt64 { updates[rank] }
 
     /// Whether the program of `rank` has ended, so that it makes no more updates.
-    public func hasEnded(_ rank: Int) -> Bool { ended[rank] }
+    package func hasEnded(_ rank: Int) -> Bool { ended[rank] }
 
     /// The smallest number of updates that a running rank in `ranks` has made; `UInt64.max` if none of them is running.
     /// Bounded staleness limits how far a rank may be ahead of this number.
-    public func fewestUpdates(by ranks: Range<Int>) -> UInt64 {
+    package func fewestUpdates(by ranks: Range<Int>) -> UInt64 {
         // The fast path: waiting ranks ask for this again and again, usually for all ranks.
         guard let slowest else { return .max }
         if ranks.contains(slowest) { return updates[slowest] }

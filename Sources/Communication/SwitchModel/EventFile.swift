@@ -3,15 +3,14 @@ public import Platform
 
 /// Parses a file of messages, such as `[{"at": 5, "from": 1, "to": 2, "megabytes": 1}, …]`. Times are in seconds and
 /// sizes in 10^6 bytes. Other keys are ignored.
-@_documentation(visibility: internal)
-public enum EventFile {
+package enum EventFile {
     /// Ranks must be below this, because the model keeps ports for every rank up to the largest.
-    public static let maximumRanks = 1_000_000
+    package static let maximumRanks = 1_000_000
     /// The latest allowed time of a message, in seconds. Doubles of this size are 1/8 apart, so with larger times the
     /// latencies would vanish in rounding.
-    public static let maximumSeconds = 1e15
+    package static let maximumSeconds = 1e15
     /// The largest size of a text in bytes. The limit is lower if free memory could not hold the messages.
-    public static let maximumBytes = 1 << 30
+    static let maximumBytes = 1 << 30
 
     private static let expected = "a JSON array of events"
 
@@ -23,7 +22,7 @@ public enum EventFile {
     ///
     /// Throws `InputError` for invalid text, with the number of the event. Also throws if the text is longer than
     /// `maximumBytes`, or too long for the free memory.
-    public static func read(_ path: String, maximumBytes: Int = maximumBytes) throws(InputError) -> [Posting] {
+    package static func read(_ path: String, maximumBytes: Int = maximumBytes) throws(InputError) -> [Posting] {
         // Decoding takes more memory than the simulation of the events does afterwards.
         let available = availableMemoryBytes() ?? .max
         let room = available / TextLines.memoryPerByteOfJSON
@@ -34,7 +33,7 @@ public enum EventFile {
     }
 
     /// Returns the messages of a text in memory. `name` stands for the file in errors.
-    public static func parse(_ text: [UInt8], name: String) throws(InputError) -> [Posting] {
+    package static func parse(_ text: [UInt8], name: String) throws(InputError) -> [Posting] {
         let json = text[try ByteOrderMark.length(in: text, name: name)...]
         try TextLines.requireText(json, name: name, expected: expected)
         let events: [Event]

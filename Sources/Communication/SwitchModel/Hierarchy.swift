@@ -8,7 +8,6 @@ public import Platform
 /// 3. Each group runs an all-gather on its ring.
 ///
 /// A worker sends only 2 (G - 1) / N of the vector to other groups.
-@_documentation(visibility: internal)
 public struct Hierarchy: Sendable {
     /// The name on the command line.
     public static let name = "hierarchical"
@@ -75,17 +74,17 @@ public struct Hierarchy: Sendable {
     public var rounds: Int { 2 * (groups[0].count - 1) + 2 * (groups.count - 1) }
 
     /// What one worker does in one round. The vector has N chunks.
-    public struct Round: Sendable {
-        public let target: Int
-        public let sent: Range<Int>
-        public let source: Int
-        public let received: Range<Int>
+    package struct Round: Sendable {
+        package let target: Int
+        package let sent: Range<Int>
+        package let source: Int
+        package let received: Range<Int>
         /// Whether the received chunks are added to the worker's own; otherwise they replace them.
-        public let adds: Bool
+        package let adds: Bool
     }
 
     /// What `rank` sends and receives in round `index`.
-    public func round(_ index: Int, of rank: Int) -> Round {
+    package func round(_ index: Int, of rank: Int) -> Round {
         let g = groups.count
         let k = groups[0].count
         let (group, member) = places[rank]
@@ -108,7 +107,7 @@ public struct Hierarchy: Sendable {
     }
 
     /// The programs for a vector in N chunks.
-    public func programs(_ chunks: VectorChunks) -> some RankPrograms {
+    package func programs(_ chunks: VectorChunks) -> some RankPrograms {
         precondition(chunks.count == workers, "\(chunks.count) chunks for \(workers) workers")
         return HierarchyPrograms(hierarchy: self, chunks: chunks)
     }
@@ -117,7 +116,7 @@ public struct Hierarchy: Sendable {
     ///
     /// The formula needs one kind of link within groups and one kind between groups, and no `access` or `site` lines in
     /// the network file. Otherwise the result is nil.
-    public func closedForm(megabytes: Double, over cost: NetworkCost) -> ClosedForm? {
+    package func closedForm(megabytes: Double, over cost: NetworkCost) -> ClosedForm? {
         if cost.hasCapacities { return nil }
         let g = groups.count
         let k = groups[0].count

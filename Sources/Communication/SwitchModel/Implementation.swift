@@ -2,8 +2,7 @@
 /// (section 2.1.2 of the book).
 ///
 /// Messages keep their size in this model: a sum of sparse gradients does not become denser.
-@_documentation(visibility: internal)
-public enum Implementation: String, Sendable, CaseIterable, Encodable {
+package enum Implementation: String, Sendable, CaseIterable, Encodable {
     /// Ring AllReduce of the gradients.
     case gradientAggregation = "gradient-aggregation"
     /// Ring AllReduce of the models.
@@ -12,18 +11,18 @@ public enum Implementation: String, Sendable, CaseIterable, Encodable {
     case globalReplica = "global-replica"
 
     /// The sizes of the two vectors as they are sent, in megabytes of 10^6 bytes.
-    public struct Sizes: Sendable, Equatable {
-        public let gradient: Double
-        public let model: Double
+    package struct Sizes: Sendable, Equatable {
+        package let gradient: Double
+        package let model: Double
 
-        public init(gradient: Double, model: Double) {
+        package init(gradient: Double, model: Double) {
             self.gradient = gradient
             self.model = model
         }
     }
 
     /// The programs of one exchange.
-    public func programs(workers: Int, _ sizes: Sizes) -> any RankPrograms {
+    package func programs(workers: Int, _ sizes: Sizes) -> any RankPrograms {
         switch self {
         case .gradientAggregation: PatternPrograms(.ringAllReduce, workers: workers, megabytes: sizes.gradient)
         case .modelAggregation: PatternPrograms(.ringAllReduce, workers: workers, megabytes: sizes.model)
@@ -35,7 +34,7 @@ public enum Implementation: String, Sendable, CaseIterable, Encodable {
     }
 
     /// The makespan of one exchange; nil if the network is not uniform.
-    public func closedForm(workers: Int, _ sizes: Sizes, over cost: NetworkCost) -> ClosedForm? {
+    package func closedForm(workers: Int, _ sizes: Sizes, over cost: NetworkCost) -> ClosedForm? {
         guard cost.links == nil else { return nil }
         let (pattern, megabytes, transfer): (Pattern, Double, String) =
             switch self {
@@ -50,7 +49,7 @@ public enum Implementation: String, Sendable, CaseIterable, Encodable {
     }
 
     /// The makespan of one exchange, from the closed form if there is one, otherwise from a simulation.
-    public func seconds(workers: Int, _ sizes: Sizes, over cost: NetworkCost) -> Double {
+    package func seconds(workers: Int, _ sizes: Sizes, over cost: NetworkCost) -> Double {
         if let closed = closedForm(workers: workers, sizes, over: cost) { return closed.seconds }
         let programs = programs(workers: workers, sizes)
         return Timeline(running: programs, cost: cost, keepingPassages: false).makespan

@@ -6,13 +6,12 @@ public import Platform
 /// For one row, a layer with p parameters takes 2 p floating-point operations in the forward pass. It takes 2 p more
 /// for its gradient, and 2 p to pass the derivative to the layer below, if there is one. Time is proportional to these
 /// operations.
-@_documentation(visibility: internal)
-public struct LayerSizes: Sendable, Equatable {
+package struct LayerSizes: Sendable, Equatable {
     /// The number of weights and biases of each layer, starting after the input.
-    public let parameters: [Int]
+    package let parameters: [Int]
 
     /// `widths` has the inputs, the hidden widths and the outputs.
-    public init(widths: [Int]) {
+    package init(widths: [Int]) {
         precondition(widths.count >= 2 && widths.allSatisfy { $0 > 0 }, "widths \(widths)")
         parameters = zip(widths, widths.dropFirst()).map { ($0 + 1) * $1 }
     }
@@ -21,7 +20,7 @@ public struct LayerSizes: Sendable, Equatable {
     package init(parameters: [Int]) { self.parameters = parameters }
 
     /// Parses widths such as `784-1024-10`.
-    public init(parsing text: String, at place: String) throws(InputError) {
+    package init(parsing text: String, at place: String) throws(InputError) {
         let widths = text.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
         guard (2...256).contains(widths.count), widths.allSatisfy({ (1...100_000).contains($0) }) else {
             throw InputError(
@@ -32,13 +31,13 @@ public struct LayerSizes: Sendable, Equatable {
     }
 
     /// d, the parameters of all layers.
-    public var parameterCount: Int { parameters.reduce(0, +) }
+    package var parameterCount: Int { parameters.reduce(0, +) }
     /// The floating-point operations of one row's gradient.
-    public var operationsPerRow: Double { 6 * Double(parameterCount) - 2 * Double(parameters[0]) }
+    package var operationsPerRow: Double { 6 * Double(parameterCount) - 2 * Double(parameters[0]) }
 
     /// The index range of each layer in the gradient. They are in the order in which backpropagation finishes them: the
     /// last layer first.
-    public var ranges: [Range<Int>] {
+    package var ranges: [Range<Int>] {
         var end = parameterCount
         return parameters.reversed().map { count in
             defer { end -= count }
@@ -50,7 +49,7 @@ public struct LayerSizes: Sendable, Equatable {
     /// counted from the previous gradient. The shares add up to 1.
     ///
     /// If `overlaps` is false, all gradients count as ready at the end, so the first share is 1.
-    public func shares(overlaps: Bool) -> [Double] {
+    package func shares(overlaps: Bool) -> [Double] {
         guard overlaps else { return parameters.indices.map { $0 == 0 ? 1 : 0 } }
         return parameters.indices.reversed().map { layer in
             let before = layer == parameters.count - 1 ? parameterCount : parameters[layer + 1]
@@ -64,7 +63,7 @@ public struct LayerSizes: Sendable, Equatable {
     /// A layer's exchange begins when its gradient is ready and the previous exchange has ended. Let t_ready(k) be the
     /// time at which the gradient of layer k is ready. For each k, add the times of that layer's exchange and of all
     /// later exchanges. The iteration ends at the largest of these sums.
-    public func closedForm(
+    package func closedForm(
         computeSeconds: Double, overlaps: Bool, exchangeSeconds: (_ megabytes: Double) -> Double
     ) -> ClosedForm {
         let exchanges = ranges.map { exchangeSeconds(Double(4 * $0.count) / 1e6) }

@@ -20,9 +20,9 @@ public struct NetworkCost: Sendable, Hashable {
     public let latencySeconds: Double
     /// t_transfer1MB: seconds that a port needs to transfer one megabyte of 10^6 bytes.
     public let secondsPerMegabyte: Double
-    public let ports: PortSemantics
+    package let ports: PortSemantics
     /// The pairs of ranks whose constants differ from those above; nil for a uniform network.
-    public var links: NetworkLinks? { box?.links }
+    package var links: NetworkLinks? { box?.links }
     private let box: Box?
 
     /// The links are boxed, so that copying a uniform network only copies one nil reference.
@@ -70,7 +70,7 @@ public struct NetworkCost: Sendable, Hashable {
 
     /// The latency and transfer time from one rank to another, as a uniform network. If the network file has `access`
     /// or `site` lines, the rate is that of the slowest port or link on the route.
-    public func between(_ from: Int, _ to: Int) -> NetworkCost {
+    package func between(_ from: Int, _ to: Int) -> NetworkCost {
         guard let box else { return self }
         var link = box.links.link(from: from, to: to)
         if box.links.hasCapacities { link.secondsPerMegabyte = box.links.route(from: from, to: to).slowest }
@@ -94,27 +94,27 @@ public struct NetworkCost: Sendable, Hashable {
     }
 
     /// The uniform network with the longest latency and the longest transfer time of any pair.
-    public var slowest: NetworkCost { links.map { NetworkCost($0.slowest, ports: ports) } ?? self }
+    package var slowest: NetworkCost { links.map { NetworkCost($0.slowest, ports: ports) } ?? self }
 
     /// The same network with all transfer times multiplied by `factor`. Throws unless they stay finite and not
     /// negative.
-    public func scalingTransfers(by factor: Double) throws(InputError) -> NetworkCost {
+    package func scalingTransfers(by factor: Double) throws(InputError) -> NetworkCost {
         let uniform = try NetworkCost(
             latencySeconds: latencySeconds, secondsPerMegabyte: slowest.secondsPerMegabyte * factor, ports: ports)
         return links.map { NetworkCost($0.scalingTransfers(by: factor), ports: ports) } ?? uniform
     }
 
     /// Seconds that one port needs to transfer `megabytes` (of 10^6 bytes).
-    public func transferSeconds(megabytes: Double) -> Double { megabytes * secondsPerMegabyte }
+    package func transferSeconds(megabytes: Double) -> Double { megabytes * secondsPerMegabyte }
 
     /// Seconds from the start of a message of `megabytes` until all of it has arrived.
-    public func messageSeconds(megabytes: Double) -> Double { latencySeconds + transferSeconds(megabytes: megabytes) }
+    package func messageSeconds(megabytes: Double) -> Double { latencySeconds + transferSeconds(megabytes: megabytes) }
 
     /// Seconds from the start of a message until the next message may start at either of its ports.
     ///
     /// With `.pipelined` this is the transfer time. The receive port is busy one latency later than the send port, but
     /// that shift is the same for every message.
-    public func holdSeconds(megabytes: Double) -> Double {
+    package func holdSeconds(megabytes: Double) -> Double {
         switch ports {
         case .occupied: messageSeconds(megabytes: megabytes)
         case .pipelined: transferSeconds(megabytes: megabytes)
@@ -123,19 +123,18 @@ public struct NetworkCost: Sendable, Hashable {
 }
 
 /// The amount of data that a port transfers per second.
-@_documentation(visibility: internal)
-public struct Bandwidth: Sendable, Hashable {
+package struct Bandwidth: Sendable, Hashable {
     /// The rate, which is positive and finite.
-    public let bytesPerSecond: Double
+    package let bytesPerSecond: Double
 
     /// t_transfer1MB: seconds per megabyte of 10^6 bytes.
-    public var secondsPerMegabyte: Double { 1e6 / bytesPerSecond }
+    package var secondsPerMegabyte: Double { 1e6 / bytesPerSecond }
 
     /// Parses a number with a unit: bits (`10Gbps`, `10Gb/s`, `800Mbit/s`) or bytes (`1GB/s`, `1GBps`, `64MiB/s`).
     ///
     /// A small b means bits, a large B bytes. The prefixes k, M, G, T (in either case) are decimal; Ki, Mi, Gi, Ti are
     /// binary. Throws `InputError` for anything else, and for rates that are not positive and finite.
-    public init(parsing text: String, option: String = "\(Setting.bandwidth)") throws(InputError) {
+    package init(parsing text: String, option: String = "\(Setting.bandwidth)") throws(InputError) {
         let number = text.prefix { $0.isASCII && ($0.isNumber || $0 == "." || $0 == "-" || $0 == "+") }
         var unit = text.dropFirst(number.count).drop { $0 == " " }
         var scale = 1.0
@@ -167,9 +166,8 @@ public struct Bandwidth: Sendable, Hashable {
 /// earlier message waits for its other port. There are two exceptions. With `.pipelined` ports and differing latencies,
 /// a receive port orders the arrivals instead of the starts. With `access` or `site` lines, a message can overtake a
 /// message between two other ranks.
-@_documentation(visibility: internal)
-public struct Switch: Sendable {
-    public let cost: NetworkCost
+package struct Switch: Sendable {
+    package let cost: NetworkCost
     /// For each rank's port, the earliest time at which the next message can start. With `cost.links`, `receivePorts`
     /// holds the arrival time of the last message instead.
     private var sendPorts: [Double]
@@ -179,17 +177,17 @@ public struct Switch: Sendable {
     private var shared: SharedSwitch?
 
     /// The times when a message starts and when all of it has arrived.
-    public struct Reservation: Sendable, Equatable {
-        public let start: Double
-        public let end: Double
+    package struct Reservation: Sendable, Equatable {
+        package let start: Double
+        package let end: Double
 
-        public init(start: Double, end: Double) {
+        package init(start: Double, end: Double) {
             self.start = start
             self.end = end
         }
     }
 
-    public init(ranks: Int, cost: NetworkCost) {
+    package init(ranks: Int, cost: NetworkCost) {
         precondition(ranks >= 0, "ranks \(ranks)")
         self.cost = cost
         hasLinks = cost.links != nil
@@ -203,7 +201,7 @@ public struct Switch: Sendable {
     /// Reserves the ports for a message of `megabytes` posted at `at` seconds, as early as the ports allow.
     ///
     /// `from` and `to` are different ranks. `megabytes`, of 10^6 bytes, is finite and not negative.
-    public mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> Reservation {
+    package mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> Reservation {
         precondition(from != to, "rank \(from) sends to itself")
         precondition(megabytes >= 0, "a message of \(megabytes) megabytes")
         if hasLinks { return reserveLink(at: at, from: from, to: to, megabytes: megabytes) }
@@ -230,10 +228,10 @@ public struct Switch: Sendable {
     }
 
     /// Like `reserve(at:from:to:megabytes:)`, for a message of `bytes` bytes.
-    public mutating func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Reservation {
+    package mutating func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Reservation {
         reserve(at: at, from: from, to: to, megabytes: Double(bytes) / 1e6)
     }
 
     /// The time from which the send port of `rank` is free for its next message; minus infinity if it has sent nothing.
-    public func sendPortFree(of rank: Int) -> Double { sendPorts[rank] }
+    package func sendPortFree(of rank: Int) -> Double { sendPorts[rank] }
 }

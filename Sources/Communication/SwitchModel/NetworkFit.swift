@@ -1,15 +1,14 @@
 /// A least-squares fit of the latency and the transfer time to times that were measured for several message sizes.
-@_documentation(visibility: internal)
-public struct NetworkFit: Sendable, Equatable, Encodable {
+package struct NetworkFit: Sendable, Equatable, Encodable {
     /// One measurement, which is modelled as `latencies` * t_latency + `megabytes` * t_transfer1MB.
-    public struct Sample: Sendable {
-        public let seconds: Double
+    package struct Sample: Sendable {
+        package let seconds: Double
         /// The coefficient of t_latency in the modelled time.
-        public let latencies: Double
+        package let latencies: Double
         /// Megabytes (of 10^6 bytes) that are transferred one after the other.
-        public let megabytes: Double
+        package let megabytes: Double
 
-        public init(seconds: Double, latencies: Double, megabytes: Double) {
+        package init(seconds: Double, latencies: Double, megabytes: Double) {
             self.seconds = seconds
             self.latencies = latencies
             self.megabytes = megabytes
@@ -17,7 +16,7 @@ public struct NetworkFit: Sendable, Equatable, Encodable {
 
         /// The sample for the measured time of a pattern. The pattern's closed form determines how often each constant
         /// counts. Nil if the closed form is not linear in the constants, as for some patterns with `.pipelined` ports.
-        public init?(seconds: Double, pattern: Pattern, workers: Int, megabytes: Double, ports: PortSemantics) {
+        package init?(seconds: Double, pattern: Pattern, workers: Int, megabytes: Double, ports: PortSemantics) {
             func count(latency: Double, transfer: Double) -> Double? {
                 guard
                     let cost = try? NetworkCost(
@@ -38,15 +37,15 @@ public struct NetworkFit: Sendable, Equatable, Encodable {
         }
     }
 
-    public let latencySeconds: Double
-    public let secondsPerMegabyte: Double
+    package let latencySeconds: Double
+    package let secondsPerMegabyte: Double
     /// The root mean square of the relative errors; 0.03 means 3 percent.
-    public let relativeResidual: Double
+    package let relativeResidual: Double
 
     /// Minimises the squared relative errors, so that small sizes count as much as large ones.
     ///
     /// nil if fewer than two samples have a positive time, or if the samples cannot separate the two constants.
-    public init?(_ samples: [Sample]) {
+    package init?(_ samples: [Sample]) {
         let rows = samples.filter { $0.seconds > 0 }.map {
             (latency: $0.latencies / $0.seconds, transfer: $0.megabytes / $0.seconds)
         }

@@ -20,10 +20,10 @@ public import Platform
 /// defines.
 public struct NetworkLinks: Sendable, Hashable {
     /// The latency and transfer time from one rank to another.
-    public struct Link: Sendable, Hashable {
-        public var latencySeconds = 50e-6
+    package struct Link: Sendable, Hashable {
+        package var latencySeconds = 50e-6
         /// Seconds per megabyte of 10^6 bytes.
-        public var secondsPerMegabyte = 8e-4
+        package var secondsPerMegabyte = 8e-4
     }
 
     /// Seconds per megabyte at a rank's send port and at its receive port.
@@ -32,16 +32,16 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     /// Ranks must be below this.
-    public static let maximumRanks = 1 << 17
+    static let maximumRanks = 1 << 17
     /// The maximum number of ordered pairs that all `link` and `one-way` lines together may name.
-    public static let maximumPairs = 1 << 21
+    static let maximumPairs = 1 << 21
 
     /// The path of the file.
     public let name: String
     /// The lines of the file without comments, for records.
-    public private(set) var lines: [String] = []
-    public private(set) var within = Link()
-    public private(set) var between = Link()
+    package private(set) var lines: [String] = []
+    package private(set) var within = Link()
+    package private(set) var between = Link()
     /// The ranks of each group, in ascending order.
     public private(set) var groups: [[Int]] = []
     /// By rank: the index of its group, or -1.
@@ -122,7 +122,7 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     /// The latency and transfer time of messages from one rank to another. It ignores `access` and `site` lines.
-    public func link(from: Int, to: Int) -> Link {
+    func link(from: Int, to: Int) -> Link {
         if !pairs.isEmpty, to < Self.maximumRanks, let link = pairs[from * Self.maximumRanks + to] { return link }
         let isWithin =
             max(from, to) < groupOfRank.count && groupOfRank[from] >= 0 && groupOfRank[from] == groupOfRank[to]
@@ -182,7 +182,7 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     /// The number of ordered pairs with a link of their own.
-    public var pairCount: Int { pairs.count }
+    package var pairCount: Int { pairs.count }
 
     /// The groups of the ranks 0..<N. A rank that the file puts in no group is a group of its own.
     public func groups(workers: Int) -> [[Int]] {

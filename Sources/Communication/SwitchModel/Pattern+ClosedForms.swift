@@ -1,10 +1,9 @@
 /// The total time (makespan) of a communication pattern, as a number and as a formula.
-@_documentation(visibility: internal)
-public struct ClosedForm: Sendable, Equatable {
-    public let seconds: Double
+package struct ClosedForm: Sendable, Equatable {
+    package let seconds: Double
     /// The formula as text. It uses t_latency, t_transfer for the whole vector, and N workers. For `asgd` it also uses
     /// T updates of t_compute each.
-    public let formula: String
+    package let formula: String
 
     package init(seconds: Double, formula: String) {
         self.seconds = seconds
@@ -21,7 +20,7 @@ extension Pattern {
     ///
     /// The ring and the multi-server pattern take 2(N-1) steps with N workers. This differs from the book; see
     /// Bench/Checks/Book/ERRATA.md.
-    public func closedForm(
+    package func closedForm(
         workers: Int, megabytes: Double, over cost: NetworkCost, updates: Int? = nil, computeSeconds: Double = 0
     ) -> ClosedForm {
         let form = ClosedForms(

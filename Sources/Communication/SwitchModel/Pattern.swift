@@ -31,13 +31,13 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
     case asgd
 
     /// Whether the pattern has a dedicated server, rank N.
-    public var hasServer: Bool { self == .parameterServer || self == .asgd }
+    var hasServer: Bool { self == .parameterServer || self == .asgd }
 
     /// Number of ranks for N workers, including a dedicated server.
     public func ranks(workers: Int) -> Int { workers + (hasServer ? 1 : 0) }
 
     /// Number of chunks into which the vector is divided.
-    public func chunks(workers: Int) -> Int {
+    package func chunks(workers: Int) -> Int {
         switch self {
         case .ringAllReduce, .reduceScatter, .allGather, .multiServer, .halvingDoubling: workers
         default: 1
@@ -45,7 +45,7 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
     }
 
     /// Number of messages that the pattern sends. `updates` is the number of updates for `asgd`.
-    public func messageCount(workers: Int, updates: Int) -> Int {
+    package func messageCount(workers: Int, updates: Int) -> Int {
         let doubling = workers.floorLog2
         let folded = workers - 1 << doubling
         return switch self {
@@ -62,14 +62,14 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
     }
 
     /// The total traffic of one run of the pattern, measured in whole vectors. For `asgd`, the traffic of one update.
-    public func vectorCount(workers: Int) -> Double {
+    package func vectorCount(workers: Int) -> Double {
         self == .halvingDoubling
             ? Double(2 * (workers - 1))
             : Double(messageCount(workers: workers, updates: 1)) / Double(chunks(workers: workers))
     }
 
     /// Whether ranks that begin together also end together, so that repeated runs take as long as the first.
-    public func isEven(workers: Int) -> Bool {
+    package func isEven(workers: Int) -> Bool {
         switch self {
         case .ringAllReduce, .reduceScatter, .allGather, .multiServer, .halvingDoubling, .ringExchange: true
         case .recursiveDoubling: workers.nonzeroBitCount == 1
@@ -88,7 +88,7 @@ extension Int {
 
 extension Pattern {
     /// Number of ordered pairs of ranks where the first sends to the second.
-    public func pairCount(workers: Int) -> Int {
+    package func pairCount(workers: Int) -> Int {
         guard workers > 1 else { return hasServer ? 2 : 0 }
         return switch self {
         case .parameterServer, .asgd, .ringExchange: 2 * workers
@@ -104,7 +104,7 @@ extension Pattern {
 
     /// The largest number of messages in flight at once if all ranks run in lockstep, and their approximate total size
     /// in whole vectors.
-    public func mostUnderWay(workers: Int) -> (messages: Int, vectors: Int) {
+    package func mostUnderWay(workers: Int) -> (messages: Int, vectors: Int) {
         switch self {
         case .parameterServer, .recursiveDoubling, .broadcast, .asgd: (workers, workers)
         case .ringAllReduce, .reduceScatter, .allGather: (workers, 1)

@@ -1,20 +1,19 @@
 /// A pattern for N workers, as one small program per rank. `Timeline` runs these programs, and tests compare them with
 /// those of real workers.
-@_documentation(visibility: internal)
-public struct PatternPrograms: RankPrograms {
-    public let pattern: Pattern
+package struct PatternPrograms: RankPrograms {
+    package let pattern: Pattern
     /// The number of workers, N. It is at least 1.
-    public let workers: Int
-    public let chunks: VectorChunks
+    package let workers: Int
+    package let chunks: VectorChunks
     /// For `asgd`: the total number of updates, T. The workers take turns making them.
-    public let updates: Int
+    package let updates: Int
     /// Seconds of a gradient computation of `asgd`, by rank and by the number of updates that the rank has made.
     private let computeSeconds: @Sendable (_ rank: Int, _ update: Int) -> Double
 
     /// The pattern with equal chunks of a vector of `megabytes` (of 10^6 bytes, as sent).
     ///
     /// `updates` (default N) and `computeSeconds` apply only to `asgd`.
-    public init(
+    package init(
         _ pattern: Pattern, workers: Int, megabytes: Double, updates: Int? = nil, computeSeconds: Double = 0
     ) {
         self.init(
@@ -24,7 +23,7 @@ public struct PatternPrograms: RankPrograms {
     }
 
     /// The pattern with chunks of any size. There must be `pattern.chunks(workers:)` of them.
-    public init(
+    package init(
         _ pattern: Pattern, workers: Int, chunks: VectorChunks, updates: Int? = nil,
         computeSeconds: @escaping @Sendable (_ rank: Int, _ update: Int) -> Double = { _, _ in 0 }
     ) {
@@ -39,21 +38,21 @@ public struct PatternPrograms: RankPrograms {
         self.computeSeconds = computeSeconds
     }
 
-    public var rankCount: Int { pattern.ranks(workers: workers) }
+    package var rankCount: Int { pattern.ranks(workers: workers) }
 
-    public var messageCount: Int { pattern.messageCount(workers: workers, updates: updates) }
+    package var messageCount: Int { pattern.messageCount(workers: workers, updates: updates) }
 
     /// Runs the programs; see `Timeline.init(running:cost:keepingPassages:progress:)`.
-    public func timeline(
+    package func timeline(
         over cost: NetworkCost, keepingPassages: Bool = true, progress: (_ messages: Int) -> Void = { _ in }
     ) -> Timeline {
         Timeline(running: self, cost: cost, keepingPassages: keepingPassages, progress: progress)
     }
 
     /// The second half of `multiServer` or `parameterServer`, in which the servers send their results to all workers.
-    public var pull: PatternPull { PatternPull(self) }
+    package var pull: PatternPull { PatternPull(self) }
 
-    public func operation(of rank: Int, at step: Int) -> RankOperation? {
+    package func operation(of rank: Int, at step: Int) -> RankOperation? {
         switch pattern {
         case .parameterServer: parameterServer(rank, step)
         case .ringAllReduce: ring(rank, step, rounds: 0..<2 * (workers - 1))
@@ -236,8 +235,7 @@ public struct PatternPrograms: RankPrograms {
 }
 
 /// The second half of a pattern, in which the servers send their results to the workers.
-@_documentation(visibility: internal)
-public struct PatternPull: RankPrograms {
+package struct PatternPull: RankPrograms {
     private let whole: PatternPrograms
 
     fileprivate init(_ whole: PatternPrograms) {
@@ -246,9 +244,9 @@ public struct PatternPull: RankPrograms {
         self.whole = whole
     }
 
-    public var rankCount: Int { whole.rankCount }
+    package var rankCount: Int { whole.rankCount }
 
-    public func operation(of rank: Int, at step: Int) -> RankOperation? {
+    package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let workers = whole.workers
         let firstHalf =
             if whole.pattern == .multiServer { 3 * (workers - 1) } else if rank == workers { workers } else { 1 }
@@ -257,17 +255,16 @@ public struct PatternPull: RankPrograms {
 }
 
 /// The sizes of a vector's consecutive chunks, in megabytes of 10^6 bytes.
-@_documentation(visibility: internal)
-public struct VectorChunks: Sendable {
+package struct VectorChunks: Sendable {
     /// Number of chunks.
-    public let count: Int
+    let count: Int
     /// The size of all chunks together.
-    public let megabytes: Double
+    package let megabytes: Double
     /// Where each chunk begins and where the last ends, in bytes; nil for equal chunks.
     private let byteOffsets: [Int]?
 
     /// `count` equal chunks of a vector of `megabytes`, as the closed forms assume.
-    public init(megabytes: Double, count: Int) {
+    package init(megabytes: Double, count: Int) {
         precondition(count >= 1, "\(count) chunks")
         self.count = count
         self.megabytes = megabytes
@@ -275,7 +272,7 @@ public struct VectorChunks: Sendable {
     }
 
     /// Chunks of the given sizes.
-    public init(byteCounts: [Int]) {
+    package init(byteCounts: [Int]) {
         count = byteCounts.count
         let offsets = byteCounts.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1) }
         byteOffsets = offsets
@@ -284,7 +281,7 @@ public struct VectorChunks: Sendable {
 
     /// Chunks of a vector as collectives divide it: chunk r has the elements
     /// `elements * r / count ..< elements * (r + 1) / count`.
-    public init(elements: Int, bytesPerElement: Int = 4, count: Int) {
+    package init(elements: Int, bytesPerElement: Int = 4, count: Int) {
         self.init(
             byteCounts: (0..<count).map {
                 (elements * ($0 + 1) / count - elements * $0 / count) * bytesPerElement
@@ -292,17 +289,17 @@ public struct VectorChunks: Sendable {
     }
 
     /// The size of one chunk.
-    public func megabytes(of index: Int) -> Double { megabytes(of: index..<index + 1) }
+    package func megabytes(of index: Int) -> Double { megabytes(of: index..<index + 1) }
 
     /// The size of neighbouring chunks that are sent as one message.
-    public func megabytes(of range: Range<Int>) -> Double {
+    package func megabytes(of range: Range<Int>) -> Double {
         guard let byteOffsets else { return megabytes * Double(range.count) / Double(count) }
         return Double(byteOffsets[range.upperBound] - byteOffsets[range.lowerBound]) / 1e6
     }
 
     /// The size of one message with `length` chunks, starting at chunk `start` and wrapping around after the last
     /// chunk.
-    public func megabytes(from start: Int, length: Int) -> Double {
+    func megabytes(from start: Int, length: Int) -> Double {
         let end = start + length
         if byteOffsets == nil || end <= count { return megabytes(of: start..<end) }
         return megabytes(of: start..<count) + megabytes(of: 0..<end - count)

@@ -1,6 +1,5 @@
 /// One step of a rank's program.
-@_documentation(visibility: internal)
-public enum RankOperation: Sendable, Equatable {
+package enum RankOperation: Sendable, Equatable {
     /// Posts a message at the rank's time and continues. The ports decide when it is sent.
     case send(to: Int, megabytes: Double)
     /// Waits until the oldest message from `from` that this rank has not yet received has fully arrived.
@@ -26,8 +25,7 @@ public enum RankOperation: Sendable, Equatable {
 }
 
 /// The programs of all ranks. They return one operation at a time, so that programs need not be stored.
-@_documentation(visibility: internal)
-public protocol RankPrograms: Sendable {
+package protocol RankPrograms: Sendable {
     var rankCount: Int { get }
 
     /// The operation of `rank` at its `step`, counted from 0; nil after the last. Called once per step, in order.
@@ -39,7 +37,7 @@ public protocol RankPrograms: Sendable {
 }
 
 extension RankPrograms {
-    public func continuesComputation(of rank: Int, at step: Int) -> Bool { false }
+    package func continuesComputation(of rank: Int, at step: Int) -> Bool { false }
 }
 
 /// Every rank sends its vector to its targets, one after the other, and then receives from its sources. It sends a
@@ -47,24 +45,23 @@ extension RankPrograms {
 ///
 /// Where a target is nil, the rank idles for the duration of one message. If no two ranks have the same target in a
 /// slot, k slots take k (t_latency + t_transfer) with `occupied` ports.
-@_documentation(visibility: internal)
-public struct NeighbourPrograms: RankPrograms {
+package struct NeighbourPrograms: RankPrograms {
     private let targets: [[Int?]]
     private let sources: [[Int]]
     private let megabytes: Double
 
     /// `targets[rank]` and `sources[rank]` list each rank's peers in order. A peer that is listed twice stands for two
     /// messages.
-    public init(targets: [[Int?]], sources: [[Int]], megabytes: Double) {
+    package init(targets: [[Int?]], sources: [[Int]], megabytes: Double) {
         precondition(sources.count == targets.count, "\(sources.count) ranks that receive, \(targets.count) that send")
         self.targets = targets
         self.sources = sources
         self.megabytes = megabytes
     }
 
-    public var rankCount: Int { targets.count }
+    package var rankCount: Int { targets.count }
 
-    public func operation(of rank: Int, at step: Int) -> RankOperation? {
+    package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let own = targets[rank]
         // A rank that receives nothing in the last slot waits until its own message has left.
         let sending = max(0, 2 * own.count - (sources[rank].count < own.count ? 0 : 1))

@@ -1,25 +1,24 @@
 /// How a model is divided among servers. Workers visit all servers in the same order, each worker at its own pace
 /// (section 4.1 of the book).
-@_documentation(visibility: internal)
-public struct ServerLoads: Sendable, Equatable {
+package struct ServerLoads: Sendable, Equatable {
     /// The size of each server's chunk, in megabytes of 10^6 bytes.
-    public let megabytes: [Double]
+    package let megabytes: [Double]
     /// The number of gradients that one worker may have in flight. With more than one, a worker continues before its
     /// push has arrived.
-    public let pipelined: Int
+    package let pipelined: Int
 
-    public init(megabytes: [Double], pipelined: Int = 1) {
+    package init(megabytes: [Double], pipelined: Int = 1) {
         precondition(!megabytes.isEmpty && pipelined >= 1, "\(megabytes.count) servers, \(pipelined) gradients")
         self.megabytes = megabytes
         self.pipelined = pipelined
     }
 
     /// Whether all servers hold the same amount.
-    public var isEven: Bool { megabytes.allSatisfy { $0 == megabytes[0] } }
+    package var isEven: Bool { megabytes.allSatisfy { $0 == megabytes[0] } }
 
     /// The programs of N workers that take turns making T updates. The workers are the ranks 0..<N, and the servers
     /// follow them.
-    public func programs(
+    package func programs(
         workers: Int, updates: Int, computeSeconds: @escaping @Sendable (_ rank: Int, _ update: Int) -> Double
     ) -> ServerPrograms {
         ServerPrograms(loads: self, workers: workers, updates: updates, computeSeconds: computeSeconds)
@@ -33,7 +32,7 @@ public struct ServerLoads: Sendable, Equatable {
     ///
     /// Each port of a server needs N h to serve all workers once. The workers reach a server h apart and keep that
     /// order. So N updates take N h or one worker's cycle, whichever is longer.
-    public func closedForm(
+    package func closedForm(
         workers: Int, over cost: NetworkCost, updates: Int, computeSeconds: Double
     ) -> ClosedForm? {
         guard isEven else { return nil }
@@ -56,20 +55,19 @@ public struct ServerLoads: Sendable, Equatable {
 }
 
 /// The programs of the workers of `ServerLoads`.
-@_documentation(visibility: internal)
-public struct ServerPrograms: RankPrograms {
-    public let loads: ServerLoads
+package struct ServerPrograms: RankPrograms {
+    let loads: ServerLoads
     /// N, the number of workers.
-    public let workers: Int
+    let workers: Int
     /// T, the number of updates of all workers together.
-    public let updates: Int
+    let updates: Int
     fileprivate let computeSeconds: @Sendable (_ rank: Int, _ update: Int) -> Double
 
-    public var rankCount: Int { workers + loads.megabytes.count }
-    public var messageCount: Int { 2 * updates * loads.megabytes.count }
+    package var rankCount: Int { workers + loads.megabytes.count }
+    package var messageCount: Int { 2 * updates * loads.megabytes.count }
 
     /// A worker pulls all chunks one directly after the other, computes, and then pushes them in the same way.
-    public func operation(of rank: Int, at step: Int) -> RankOperation? {
+    package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let count = loads.megabytes.count
         let isWaiting = loads.pipelined == 1
         // An update has these steps: the pulls and the wait for them, the computation, the pushes and the wait for
@@ -91,15 +89,14 @@ public struct ServerPrograms: RankPrograms {
 /// Synchronous iterations of N workers and a server (Figure 4.1 of the book). All workers compute, the server collects
 /// all gradients, and then it sends the model to each worker. One iteration without computation is the pattern
 /// `parameterServer`.
-@_documentation(visibility: internal)
-public struct ServerIterations: RankPrograms {
+package struct ServerIterations: RankPrograms {
     /// N, the number of workers.
-    public let workers: Int
-    public let megabytes: Double
-    public let iterations: Int
-    public let computeSeconds: Double
+    let workers: Int
+    let megabytes: Double
+    let iterations: Int
+    let computeSeconds: Double
 
-    public init(workers: Int, megabytes: Double, iterations: Int, computeSeconds: Double) {
+    package init(workers: Int, megabytes: Double, iterations: Int, computeSeconds: Double) {
         precondition(workers >= 1 && iterations >= 1, "\(workers) workers, \(iterations) iterations")
         self.workers = workers
         self.megabytes = megabytes
@@ -107,10 +104,10 @@ public struct ServerIterations: RankPrograms {
         self.computeSeconds = computeSeconds
     }
 
-    public var rankCount: Int { workers + 1 }
-    public var messageCount: Int { 2 * workers * iterations }
+    package var rankCount: Int { workers + 1 }
+    package var messageCount: Int { 2 * workers * iterations }
 
-    public func operation(of rank: Int, at step: Int) -> RankOperation? {
+    package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let length = rank == workers ? 2 * workers : 3
         let (iteration, place) = step.quotientAndRemainder(dividingBy: length)
         guard iteration < iterations else { return nil }

@@ -6,7 +6,7 @@ extension Timeline {
     /// `progress` is called occasionally with the number of messages posted so far.
     ///
     /// It is a programming error, which stops the process, if a rank waits for a message that is never sent.
-    public init(
+    package init(
         running programs: some RankPrograms, cost: NetworkCost, keepingPassages: Bool = true,
         progress: (_ messages: Int) -> Void = { _ in }
     ) {

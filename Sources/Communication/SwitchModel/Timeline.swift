@@ -1,14 +1,13 @@
 /// A message to be sent.
-@_documentation(visibility: internal)
-public struct Posting: Sendable, Equatable {
+package struct Posting: Sendable, Equatable {
     /// When the message is posted, in seconds.
-    public let at: Double
-    public let from: Int
-    public let to: Int
+    package let at: Double
+    package let from: Int
+    package let to: Int
     /// The size of the message, in megabytes of 10^6 bytes.
-    public let megabytes: Double
+    package let megabytes: Double
 
-    public init(at: Double, from: Int, to: Int, megabytes: Double) {
+    package init(at: Double, from: Int, to: Int, megabytes: Double) {
         self.at = at
         self.from = from
         self.to = to
@@ -17,17 +16,16 @@ public struct Posting: Sendable, Equatable {
 }
 
 /// A message with the times in seconds when it was posted, started and had fully arrived.
-@_documentation(visibility: internal)
-public struct Passage: Sendable, Equatable {
-    public let from: Int
-    public let to: Int
+package struct Passage: Sendable, Equatable {
+    package let from: Int
+    package let to: Int
     /// The data sent, in megabytes of 10^6 bytes.
-    public let megabytes: Double
-    public let at: Double
-    public let start: Double
-    public let end: Double
+    package let megabytes: Double
+    package let at: Double
+    package let start: Double
+    package let end: Double
 
-    public init(_ posting: Posting, _ reservation: Switch.Reservation) {
+    package init(_ posting: Posting, _ reservation: Switch.Reservation) {
         from = posting.from
         to = posting.to
         megabytes = posting.megabytes
@@ -38,18 +36,17 @@ public struct Passage: Sendable, Equatable {
 }
 
 /// An activity of a rank other than sending and receiving.
-@_documentation(visibility: internal)
-public struct RankWork: Sendable, Equatable {
-    public let rank: Int
+package struct RankWork: Sendable, Equatable {
+    package let rank: Int
     /// Whether the rank encoded or decoded a vector; otherwise it computed a gradient.
-    public let isCoding: Bool
+    package let isCoding: Bool
     /// When the activity began and ended, in seconds.
-    public let start: Double
-    public let end: Double
+    package let start: Double
+    package let end: Double
     /// The staleness tau of the gradient, if it went into an asynchronous update.
-    public var staleness: UInt64?
+    package var staleness: UInt64?
 
-    public init(rank: Int, isCoding: Bool = false, start: Double, end: Double) {
+    package init(rank: Int, isCoding: Bool = false, start: Double, end: Double) {
         self.rank = rank
         self.isCoding = isCoding
         self.start = start
@@ -58,19 +55,18 @@ public struct RankWork: Sendable, Equatable {
 }
 
 /// One stage of a rank's iteration, as in Figures 2.1 to 2.3 of the book. A stage may take no time.
-@_documentation(visibility: internal)
-public struct RankStage: Sendable, Equatable {
-    public enum Kind: String, Sendable, CaseIterable { case fetch, compute, communicate, update }
+package struct RankStage: Sendable, Equatable {
+    package enum Kind: String, Sendable, CaseIterable { case fetch, compute, communicate, update }
 
-    public let rank: Int
-    public let kind: Kind
+    package let rank: Int
+    package let kind: Kind
     /// What the rank does, such as `sum gradients`.
-    public let name: String
+    package let name: String
     /// When the stage began and ended, in seconds.
-    public let start: Double
-    public let end: Double
+    package let start: Double
+    package let end: Double
 
-    public init(rank: Int, _ kind: Kind, name: String, start: Double, end: Double) {
+    package init(rank: Int, _ kind: Kind, name: String, start: Double, end: Double) {
         self.rank = rank
         self.kind = kind
         self.name = name
@@ -81,46 +77,46 @@ public struct RankStage: Sendable, Equatable {
 
 /// The messages of a run with their times, sorted by their starts. Messages with the same start are in the order of
 /// reservation.
-public struct Timeline: Sendable {
-    public let cost: NetworkCost
-    public let ranks: Int
+package struct Timeline: Sendable {
+    package let cost: NetworkCost
+    package let ranks: Int
     /// The messages; empty if they were not kept.
-    public private(set) var passages: [Passage] = []
+    package private(set) var passages: [Passage] = []
     /// The ranks' computations and their encoding and decoding, in the order in which they were recorded. They are kept
     /// only if the messages are kept.
-    public private(set) var work: [RankWork] = []
+    package private(set) var work: [RankWork] = []
     /// The stages of each rank's iterations in order of time, if its program names them.
-    public package(set) var stages: [RankStage] = []
+    package var stages: [RankStage] = []
     /// What each rank did at each moment, if it has kept a log.
     package var activities: RunActivities?
     /// The number of messages, including those that were not kept.
-    public private(set) var messageCount = 0
+    package private(set) var messageCount = 0
     /// Size of all messages together, in megabytes of 10^6 bytes.
-    public private(set) var megabytes = 0.0
+    package private(set) var megabytes = 0.0
     /// The beginning of the run in seconds. For a list of messages it is the time of the first one; for simulated
     /// programs it is 0.
-    public private(set) var begin = 0.0
+    package private(set) var begin = 0.0
     /// The time in seconds from which all times of the timeline count.
     package var origin = 0.0
     private let runsPrograms: Bool
     /// The time in seconds when the last message had arrived; zero without messages.
-    public private(set) var lastEnd = 0.0
+    package private(set) var lastEnd = 0.0
 
     /// The time in seconds when the last rank ended its program; zero for a list of messages.
-    public private(set) var programsEnd = 0.0
+    package private(set) var programsEnd = 0.0
 
     /// The time in seconds when the first rank had ended its program; infinite if `programsEnd` is zero.
-    public private(set) var firstProgramEnd = Double.infinity
+    package private(set) var firstProgramEnd = Double.infinity
 
     /// Seconds from the beginning to the last arrival. In Example 1.3.1 of the book, the first message is posted at 5
     /// and the last arrives at 19, so the makespan is 14.
-    public var makespan: Double { messageCount > 0 ? lastEnd - begin : 0 }
+    package var makespan: Double { messageCount > 0 ? lastEnd - begin : 0 }
 
     /// Simulates a given list of messages. They reserve their ports in the order of `at`, then of `from`, and then of
     /// their position in the array.
     ///
     /// Every rank must be in `0..<ranks`, and every time must be finite.
-    public init(of postings: [Posting], ranks: Int, cost: NetworkCost) {
+    package init(of postings: [Posting], ranks: Int, cost: NetworkCost) {
         self.init(ranks: ranks, cost: cost)
         passages.reserveCapacity(postings.count)
         var ports = Switch(ranks: ranks, cost: cost)
@@ -141,7 +137,7 @@ public struct Timeline: Sendable {
 
     /// Builds a timeline from the messages that a run has recorded. `passages` must be in the order of their
     /// reservations.
-    public init(recorded passages: [Passage], work: [RankWork] = [], ranks: Int, cost: NetworkCost) {
+    package init(recorded passages: [Passage], work: [RankWork] = [], ranks: Int, cost: NetworkCost) {
         self.init(ranks: ranks, cost: cost, runsPrograms: true)
         self.work = work
         for passage in passages {
@@ -168,7 +164,7 @@ public struct Timeline: Sendable {
     }
 
     /// The time in seconds when all messages and activities that were kept have ended.
-    public var end: Double {
+    package var end: Double {
         let end = max(lastEnd, activities?.coveredSeconds ?? lastEnd)
         return stages.reduce(work.reduce(end) { max($0, $1.end) }) { max($0, $1.end) }
     }
@@ -190,7 +186,7 @@ public struct Timeline: Sendable {
 
 extension Timeline: Equatable {
     /// Whether both timelines have the same messages at the same times, whether simulated or recorded.
-    public static func == (a: Timeline, b: Timeline) -> Bool {
+    package static func == (a: Timeline, b: Timeline) -> Bool {
         a.cost == b.cost && a.ranks == b.ranks && a.passages == b.passages && a.messageCount == b.messageCount
             && a.lastEnd == b.lastEnd
     }

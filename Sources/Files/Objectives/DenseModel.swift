@@ -3,29 +3,28 @@ internal import FoundationEssentials
 public import Platform
 
 /// A trained perceptron with everything needed to apply it to raw rows.
-@_documentation(visibility: internal)
-public struct DenseModel: Sendable, Equatable {
-    public var network: MultilayerPerceptron
+package struct DenseModel: Sendable, Equatable {
+    package var network: MultilayerPerceptron
     /// The flat parameter vector, in the layout of `network`.
-    public var parameters: [Float]
+    package var parameters: [Float]
     /// The standardisation of the inputs; nil if rows are used unchanged.
-    public var standardisation: Standardisation?
+    package var standardisation: Standardisation?
     /// The standardisation of a regression's outputs; nil if targets were used unchanged.
-    public var targetStandardisation: Standardisation?
+    package var targetStandardisation: Standardisation?
     /// The names of the classes in the order of the outputs; empty for regression.
-    public var classNames: [String]
+    package var classNames: [String]
     /// The table column for each input; nil if inputs are identified by their position.
-    public var columns: [DenseColumn]?
+    package var columns: [DenseColumn]?
     /// The name of the label column in the training table.
-    public var labelName: String?
+    package var labelName: String?
     /// Additional metadata of the file. Keys of the format itself are left out.
-    public var notes: [String: String]
+    package var notes: [String: String]
     /// How sparse training rows were prepared; nil if the rows were dense.
     package var trailer: ModelTrailer?
     package var optimizerState: OptimizerState?
 
     /// `classNames` are 0, 1, … by default.
-    public init(
+    package init(
         network: MultilayerPerceptron, parameters: [Float], standardisation: Standardisation? = nil,
         targetStandardisation: Standardisation? = nil, classNames: [String]? = nil, columns: [DenseColumn]? = nil,
         labelName: String? = nil, notes: [String: String] = [:]
@@ -87,7 +86,7 @@ extension DenseModel {
     /// - For further training, the tensors under `optimizer-state` have the optimizer's state.
     ///
     /// The penalty is not saved, because predictions do not depend on it.
-    public func safeTensors() throws -> SafeTensors {
+    package func safeTensors() throws -> SafeTensors {
         var file = SafeTensors(metadata: notes)
         for (k, layer) in network.layers.enumerated() {
             let end = layer.biases + layer.outputs
@@ -126,12 +125,12 @@ extension DenseModel {
     }
 
     /// Writes the file, replacing any file at `path`. `option` is the argument that named it, for errors.
-    public func write(to path: String, option: String? = nil) throws {
+    package func write(to path: String, option: String? = nil) throws {
         try safeTensors().write(to: path, option: option)
     }
 
     /// Makes a model from the content of its file. `name` is for messages.
-    public init(_ file: SafeTensors, name: String) throws(InputError) {
+    package init(_ file: SafeTensors, name: String) throws(InputError) {
         func text(_ key: Key, _ expected: String) throws(InputError) -> String {
             try file.text(key.rawValue, expected, name)
         }
@@ -301,7 +300,7 @@ extension DenseModel {
     /// Standardises raw rows in the same way as the training rows. Labels do not change.
     ///
     /// Throws if the number of columns is wrong.
-    public func standardised(_ rows: DenseDataset) throws(InputError) -> DenseDataset {
+    package func standardised(_ rows: DenseDataset) throws(InputError) -> DenseDataset {
         if let standardisation { return try standardisation.applied(to: rows) }
         guard rows.columnCount == network.inputs else {
             throw InputError(
@@ -317,7 +316,7 @@ extension DenseModel {
     /// workers.
     ///
     /// - Precondition: there are as many columns as inputs.
-    public func predictions(for rows: DenseDataset, team: WorkerTeam) throws(InputError) -> [Double] {
+    package func predictions(for rows: DenseDataset, team: WorkerTeam) throws(InputError) -> [Double] {
         precondition(rows.columnCount == network.inputs, "\(rows.columnCount) columns for \(network.inputs) inputs")
         let rowCount = rows.rowCount
         let outputs = network.outputs
@@ -359,7 +358,7 @@ extension DenseModel {
     /// Returns loss and accuracy, or R2, on `rows`, which must be standardised and have labels: indices of the model's
     /// classes, or targets in their own unit. The loss of a regression is computed on standardised targets, as in
     /// training.
-    public func evaluate(_ rows: DenseDataset, team: WorkerTeam) throws(InputError) -> Evaluation {
+    package func evaluate(_ rows: DenseDataset, team: WorkerTeam) throws(InputError) -> Evaluation {
         let rows =
             try targetStandardisation.map { targets throws(InputError) in try targets.applied(toLabelsOf: rows) }
             ?? rows

@@ -3,15 +3,14 @@ internal import Kernels
 public import Platform
 
 /// A trained matrix factorisation with the names of its users and items.
-@_documentation(visibility: internal)
-public struct RatingsModel: Sendable {
-    public let shape: MatrixFactorisation
+package struct RatingsModel: Sendable {
+    package let shape: MatrixFactorisation
     /// The parameter vector x, in the layout of `shape`.
-    public let parameters: [Float]
-    public let users: NameTable
-    public let items: NameTable
+    package let parameters: [Float]
+    package let users: NameTable
+    package let items: NameTable
     /// The lowest and the highest training rating; nil if the model's file does not have them.
-    public let range: ClosedRange<Float>?
+    package let range: ClosedRange<Float>?
     /// The data that the model was trained on; nil for models of earlier versions, whose files also lack the deviation
     /// of the ratings.
     package var history: TrainingHistory?
@@ -19,7 +18,7 @@ public struct RatingsModel: Sendable {
     package var reading: ReadingRules?
     package var optimizerState: OptimizerState?
 
-    public init(
+    package init(
         shape: MatrixFactorisation, parameters: [Float], users: NameTable, items: NameTable,
         range: ClosedRange<Float>? = nil
     ) {
@@ -34,7 +33,7 @@ public struct RatingsModel: Sendable {
 
     /// Returns the `count` items with the highest predicted ratings for a user, best first, without those in `rated`.
     /// `user` is nil for an unknown user.
-    public func best(_ count: Int, for user: Int?, without rated: Set<UInt32> = []) -> [(item: Int, rating: Float)] {
+    package func best(_ count: Int, for user: Int?, without rated: Set<UInt32> = []) -> [(item: Int, rating: Float)] {
         let user = user.map { UInt32($0) } ?? Rating.unknown
         let all = predictions(shape.items) { (user, UInt32($0)) }.enumerated().filter {
             !rated.contains(UInt32($0.offset))
@@ -81,7 +80,7 @@ public struct RatingsModel: Sendable {
     }
 
     /// Returns the prediction y_ui for each rating, or for each pair of a user and an item.
-    public func predictions(for data: RatingsDataset) -> [Float] {
+    package func predictions(for data: RatingsDataset) -> [Float] {
         predictions(data.rowCount) { (data[$0].user, data[$0].item) }
     }
 
@@ -110,7 +109,7 @@ extension RatingsModel {
     /// - Metadata: the format and its version, the kind, the mean of the ratings, their range if known, and the names
     ///   of `users` and `items`, one per line. For further training, it also has the deviation of the ratings and the
     ///   model's history. The rules by which the ratings were read are under `reading`.
-    public func safeTensors() -> SafeTensors {
+    func safeTensors() -> SafeTensors {
         func tensor(_ shape: [Int], from start: Int) -> SafeTensors.Tensor {
             let end = start + shape.reduce(1, *)
             return SafeTensors.Tensor(shape: shape, floats: parameters[start..<end])
@@ -141,12 +140,12 @@ extension RatingsModel {
     }
 
     /// Writes the file, replacing any file at `path`. `option` is the argument that named it, for errors.
-    public func write(to path: String, option: String? = nil) throws {
+    package func write(to path: String, option: String? = nil) throws {
         try safeTensors().write(to: path, option: option)
     }
 
     /// Makes a model from the content of its file. `name` is for messages.
-    public init(_ file: SafeTensors, name: String) throws(InputError) {
+    init(_ file: SafeTensors, name: String) throws(InputError) {
         try file.check(format: Self.format, version: Self.version, kind: Self.kind, name)
         func names(_ key: String) throws(InputError) -> NameTable {
             guard let table = NameTable(lines: try file.text(key, "a name on each line", name)) else {

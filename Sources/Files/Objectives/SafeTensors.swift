@@ -3,10 +3,9 @@ public import Platform
 
 /// Named tensors of 32- and 64-bit floats with text metadata, in the format of
 /// https://github.com/huggingface/safetensors.
-@_documentation(visibility: internal)
-public struct SafeTensors: Sendable, Equatable {
+package struct SafeTensors: Sendable, Equatable {
     /// How numbers are stored in the file. The raw value is the format's name for the type.
-    public enum ElementType: String, Sendable {
+    package enum ElementType: String, Sendable {
         case float = "F32"
         case double = "F64"
 
@@ -15,9 +14,9 @@ public struct SafeTensors: Sendable, Equatable {
 
     /// A row-major array. The product of its shape is the number of values. In the file, each value is rounded to the
     /// tensor's type.
-    public struct Tensor: Sendable, Equatable {
-        public var shape: [Int]
-        public var type: ElementType
+    package struct Tensor: Sendable, Equatable {
+        var shape: [Int]
+        package var type: ElementType
         private var storage: Storage
 
         /// Floats stay floats, because a large model would take twice the memory as doubles.
@@ -27,7 +26,7 @@ public struct SafeTensors: Sendable, Equatable {
         }
 
         /// For a tensor of floats, each access makes a copy.
-        public var values: [Double] {
+        package var values: [Double] {
             get {
                 switch storage {
                 case .doubles(let values): values
@@ -45,11 +44,11 @@ public struct SafeTensors: Sendable, Equatable {
             }
         }
 
-        public static func == (a: Tensor, b: Tensor) -> Bool {
+        package static func == (a: Tensor, b: Tensor) -> Bool {
             a.shape == b.shape && a.type == b.type && a.values == b.values
         }
 
-        public init(shape: [Int], values: [Double], type: ElementType = .float) {
+        package init(shape: [Int], values: [Double], type: ElementType = .float) {
             precondition(shape.reduce(1, *) == values.count, "\(values.count) values of shape \(shape)")
             self.shape = shape
             storage = .doubles(values)
@@ -57,7 +56,7 @@ public struct SafeTensors: Sendable, Equatable {
         }
 
         /// Makes a vector.
-        public init(_ values: [Double], type: ElementType = .float) {
+        package init(_ values: [Double], type: ElementType = .float) {
             self.init(shape: [values.count], values: values, type: type)
         }
 
@@ -80,10 +79,10 @@ public struct SafeTensors: Sendable, Equatable {
         }
     }
 
-    public var metadata: [String: String]
-    public var tensors: [String: Tensor]
+    package var metadata: [String: String]
+    package var tensors: [String: Tensor]
 
-    public init(metadata: [String: String] = [:], tensors: [String: Tensor] = [:]) {
+    package init(metadata: [String: String] = [:], tensors: [String: Tensor] = [:]) {
         self.metadata = metadata
         self.tensors = tensors
     }
@@ -128,7 +127,7 @@ public struct SafeTensors: Sendable, Equatable {
     ///
     /// Every tensor must be F32 or F64, no key may be repeated, and the tensors must fill the file without gaps or
     /// overlaps, as the format requires.
-    public init(parsing bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
+    package init(parsing bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
         let headerBytes = min(bytes.count, bytes.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) })
         var memory = MemoryEstimate(ofNamesIn: bytes.prefix(headerBytes))
         memory.add(bytes.count)

@@ -3,8 +3,7 @@ public import Platform
 
 /// A model that `train` saved. Models for sparse rows use LIBLINEAR's text format. Perceptrons and matrix
 /// factorisations use safetensors.
-@_documentation(visibility: internal)
-public enum SavedModel: Sendable {
+package enum SavedModel: Sendable {
     case linear(LinearModel)
     case softmax(SoftmaxModel)
     case dense(DenseModel)
@@ -22,7 +21,7 @@ public enum SavedModel: Sendable {
     }
 
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
-    public init(contentsOf path: String) throws(InputError) {
+    package init(contentsOf path: String) throws(InputError) {
         let file = try TextFile(path, expected: "a model in LIBLINEAR's or the safetensors format")
         try self.init(parsing: file.contents { Self.isDense($0) || Self.isText($0) }, path: path)
     }

@@ -7,7 +7,7 @@ public import Platform
 /// How a file becomes the rows of a model: its columns, categories, classes and scales.
 ///
 /// `PreparedData` fits it to the training rows, and saves it with the model.
-public struct DataPreparation: Sendable {
+package struct DataPreparation: Sendable {
     package var columns: ColumnMap
     package var labels: LabelMap
     var scales: Scales
@@ -16,8 +16,8 @@ public struct DataPreparation: Sendable {
     /// How the cells of these data were read.
     package var reading: ReadingRules
 
-    public var loss: ModelLoss { labels.loss }
-    public var scaling: ColumnScaling { scales.scaling }
+    package var loss: ModelLoss { labels.loss }
+    package var scaling: ColumnScaling { scales.scaling }
 
     /// Like `scaling`, but includes what the encoding of a sparse table does, and what a saved model remembers.
     var scalingOfColumns: ColumnScaling { columns.isSparse ? reading.scaling ?? .unscaled : scaling }
@@ -62,7 +62,7 @@ extension DataPreparation {
     }
 
     /// The preparation that a model was saved with; nil for ratings.
-    public init?(of model: SavedModel) {
+    package init?(of model: SavedModel) {
         let reading = model.reading
         switch model {
         case .ratings: return nil

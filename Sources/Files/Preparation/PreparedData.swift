@@ -15,13 +15,13 @@ public import Training
 /// (plan.label, plan.holdOut) = ("price", .every(5))
 /// let data = try PreparedData(plan, team: team)
 /// ```
-public struct PreparedData {
-    public private(set) var problem: any MinibatchProblem
-    public private(set) var preparation: DataPreparation
-    public let train: StoredRows
-    public let test: StoredRows?
+package struct PreparedData {
+    package private(set) var problem: any MinibatchProblem
+    package private(set) var preparation: DataPreparation
+    package let train: StoredRows
+    package let test: StoredRows?
     /// Notes for the user about the data, one sentence each.
-    public let notes: [String]
+    package let notes: [String]
     package let format: DataFormat?
     private let kindOfArray: String?
     package let groups: RowGroups?
@@ -42,7 +42,7 @@ public struct PreparedData {
     private let seen: SeenFeatures?
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
-    public init(_ plan: DataPlan, team: WorkerTeam) throws {
+    package init(_ plan: DataPlan, team: WorkerTeam) throws {
         try plan.check()
         let input = try plan.open()
         if input.format == .ratings {
@@ -225,7 +225,7 @@ public struct PreparedData {
     }
 
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.
-    public func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
+    package func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
         try write(parameters, to: path, option: option, withCurvature: true)
     }
 

@@ -4,12 +4,12 @@ public import Datasets
 internal import Platform
 
 /// Dense or sparse rows.
-public enum StoredRows: Sendable {
+package enum StoredRows: Sendable {
     case dense(DenseDataset)
     case sparse(SparseDataset)
 
-    public var dense: DenseDataset? { if case .dense(let rows) = self { rows } else { nil } }
-    public var sparse: SparseDataset? { if case .sparse(let rows) = self { rows } else { nil } }
+    package var dense: DenseDataset? { if case .dense(let rows) = self { rows } else { nil } }
+    package var sparse: SparseDataset? { if case .sparse(let rows) = self { rows } else { nil } }
 
     package var name: String {
         switch self {

@@ -2,8 +2,8 @@
 
 import Platform
 
-public final class ClockSection: OptionSection {
-    public let title = "Clock and network"
+package final class ClockSection: OptionSection {
+    package let title = "Clock and network"
     private static let networked: Set<Verb> = [
         .train, .staleness, .theory, .advise, .simulate, .topology, .benchCollectives,
     ]
@@ -16,43 +16,43 @@ public final class ClockSection: OptionSection {
     private static let paddedGradients =
         "Time for one minibatch gradient, such as 5ms. On the native clock, a busy loop pads each gradient to it."
 
-    public let clock = choice(
+    package let clock = choice(
         .clock, "clock", ["native", "wall", "virtual", "mpi"],
         """
         native (real time), wall (real time with modelled delays), virtual (modelled time) or mpi (processes of \
         mpirun). Default: native.
         """, clocked)
 
-    public let ranksPerProcess = count(
+    package let ranksPerProcess = count(
         .ranksPerProcess, in: 1...65_536,
         "With --clock mpi: the workers and servers in each process. Default: 1.", clocked, OptionTraits(rare: true))
 
-    public let latency = time(
+    package let latency = time(
         .latency, "Network latency, added to the transfer time of each message. Default: 50us.", networked,
         OptionTraits(help: [.train: "Latency of the modelled network. Default: 50us."]))
 
-    public let bandwidth = text(
+    package let bandwidth = text(
         .bandwidth, "rate", "Bandwidth of each worker's port in the modelled network, such as 1GB/s. Default: 10Gbps.",
         networked, OptionTraits(help: [.advise: severalBandwidths, .benchCollectives: severalBandwidths]),
         example: "1Gbps")
 
-    public let compute = time(
+    package let compute = time(
         .compute, "Time for one minibatch gradient on a modelled clock, such as 5ms.",
         [.train, .staleness, .theory, .advise, .simulate, .benchCollectives],
         OptionTraits(help: [.train: paddedGradients, .staleness: paddedGradients]))
 
-    public let transferPerMb = time(
+    package let transferPerMb = time(
         .transferPerMb, "Time to transfer one megabyte (10^6 bytes), instead of --bandwidth.", networked,
         OptionTraits(rare: true))
 
-    public let ports = choice(
+    package let ports = choice(
         .ports, "kind", ["occupied", "pipelined"],
         """
         How long a message blocks its two ports: occupied (latency and transfer) or pipelined (transfer only). \
         Default: occupied.
         """, networked, OptionTraits(rare: true))
 
-    public let straggler = text(
+    package let straggler = text(
         .straggler, "model",
         """
         Which workers are slow, such as constant:0:10 (worker 0 takes 10 times as long) or, on a modelled clock, \
@@ -67,19 +67,19 @@ public final class ClockSection: OptionSection {
             ]),
         example: "lognormal:0.5")
 
-    public let codecTime = text(
+    package let codecTime = text(
         .codecTime, "time",
         """
         Time to encode or decode on a modelled clock: none, measured, or a time per megabyte of floats, such as 1ms. \
         Default: the time that the codec declares, or none on the wall clock; for advise and bench: measured.
         """, [.train, .staleness, .advise, .benchCollectives], OptionTraits(rare: true), example: "1ms")
 
-    public let asParameters = count(
+    package let asParameters = count(
         .asParameters, in: 1...1_000_000_000_000,
         "On a modelled clock, let messages take as long as if the model had this many parameters, such as 25M.",
         [.train, .staleness, .advise], OptionTraits(rare: true))
 
-    public let network = file(
+    package let network = file(
         .network,
         """
         Latency and bandwidth within and between groups of workers, or of single pairs. The file has lines such as \
@@ -95,20 +95,20 @@ public final class ClockSection: OptionSection {
                     "A file that describes links of unequal speed, with lines such as `group 0-7`, `within 50us 10Gbps` and `between 1ms 1Gbps`."
             ]))
 
-    public let overlap = flag(
+    package let overlap = flag(
         .overlap, "Exchange each layer's gradient while the layers below it are still being computed.",
         [.train, .simulate], OptionTraits(rare: true))
 
-    public let layerwise = flag(
+    package let layerwise = flag(
         .layerwise, "Exchange the layers one by one as --overlap does, but only after the whole gradient is computed.",
         [.train, .simulate], OptionTraits(rare: true))
 
-    public let layers = text(
+    package let layers = text(
         .layers, "widths",
         "Exchange the gradient of a perceptron with these widths, such as 784-1024-10, instead of --megabytes.",
         [.simulate], OptionTraits(rare: true), example: "784-1024-10")
 
-    public let gradientMegabytes = number(
+    package let gradientMegabytes = number(
         .gradientMegabytes, "size",
         """
         Size of a gradient as it is sent. With --model-megabytes, it compares gradient-aggregation, \
@@ -116,22 +116,22 @@ public final class ClockSection: OptionSection {
         """, [.simulate, .advise, .theory], OptionTraits(rare: true), expected: "a size from 0 to 1e9"
     ) { (0...1e9).contains($0) }
 
-    public let modelMegabytes = number(
+    package let modelMegabytes = number(
         .modelMegabytes, "size", "Size of the model as it is sent; see --gradient-megabytes.",
         [.simulate, .advise, .theory], OptionTraits(rare: true), expected: "a size from 0 to 1e9"
     ) { (0...1e9).contains($0) }
 
-    public let fetchTime = time(
+    package let fetchTime = time(
         .fetchTime,
         "Time that each step takes on a modelled clock to fetch the model and a minibatch from memory. Default: 0.",
         [.train],
         OptionTraits(rare: true), in: 0...3_600)
 
-    public let updateTime = time(
+    package let updateTime = time(
         .updateTime, "Time to update all parameters on a modelled clock. Default: 0.", [.train],
         OptionTraits(rare: true), in: 0...3_600)
 
-    public var rules: [OptionRule] {
+    package var rules: [OptionRule] {
         let modelled = [
             latency.facts, bandwidth.facts, transferPerMb.facts, ports.facts,
             codecTime.facts, asParameters.facts, network.facts, overlap.facts, fetchTime.facts, updateTime.facts,

@@ -3,11 +3,11 @@
 public import Platform
 
 /// A count such as `64`, `100k`, `25M`, `25e6` or `1_000_000`.
-public enum CountText {
+package enum CountText {
     private static let units: [Character: Double] = ["k": 1e3, "K": 1e3, "M": 1e6, "G": 1e9, "B": 1e9, "T": 1e12]
 
     /// The whole number in `text`. Throws at `place` if `text` is not a whole number or lies outside `range`.
-    public static func count(
+    package static func count(
         parsing text: String, in range: ClosedRange<Int> = 1...Int.max, at place: String
     ) throws(InputError) -> Int {
         let bounds =

@@ -5,8 +5,8 @@ public import Platform
 /// An option of the command line. Help, errors and documents take the option's name from this declaration.
 ///
 /// It is a class, because a key path would copy a whole struct each time that an option is read.
-public final class DeclaredOption<Value: Sendable>: Sendable, CustomStringConvertible {
-    public let facts: OptionFacts
+package final class DeclaredOption<Value: Sendable>: Sendable, CustomStringConvertible {
+    package let facts: OptionFacts
     /// Parses the text of the option's value. Errors name `place`, which is the option as the user typed it.
     let read: @Sendable (_ text: String, _ place: String) throws(InputError) -> Value
 
@@ -16,41 +16,41 @@ public final class DeclaredOption<Value: Sendable>: Sendable, CustomStringConver
     }
 
     /// The option as users type it, such as `--step-size`.
-    public var description: String { facts.description }
+    package var description: String { facts.description }
 }
 
 /// The description of an option, without the type of its value.
-public struct OptionFacts: Sendable, CustomStringConvertible {
+package struct OptionFacts: Sendable, CustomStringConvertible {
     /// The name without hyphens, such as `step-size`.
-    public let name: String
+    package let name: String
     /// The placeholder for the value in the help, such as `file`; nil for a flag, which has no value.
-    public let valueName: String?
+    package let valueName: String?
     /// What the option does, then its default, in one or two sentences.
-    public let help: String
+    package let help: String
     /// Replaces `help` in verbs for which the option means something else or has another default.
     let ownHelp: [Verb: String]
     /// The verbs that accept the option.
-    public let verbs: Set<Verb>
+    package let verbs: Set<Verb>
     /// The verbs whose help shows the option only with `--help-hidden`.
-    public let rareVerbs: Set<Verb>
+    package let rareVerbs: Set<Verb>
     /// Other names that users may try, such as those of other programs. If a user types one, the error suggests this option.
-    public let soughtAs: [String]
+    package let soughtAs: [String]
     /// All accepted values; empty if the option does not have a fixed list of them.
-    public let choices: [String]
+    package let choices: [String]
     /// An example of a valid value.
-    public let example: String
+    package let example: String
     /// Joins the values of an option that is given several times. If nil, only the last value counts.
-    public let separator: String?
+    package let separator: String?
     /// Whether the value may begin with a hyphen.
-    public let takesHyphens: Bool
+    package let takesHyphens: Bool
 
     /// The help that `verb` shows.
-    public func help(for verb: Verb) -> String { ownHelp[verb] ?? help }
+    package func help(for verb: Verb) -> String { ownHelp[verb] ?? help }
 
     /// The option's name as a `Setting`, which the library uses in errors.
-    public var setting: Setting { Setting(name) }
-    public var isFlag: Bool { valueName == nil }
-    public var description: String { name.count == 1 ? "-\(name)" : "--\(name)" }
+    package var setting: Setting { Setting(name) }
+    package var isFlag: Bool { valueName == nil }
+    package var description: String { name.count == 1 ? "-\(name)" : "--\(name)" }
 }
 
 /// Properties that most options leave at their defaults.
@@ -113,11 +113,11 @@ func choice(
 }
 
 /// The settings of a step size search.
-public struct StepSearch: Sendable {
+package struct StepSearch: Sendable {
     /// The number of trials; nil lets the search run as many as it needs.
-    public let trials: Int?
+    package let trials: Int?
     /// Whether the trials are compared on held-out training rows; nil leaves that to the library.
-    public let byHeldOutRows: Bool?
+    package let byHeldOutRows: Bool?
 }
 
 /// An option that requests a search. Its value is `step-size`, optionally with the settings `trials=K` and

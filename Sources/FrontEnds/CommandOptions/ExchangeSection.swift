@@ -2,11 +2,11 @@
 
 import Platform
 
-public final class ExchangeSection: OptionSection {
-    public let title = "Exchange"
+package final class ExchangeSection: OptionSection {
+    package let title = "Exchange"
     private static let verbs: Set<Verb> = [.train, .staleness, .theory]
 
-    public let codec = text(
+    package let codec = text(
         .codec, "codec", "Compress messages with this codec, such as sign. `relaxed codecs` lists all codecs.",
         verbs.union([.benchCodecs, .benchCollectives, .advise]),
         OptionTraits(
@@ -17,7 +17,7 @@ public final class ExchangeSection: OptionSection {
             ]),
         example: "sign")
 
-    public let collective = text(
+    package let collective = text(
         .collective, "name",
         """
         How workers exchange vectors, such as ring-allreduce, multi-server, parameter-server or all-gather. Default: \
@@ -26,35 +26,35 @@ public final class ExchangeSection: OptionSection {
         hierarchical, for the groups of --network, or hierarchical:groups=G.
         """, verbs, OptionTraits(rare: true, soughtAs: ["allreduce", "exchange"]), example: "multi-server")
 
-    public let errorFeedback = flag(
+    package let errorFeedback = flag(
         .errorFeedback, "csgd: add the error of each compression to the next vector to compress, as ec-sgd does.",
         verbs, OptionTraits(rare: true))
 
-    public let allowBias = flag(
+    package let allowBias = flag(
         .allowBias, "Accept a biased codec in algorithms whose theory assumes an unbiased one, such as csgd.", verbs,
         OptionTraits(rare: true))
 
-    public let denseMessages = flag(
+    package let denseMessages = flag(
         .denseMessages, "Send sparse gradients as dense vectors, zeros included.", verbs, OptionTraits(rare: true))
 
-    public let byzantine = text(
+    package let byzantine = text(
         .byzantine, "count:attack",
         """
         The number of Byzantine workers and their attack, such as 2:sign-flip. Attacks: sign-flip[:FACTOR], gaussian[:DEVIATION], zero, \
         little-is-enough[:Z] or label-flip.
         """, .training, OptionTraits(rare: true, soughtAs: ["malicious", "attack"]), example: "1:sign-flip")
 
-    public let aggregate = text(
+    package let aggregate = text(
         .aggregate, "rule",
         """
         How a server combines the workers' vectors, such as median, trimmed-mean[:F], krum[:F], geometric-median or \
         centred-clipping[:RADIUS]. Default: mean.
         """, .training, OptionTraits(rare: true, soughtAs: ["robust", "aggregator"]), example: "median")
 
-    public let start = text(
+    package let start = text(
         .start, "models",
         "The workers' first models: equal, or spread:R for random ones at a distance R from their mean. Default: equal.",
         .training, OptionTraits(rare: true), example: "spread:1")
 
-    public let rules: [OptionRule] = []
+    package let rules: [OptionRule] = []
 }

@@ -6,7 +6,7 @@ public import Platform
 ///
 /// Sections are classes, because reflection and key paths copy a whole struct for each option that they read. That
 /// took a fifth of the time of a short command.
-public protocol OptionSection: AnyObject, Sendable {
+package protocol OptionSection: AnyObject, Sendable {
     var title: String { get }
     /// Which options exclude or need each other, including options of other sections.
     var rules: [OptionRule] { get }
@@ -14,7 +14,7 @@ public protocol OptionSection: AnyObject, Sendable {
 
 extension OptionSection {
     /// The options in the order of their declarations.
-    public var options: [AnyOption] { Options.bySection[ObjectIdentifier(Self.self)] ?? [] }
+    package var options: [AnyOption] { Options.bySection[ObjectIdentifier(Self.self)] ?? [] }
 
     fileprivate var declaredOptions: [AnyOption] {
         Mirror(reflecting: self).children.compactMap { ($0.value as? any AnyDeclaredOption)?.untyped }
@@ -22,36 +22,36 @@ extension OptionSection {
 }
 
 /// Every option of the command: `Options.run.stepSize` is `--step-size`.
-public enum Options {
-    public static let data = DataSection()
-    public static let model = ModelSection()
-    public static let run = RunSection()
-    public static let files = FileSection()
-    public static let exchange = ExchangeSection()
-    public static let clock = ClockSection()
-    public static let sweep = SweepSection()
-    public static let tools = ToolSection()
-    public static let output = OutputSection()
+package enum Options {
+    package static let data = DataSection()
+    package static let model = ModelSection()
+    package static let run = RunSection()
+    package static let files = FileSection()
+    package static let exchange = ExchangeSection()
+    package static let clock = ClockSection()
+    package static let sweep = SweepSection()
+    package static let tools = ToolSection()
+    package static let output = OutputSection()
 
-    public static let sections: [any OptionSection] = [tools, data, model, run, exchange, clock, sweep, files, output]
+    package static let sections: [any OptionSection] = [tools, data, model, run, exchange, clock, sweep, files, output]
 
     /// The options of each section by its type. Stored, because reflection is slow.
     fileprivate static let bySection = Dictionary(
         uniqueKeysWithValues: sections.map { (ObjectIdentifier(type(of: $0)), $0.declaredOptions) })
 
-    public static let all: [AnyOption] = sections.flatMap(\.options)
-    public static let rules: [OptionRule] = sections.flatMap(\.rules)
+    package static let all: [AnyOption] = sections.flatMap(\.options)
+    package static let rules: [OptionRule] = sections.flatMap(\.rules)
 
     /// The option with this name.
-    public static func named(_ name: String) -> OptionFacts? { places[name].map { all[$0].facts } }
+    package static func named(_ name: String) -> OptionFacts? { places[name].map { all[$0].facts } }
 
     /// Maps the name of each option to its index in `all`.
     fileprivate static let places = Dictionary(uniqueKeysWithValues: zip(all.map(\.facts.name), all.indices))
 }
 
 /// An option without the type of its value.
-public struct AnyOption: Sendable {
-    public let facts: OptionFacts
+package struct AnyOption: Sendable {
+    package let facts: OptionFacts
     let read: @Sendable (_ text: String, _ place: String) throws(InputError) -> any Sendable
 
     fileprivate init<Value>(_ option: DeclaredOption<Value>) {
@@ -66,18 +66,18 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
 /// The options given on a command line: `given.stepSize` is the value of `--step-size`, or nil if it was not given.
 ///
 /// Values and combinations are valid as far as this can be checked without data.
-@dynamicMemberLookup public struct GivenOptions: Sendable {
+@dynamicMemberLookup package struct GivenOptions: Sendable {
     private var values: [String: any Sendable] = [:]
     private var texts: [String: String] = [:]
 
     /// A command line without options.
-    public init() {}
+    package init() {}
 
     /// Parses the values of options. `texts` maps each option's name to the text of its value. The text of a flag is
     /// empty.
     ///
     /// Throws for an invalid value, and for options that cannot be combined.
-    public init(_ texts: [String: String], for verb: Verb) throws(InputError) {
+    package init(_ texts: [String: String], for verb: Verb) throws(InputError) {
         // A sweep parses thousands of variants, so this visits only the given options.
         for place in Set(texts.keys.compactMap { Options.places[$0] }).sorted() {
             let option = Options.all[place]
@@ -90,12 +90,12 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
         for rule in Options.rules { try rule.check(self, for: verb) }
     }
 
-    public func has(_ option: OptionFacts) -> Bool { texts[option.name] != nil }
+    package func has(_ option: OptionFacts) -> Bool { texts[option.name] != nil }
     package func has(_ setting: Setting) -> Bool { texts[setting.name] != nil }
-    public func text(of option: OptionFacts) -> String? { texts[option.name] }
+    package func text(of option: OptionFacts) -> String? { texts[option.name] }
 
     /// The given options with the texts of their values, in the order of the help.
-    public var all: [(option: OptionFacts, text: String)] {
+    package var all: [(option: OptionFacts, text: String)] {
         Options.all.compactMap { option in texts[option.facts.name].map { (option.facts, $0) } }
     }
 
@@ -106,31 +106,31 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
 
     private func value<Value>(_ option: DeclaredOption<Value>) -> Value? { values[option.facts.name] as? Value }
 
-    public subscript<Value>(dynamicMember path: KeyPath<DataSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<DataSection, DeclaredOption<Value>>) -> Value? {
         value(Options.data[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<ModelSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<ModelSection, DeclaredOption<Value>>) -> Value? {
         value(Options.model[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<RunSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<RunSection, DeclaredOption<Value>>) -> Value? {
         value(Options.run[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<FileSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<FileSection, DeclaredOption<Value>>) -> Value? {
         value(Options.files[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<ExchangeSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<ExchangeSection, DeclaredOption<Value>>) -> Value? {
         value(Options.exchange[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<ClockSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<ClockSection, DeclaredOption<Value>>) -> Value? {
         value(Options.clock[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<SweepSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<SweepSection, DeclaredOption<Value>>) -> Value? {
         value(Options.sweep[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<ToolSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<ToolSection, DeclaredOption<Value>>) -> Value? {
         value(Options.tools[keyPath: path])
     }
-    public subscript<Value>(dynamicMember path: KeyPath<OutputSection, DeclaredOption<Value>>) -> Value? {
+    package subscript<Value>(dynamicMember path: KeyPath<OutputSection, DeclaredOption<Value>>) -> Value? {
         value(Options.output[keyPath: path])
     }
 }

@@ -2,24 +2,24 @@
 
 import Platform
 
-public final class ModelSection: OptionSection {
-    public let title = "Model"
+package final class ModelSection: OptionSection {
+    package let title = "Model"
 
-    public let objective = text(
+    package let objective = text(
         .objective, "loss",
         "Loss: logistic, hinge, squared or softmax. Default: chosen from the labels.", .problems.union([.survey]),
         OptionTraits(soughtAs: ["loss"]), example: "squared")
 
-    public let hidden = text(
+    package let hidden = text(
         .hidden, "widths", "Widths of the hidden layers, such as 256,128, or none.", .problems.union([.survey]),
         OptionTraits(soughtAs: ["layers", "hidden-layers"]), example: "4")
 
-    public let activation = choice(
+    package let activation = choice(
         .activation, "function", ["relu", "tanh", "gelu"],
         "Activation function of the hidden layers: relu, tanh or gelu (in its tanh form). Default: relu.", .problems,
         OptionTraits(rare: true))
 
-    public let l2 = number(
+    package let l2 = number(
         .l2, "weight",
         """
         L2 regularisation: add (l2 / 2) |w|^2 to the loss. For ratings, w is the factors and biases that a rating \
@@ -28,14 +28,14 @@ public final class ModelSection: OptionSection {
         expected: "a number of at least 0"
     ) { $0 >= 0 && Float($0).isFinite }
 
-    public let intercept = flag(
+    package let intercept = flag(
         .intercept, "For sparse rows: learn an intercept, to which --l2 does not apply. This is the default.",
         .problems, OptionTraits(rare: true))
 
-    public let noIntercept = flag(
+    package let noIntercept = flag(
         .noIntercept, "For sparse rows: learn no intercept.", .problems, OptionTraits(rare: true))
 
-    public let factors = count(
+    package let factors = count(
         .factors,
         """
         Read the data as ratings, and learn a matrix factorisation with this many factors, plus biases. Default: 16; \
@@ -43,5 +43,5 @@ public final class ModelSection: OptionSection {
         """,
         [.train, .staleness, .generateRatings], OptionTraits(rare: true))
 
-    public var rules: [OptionRule] { [intercept.excludes(noIntercept)] }
+    package var rules: [OptionRule] { [intercept.excludes(noIntercept)] }
 }

@@ -3,15 +3,15 @@
 import Platform
 
 /// A rule that `option` needs `other`, or that the two exclude each other.
-public struct OptionRule: Sendable {
-    public let option: OptionFacts
-    public let other: OptionFacts
+package struct OptionRule: Sendable {
+    package let option: OptionFacts
+    package let other: OptionFacts
     /// Whether `option` needs `other`; otherwise they exclude each other.
-    public let isNeed: Bool
+    package let isNeed: Bool
     /// The values of `other` that the rule is about; nil for all values.
-    public let values: [String]?
+    package let values: [String]?
     /// The verbs for which the rule holds.
-    public let verbs: Set<Verb>
+    package let verbs: Set<Verb>
 
     init(_ option: OptionFacts, excludes other: OptionFacts, of values: [String]? = nil, verbs: Set<Verb>? = nil) {
         self.option = option

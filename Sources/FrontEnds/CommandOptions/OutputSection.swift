@@ -4,38 +4,38 @@ import Platform
 
 private let generated = "Write the rows to this file. Default: standard output."
 
-public final class OutputSection: OptionSection {
-    public let title = "Output"
+package final class OutputSection: OptionSection {
+    package let title = "Output"
 
-    public let json = file(
+    package let json = file(
         .json, "Write all results as JSON; - is standard output.",
         Set(Verb.allCases).subtracting([.report, .dataConvert]).subtracting(Set<Verb>.generators),
         OptionTraits(
             soughtAs: ["output", "out", "save-json", "log"],
             help: [.survey: "The file for the JSON record. Default: the name of the page, with .json."]))
 
-    public let resume = flag(
+    package let resume = flag(
         "resume",
         """
         Keep the finished runs in the file of --json, and make only the missing ones. To continue training a model, use \
         --model-in.
         """, .training, OptionTraits(rare: true, soughtAs: ["continue"]))
 
-    public let csv = file(
+    package let csv = file(
         .csv, "Write the results as CSV; - is standard output.",
         .training.union(Set<Verb>.benchmarks).union([.advise, .benchCompare]), OptionTraits(soughtAs: ["table"]))
 
-    public let quiet = flag(
+    package let quiet = flag(
         .quiet, "Print no tables, notes or progress.",
         Set(Verb.allCases).subtracting([.report, .dataConvert]).subtracting(Set<Verb>.generators),
         OptionTraits(soughtAs: ["silent", "q"]))
 
-    public let details = flag(
+    package let details = flag(
         .details, "Print all results, not only a summary.",
         .training.union(Set<Verb>.benchmarks).union([.benchCompare, .advise, .theory, .topology, .simulate, .predict]),
         OptionTraits(soughtAs: ["verbose", "full", "v"]))
 
-    public let out = file(
+    package let out = file(
         .out, "Write the result to this file; - is standard output.",
         Set<Verb>.generators.union([.predict, .report, .survey, .theory, .simulate, .codecs]),
         OptionTraits(
@@ -49,5 +49,5 @@ public final class OutputSection: OptionSection {
                 .simulate: "The file for --figure. Default: machines.svg.",
             ]))
 
-    public var rules: [OptionRule] { [resume.needs(json)] }
+    package var rules: [OptionRule] { [resume.needs(json)] }
 }

@@ -25,10 +25,10 @@ private let roundsOfSweep = """
     noise from the rounds. Default: 5, and more for undecided leaders; with -n, --clock or a file of tensors, usually 1.
     """
 
-public final class RunSection: OptionSection {
-    public let title = "Run"
+package final class RunSection: OptionSection {
+    package let title = "Run"
 
-    public let algorithm = text(
+    package let algorithm = text(
         .algorithm, "names",
         """
         Algorithms, separated by commas. `relaxed algorithms` lists those for training. Settings, and options for one \
@@ -46,7 +46,7 @@ public final class RunSection: OptionSection {
             ]),
         example: "hogwild")
 
-    public let workers = text(
+    package let workers = text(
         .workers, "count",
         "N, the number of workers, or all for one per core. staleness, advise and bench collectives take several: 1-8 means 1, 2, 4 and 8.",
         .problems.union([
@@ -71,7 +71,7 @@ public final class RunSection: OptionSection {
             ]),
         example: "2")
 
-    public let epochs = count(
+    package let epochs = count(
         .epochs, "Passes over the rows. Default: 5 to 20, or 200 for gd.", .problems,
         OptionTraits(
             soughtAs: ["iterations", "passes"],
@@ -80,7 +80,7 @@ public final class RunSection: OptionSection {
                 .theory: "Passes over the rows. Default: 5.", .advise: "Passes over the rows. Default: 2.",
             ]))
 
-    public let rounds = count(
+    package let rounds = count(
         "rounds",
         "With local steps, as in fedavg and diloco: end after this many rounds, instead of --epochs.",
         .training.union(Set<Verb>.benchmarks),
@@ -88,12 +88,12 @@ public final class RunSection: OptionSection {
             rare: true,
             help: [.benchCodecs: roundsOfSweep, .benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
 
-    public let steps = count(
+    package let steps = count(
         "steps", "End when the workers have computed this many minibatches each, on average.",
         .training,
         OptionTraits(rare: true, soughtAs: ["max-steps"]))
 
-    public let batchSize = count(
+    package let batchSize = count(
         .batchSize, value: "rows", in: 1...Int(Int32.max),
         "B, the rows in a worker's minibatch. Default: 64, but 1 for sgd, asgd, hogwild and the like.", .problems,
         OptionTraits(
@@ -107,7 +107,7 @@ public final class RunSection: OptionSection {
                 .advise: "B, the rows in a worker's minibatch. Default: 64.",
             ]))
 
-    public let stepSize = text(
+    package let stepSize = text(
         .stepSize, "schedule",
         """
         gamma: a number, auto, pilot, theory, or a schedule such as 0.1/t, 0.001*cosine or pilot*linear. Default: pilot \
@@ -121,19 +121,19 @@ public final class RunSection: OptionSection {
             ]),
         example: "0.1")
 
-    public let seed = CommandOptions.seed(
+    package let seed = CommandOptions.seed(
         .seed, "Seed of every random choice. Default: 1.",
         .problems.union([.topology, .codecs, .benchCodecs, .benchCollectives, .generateSparse, .generateRatings]),
         OptionTraits(rareVerbs: .training, soughtAs: ["random-seed", "random-state"]))
 
-    public let seeds = text(
+    package let seeds = text(
         .seeds, "count or list",
         "Repeat each run with this many seeds, or with a list of seeds such as 1,2,7.",
         .training,
         OptionTraits(soughtAs: ["repeats", "repeat", "runs"], help: [.train: repeated, .staleness: repeated]),
         example: "2")
 
-    public let sweep = text(
+    package let sweep = text(
         "sweep", "name=a,b",
         """
         Run with each value of an option or of an algorithm's setting. Several sweeps make a grid. Values that contain \
@@ -144,7 +144,7 @@ public final class RunSection: OptionSection {
             soughtAs: ["grid", "vary"], separator: "\n", help: [.train: swept, .staleness: swept]),
         example: "epochs=1,2")
 
-    public let tune = search(
+    package let tune = search(
         "tune",
         """
         --tune step-size searches for the best step size of each algorithm, so that they are compared fairly. \
@@ -153,16 +153,16 @@ public final class RunSection: OptionSection {
         """, .training,
         OptionTraits(soughtAs: ["search", "lr-find"]))
 
-    public let withTrain = flag(
+    package let withTrain = flag(
         "with-train", "Also run what `relaxed train` runs by default, with each number of workers.", [.staleness],
         OptionTraits(rare: true))
 
-    public let jobs = count(
+    package let jobs = count(
         "jobs", in: 1...4_096,
         "With --clock virtual: make at most this many runs side by side, if memory allows. Default: one per core.",
         .training, OptionTraits(rare: true, soughtAs: ["parallel"]))
 
-    public let targetLoss = number(
+    package let targetLoss = number(
         .targetLoss, "loss",
         "Stop at this loss. For report: compare seconds and bytes to reach this loss.",
         [.train, .staleness, .advise, .report],
@@ -174,12 +174,12 @@ public final class RunSection: OptionSection {
                 .report: "Draw this loss, and compare seconds and bytes to reach it.",
             ]))
 
-    public let targetAccuracy = number(
+    package let targetAccuracy = number(
         "target-accuracy", "share", "Stop at this accuracy, such as 0.95.", .training, OptionTraits(rare: true),
         expected: "a share above 0 and at most 1, such as 0.95"
     ) { $0 > 0 && $0 <= 1 }
 
-    public let maxSeconds = time(
+    package let maxSeconds = time(
         .maxSeconds, "Stop after this much training time; evaluation does not count.",
         .training.union([.benchCodecs, .benchCollectives, .machine]),
         OptionTraits(
@@ -189,12 +189,12 @@ public final class RunSection: OptionSection {
                 .benchCollectives: shortened,
             ]), in: 1e-9...1e9)
 
-    public let earlyStop = count(
+    package let earlyStop = count(
         .earlyStop, "Stop when the test loss has not improved for this many evaluations, and keep the best model.",
         .training,
         OptionTraits(rare: true, soughtAs: ["patience", "early-stopping"]))
 
-    public let order = choice(
+    package let order = choice(
         .order, "order",
         ["shuffle-once", "shuffled", "blocks", "with-replacement", "sequential", "flip-flop", "importance"],
         """
@@ -204,7 +204,7 @@ public final class RunSection: OptionSection {
         drawn more often and weigh less). Default: shuffle-once; for data-parallel algorithms and dense rows shuffled.
         """, .training, OptionTraits(rare: true, soughtAs: ["shuffle"]))
 
-    public let partition = text(
+    package let partition = text(
         .partition, "kind",
         """
         Which rows each worker has: iid (random), consecutive, sorted (by label), column:NAME (sorted by a column), \
@@ -218,27 +218,27 @@ public final class RunSection: OptionSection {
                     "How the rows are divided among the workers, such as iid (at random), sorted (by label), dirichlet:0.1 or by:COLUMN."
             ]), example: "iid")
 
-    public let optimizer = text(
+    package let optimizer = text(
         .optimizer, "name",
         """
         How a worker or server steps along a gradient, such as sgd, nesterov, adagrad or adamw:beta2=0.95. \
         --step-size auto is 0.001 for Adam, and 0.1 for Adagrad. Default: sgd; for a neural network, the pilot may add momentum.
         """, .training, OptionTraits(rare: true), example: "sgd", takesHyphens: false)
 
-    public let outerOptimizer = text(
+    package let outerOptimizer = text(
         "outer-optimizer", "name",
         "The optimizer of the outer step in diloco, fedavg and their relatives. It is the same as their setting outer.",
         .training, OptionTraits(rare: true), example: "adam", takesHyphens: false)
 
-    public let momentum = number(
+    package let momentum = number(
         .momentum, "mu", "Heavy-ball momentum, above -1 and below 1. Default: 0.", .training,
         OptionTraits(rare: true), expected: "above -1 and below 1"
     ) { abs($0) < 1 }
 
-    public let nesterov = flag(
+    package let nesterov = flag(
         .nesterov, "Use Nesterov momentum instead of heavy-ball momentum.", .training, OptionTraits(rare: true))
 
-    public let weightDecay = number(
+    package let weightDecay = number(
         .weightDecay, "weight",
         """
         L2 weight decay: add this multiple of every parameter, biases included, to its gradient. adamw shrinks the \
@@ -247,12 +247,12 @@ public final class RunSection: OptionSection {
         OptionTraits(rare: true), expected: "a number of at least 0"
     ) { $0 >= 0 && Float($0).isFinite }
 
-    public let clipGradient = number(
+    package let clipGradient = number(
         .clipGradient, "norm", "Clip each worker's minibatch gradient to this norm.", .training,
         OptionTraits(rare: true, soughtAs: ["clip-norm", "max-norm", "clip"]), expected: "a number above 0"
     ) { $0 > 0 }
 
-    public let denseShare = number(
+    package let denseShare = number(
         .denseShare, "factor",
         """
         For a neural network on sparse rows: give its dense part this share of the step size of its embedding table. \
@@ -260,46 +260,46 @@ public final class RunSection: OptionSection {
         """, .training, OptionTraits(rare: true), expected: "a number from 1e-06 to 1000"
     ) { (1e-6...1e3).contains($0) }
 
-    public let warmUp = number(
+    package let warmUp = number(
         .warmUp, "epochs", "Increase the step size linearly from 0 during this many epochs.", .training,
         OptionTraits(rare: true, soughtAs: ["warmup"]), expected: "a number of at least 0"
     ) { $0 >= 0 }
 
-    public let warmUpSteps = count(
+    package let warmUpSteps = count(
         "warm-up-steps", in: 0...1_000_000_000,
         "Increase the step size linearly from 0 during this many steps, counted as for --steps.", .training,
         OptionTraits(rare: true, soughtAs: ["warmup-steps"]))
 
-    public let lineSearch = flag(
+    package let lineSearch = flag(
         .lineSearch, "gd: halve each step until the loss falls by at least (gamma / 2) |f'(x)|^2.", .training,
         OptionTraits(rare: true, soughtAs: ["armijo", "backtracking"]))
 
-    public let evaluationsPerEpoch = count(
+    package let evaluationsPerEpoch = count(
         .evaluationsPerEpoch, in: 0...1_000_000,
         """
         Evaluations per epoch; 0 evaluates only the initial and the final model. Default: 1, or fewer if evaluation \
         would take more than a fifth of the training time.
         """, .training, OptionTraits(rare: true))
 
-    public let evaluateEvery = count(
+    package let evaluateEvery = count(
         "evaluate-every", value: "steps", "Steps between two evaluations, counted as for --steps.", .training,
         OptionTraits(rare: true, soughtAs: ["eval-every", "eval-steps"]))
 
-    public let trainLoss = choice(
+    package let trainLoss = choice(
         .trainLoss, "times", ["every", "ends", "end", "never"],
         """
         When to compute the training loss in addition to the test loss: every (evaluation), ends (initial and final \
         model), end (final model) or never. Default: chosen so that evaluation takes little time.
         """, .training, OptionTraits(rare: true))
 
-    public let gradientNorm = choice(
+    package let gradientNorm = choice(
         .gradientNorm, "times", ["never", "every", "ends", "end"],
         """
         When to compute the squared gradient norm over all training rows, which takes about as long as an epoch: \
         every, ends, end or never, as for --train-loss. Default: never.
         """, .training, OptionTraits(rare: true))
 
-    public let placement = text(
+    package let placement = text(
         .placement, "policy",
         """
         How to pin workers: physical-first, compact, scatter, spread (over the L3 caches), none, CPUs such as 0-3,8, or \
@@ -311,30 +311,30 @@ public final class RunSection: OptionSection {
         OptionTraits(rare: true, soughtAs: ["pin", "affinity", "cpus", "distances", "numa"]),
         example: "none")
 
-    public let faults = text(
+    package let faults = text(
         .faults, "faults",
         """
         Simulate faults. For example, with loss:0.1+stop:3:200:100 a tenth of all messages is lost, and worker 3 stops \
         for 100 rounds from round 200. trace:FILE reads such stops from lines of WORKER FROM ROUNDS.
         """, .training, OptionTraits(rare: true), example: "loss:0.1")
 
-    public let staleness = choice(
+    package let staleness = choice(
         .staleness, "how", ["sampled", "exact", "off"],
         """
         How to record staleness: sampled, exact (records every update, which slows hogwild down) or off. Default: \
         sampled.
         """, .training, OptionTraits(rare: true))
 
-    public let stalenessEvery = count(
+    package let stalenessEvery = count(
         .stalenessEvery, value: "updates", "With --staleness sampled: record one hogwild update in this many.",
         .training,
         OptionTraits(rare: true))
 
-    public let measureCost = flag(
+    package let measureCost = flag(
         .measureCost, "After the run, measure for up to 4 seconds how much recording staleness slows it down.",
         .training, OptionTraits(rare: true))
 
-    public var rules: [OptionRule] {
+    package var rules: [OptionRule] {
         [
             nesterov.needs(momentum), stalenessEvery.excludes(staleness, of: ["exact", "off"]),
             measureCost.excludes(staleness, of: ["off"]), momentum.excludes(optimizer, of: ["adam"]),

@@ -2,23 +2,23 @@
 
 import Platform
 
-public final class SweepSection: OptionSection {
-    public let title = "Benchmark"
+package final class SweepSection: OptionSection {
+    package let title = "Benchmark"
 
-    public let b = text(
+    package let b = text(
         "b", "bytes", "Smallest size, such as 4, 16K, 1.5M or 100MB. K and KiB are 1,024; kB is 1,000.", .benchmarks,
         example: "4K")
-    public let e = text("e", "bytes", "Largest size.", .benchmarks, example: "4K")
-    public let f = count(
+    package let e = text("e", "bytes", "Largest size.", .benchmarks, example: "4K")
+    package let f = count(
         "f", value: "factor", in: 1...Int.max, "Factor from one size to the next. Default: 4.", .benchmarks)
-    public let n = count(
+    package let n = count(
         "n", in: 1...1_000_000, "Timed iterations per size. Default: depends on the benchmark.",
         .benchmarks)
-    public let w = count("w", in: 0...1_000_000, "Untimed warm-up iterations per size. Default: 5.", .benchmarks)
-    public let c = count(
+    package let w = count("w", in: 0...1_000_000, "Untimed warm-up iterations per size. Default: 5.", .benchmarks)
+    package let c = count(
         "c", value: "0|1", in: 0...1, "Whether to check the results: 1 or 0. Default: 1.", .benchmarks)
 
-    public let input = text(
+    package let input = text(
         "input", "kind",
         """
         The vectors to encode: heavy-tailed, normal or sparse random numbers, or a file: safetensors, .npy, .npz, or \
@@ -29,14 +29,14 @@ public final class SweepSection: OptionSection {
                 "The gradient: heavy-tailed, normal or sparse random numbers, or a safetensors, .npy, .npz or .f32 file. Several files, or a folder of them, give each worker its own. Default: heavy-tailed."
         ]), example: "normal")
 
-    public let tensors = text(
+    package let tensors = text(
         "tensors", "pattern",
         "Use only the tensors with these names, separated by commas. * stands for any text, as in '*.mlp.*'.",
         [.benchCodecs, .benchCollectives, .codecs],
         OptionTraits(rareVerbs: [.benchCollectives], soughtAs: ["tensor", "layers"], separator: ","),
         example: "*.weight")
 
-    public let maxError = number(
+    package let maxError = number(
         "max-error", "alpha",
         "Recommend only codecs with at most this error in each tensor, and name the one with the smallest messages. Default: 1 for csgd, 0.5 for ec-sgd. The limit for ec-sgd is never above 1.",
         [.benchCodecs, .benchCollectives],
@@ -47,19 +47,19 @@ public final class SweepSection: OptionSection {
         expected: "a number of at least 0"
     ) { $0 >= 0 }
 
-    public let draws = count(
+    package let draws = count(
         "draws", in: 2...100_000,
         "Even number of encodings for estimating errors. Default: 2 to 2,048, fewer for larger inputs.", [.benchCodecs],
         OptionTraits(rare: true))
 
-    public let fit = flag(
+    package let fit = flag(
         "fit", "Estimate the network's latency and transfer time from the measured times.", [.benchCollectives])
 
-    public let mailbox = text(
+    package let mailbox = text(
         "mailbox", "list", "What to measure, separated by commas. Default: communicator,round-trip,window.",
         [.benchMailboxes], example: "window")
 
-    public var rules: [OptionRule] {
+    package var rules: [OptionRule] {
         [
             OptionRule(Options.run.maxSeconds.facts, excludes: n.facts, verbs: [.benchCodecs, .benchCollectives]),
             OptionRule(

@@ -1,7 +1,7 @@
 // Lists the verbs of the command `relaxed`.
 
 /// A verb: the words after `relaxed` that name a subcommand.
-public enum Verb: String, Sendable, CaseIterable {
+package enum Verb: String, Sendable, CaseIterable {
     case train, staleness, survey, predict, theory, advise, simulate, topology, machine, report
     case algorithms, codecs
     case benchCodecs = "bench codecs"

@@ -7,7 +7,7 @@ extension GivenOptions {
     ///
     /// Counts double within a range: `1-16` means 1, 2, 4, 8 and 16. The upper end is always included: `3-20` means 3,
     /// 6, 12 and 20.
-    public func workerCounts(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> [Int]? {
+    package func workerCounts(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> [Int]? {
         guard let text = self.workers else { return nil }
         var counts: [Int] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
@@ -29,7 +29,7 @@ extension GivenOptions {
     }
 
     /// Parses --workers for verbs that take a single count. Returns nil if the option was not given.
-    public func workerCount(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> Int? {
+    package func workerCount(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> Int? {
         try self.workers.map { text throws(InputError) in
             try CountText.count(parsing: Self.spelledOut(text[...]), in: bounds, at: "\(Options.run.workers)")
         }

@@ -5,16 +5,15 @@ public import Platform
 ///
 /// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the
 /// slices. The same parameters therefore give the same bits with any number of workers.
-@_documentation(visibility: internal)
-@safe public final class DenseEvaluator {
+@safe package final class DenseEvaluator {
     /// The largest size of all partial gradients together, in bytes.
     private static let gradientBudget = 64 << 20
     /// Rows per matrix product.
-    public static let blockRows = 256
+    static let blockRows = 256
     /// The largest number of rows whose gradients are summed in single precision.
     private static let mostRowsInFloat = 4_096
 
-    public let objective: any DenseObjective
+    let objective: any DenseObjective
     private let rows: LabelledRows
     private let team: WorkerTeam
     private let workspaces: [any DenseWorkspace]
@@ -29,7 +28,7 @@ public import Platform
     /// messages.
     ///
     /// Throws if the rows do not fit the objective, or if there is not enough memory.
-    public init(
+    package init(
         objective: any DenseObjective, rows: LabelledRows, name: String, team: WorkerTeam
     ) throws(InputError) {
         try unsafe objective.check(rows, name: name)
@@ -45,7 +44,7 @@ public import Platform
     }
 
     /// Returns the metrics at `parameters` on all rows or on a sample of them. All workers of the team take part.
-    public func evaluate(_ parameters: Span<Float>, onSample: Bool = false) -> Evaluation {
+    package func evaluate(_ parameters: Span<Float>, onSample: Bool = false) -> Evaluation {
         let slices = onSample ? slices().map(SampledRows.head) : slices()
         let partial = Locked([DenseSums](repeating: DenseSums(), count: slices.count))
         unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
@@ -95,7 +94,7 @@ public import Platform
 
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
-    public func layOutGradient() throws(InputError) {
+    package func layOutGradient() throws(InputError) {
         let count = objective.parameterCount
         let blocks = unsafe (rows.rowCount + Self.blockRows - 1) / Self.blockRows
         try gradients.resize(to: min(Self.gradientCount(parameters: count), blocks) * count)
@@ -103,7 +102,7 @@ public import Platform
 
     /// Writes the gradient of the objective, penalty included, to `gradient`, which must have `parameterCount`
     /// elements. All workers of the team take part.
-    public func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
+    package func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         let count = objective.parameterCount
         precondition(gradient.count == count, "\(gradient.count) coordinates for \(count)")
         let atOnce = Self.gradientCount(parameters: count)

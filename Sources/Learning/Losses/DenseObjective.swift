@@ -5,8 +5,7 @@ public import Platform
 /// dense models.
 ///
 /// x is a flat vector of `parameterCount` floats, which collectives and codecs can exchange.
-@_documentation(visibility: internal)
-public protocol DenseObjective: Sendable {
+package protocol DenseObjective: Sendable {
     /// d, the length of the parameter vector.
     var parameterCount: Int { get }
     /// Number of predictions for each row.
@@ -27,8 +26,7 @@ public protocol DenseObjective: Sendable {
 ///
 /// Only one thread at a time uses a workspace. The objective's `check` must have accepted the rows. `parameters` and
 /// `gradient` have `parameterCount` elements.
-@_documentation(visibility: internal)
-public protocol DenseWorkspace: AnyObject, Sendable {
+package protocol DenseWorkspace: AnyObject, Sendable {
     /// Writes the gradient of the mean loss over consecutive rows, penalty included, to `gradient`, and returns that
     /// mean loss without the penalty. If the returned loss is not finite, the gradient must not be used.
     func gradient(
@@ -51,13 +49,12 @@ public protocol DenseWorkspace: AnyObject, Sendable {
 }
 
 /// Sums over rows, from which an evaluation is computed.
-@_documentation(visibility: internal)
-public struct DenseSums: Sendable, Equatable {
-    public var loss = 0.0
+package struct DenseSums: Sendable, Equatable {
+    package var loss = 0.0
     /// Number of rows with the right predicted class; nil for regression.
-    public var right: Int?
+    var right: Int?
 
-    public init(loss: Double = 0, right: Int? = nil) {
+    init(loss: Double = 0, right: Int? = nil) {
         self.loss = loss
         self.right = right
     }
@@ -72,24 +69,23 @@ public struct DenseSums: Sendable, Equatable {
 /// numbers apart.
 ///
 /// Labels are contiguous: one class per row, as a whole number in 0..<classes, or `labelsPerRow` real targets per row.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct LabelledRows: @unchecked Sendable {
+@usableFromInline @frozen @unsafe package struct LabelledRows: @unchecked Sendable {
     // Sendable: the memory is never written while a view exists.
 
-    public let values: DenseNumbers
+    @usableFromInline package let values: DenseNumbers
     /// The rows if they are packed; `values` is then unused.
     @usableFromInline var packed: PackedRows?
-    public let rowCount: Int
+    @usableFromInline package let rowCount: Int
     /// Number of features in a row.
-    public let width: Int
+    @usableFromInline package let width: Int
     /// Distance between the starts of two rows, in numbers; at least `width`.
-    public let stride: Int
+    @usableFromInline package let stride: Int
     /// nil for rows without labels, which can only be predicted.
-    public let labels: UnsafePointer<Float>?
-    public let labelsPerRow: Int
+    @usableFromInline package let labels: UnsafePointer<Float>?
+    @usableFromInline package let labelsPerRow: Int
 
     /// Makes a view of numbers of either type.
-    @inlinable public init(
+    @inlinable package init(
         values: DenseNumbers, rowCount: Int, width: Int, stride: Int? = nil, labels: UnsafePointer<Float>?,
         labelsPerRow: Int = 1
     ) {
@@ -120,7 +116,7 @@ public struct DenseSums: Sendable, Equatable {
 
     /// Makes a view of the rows of `dataset`, valid while the data set exists. Its labels are classes, or one target
     /// per row.
-    public init(_ dataset: DenseDataset) {
+    package init(_ dataset: DenseDataset) {
         let rows = unsafe dataset.rows
         unsafe self.init(
             values: rows.values, rowCount: rows.rowCount, width: rows.columnCount,

@@ -44,10 +44,9 @@ public struct EvaluationFigures: OptionSet, Sendable {
 
 /// A sample of rows. An evaluation divides the rows into up to 256 parts, and the sample takes the first eighth of
 /// each. The sample therefore represents all labels even if the rows are sorted by label.
-@_documentation(visibility: internal)
-public enum SampledRows {
+package enum SampledRows {
     /// The sample has one eighth of the rows.
-    public static let of = 8
+    package static let of = 8
 
     /// The first rows of `part`; at least one, unless the part is empty.
     static func head(of part: Range<Int>) -> Range<Int> {

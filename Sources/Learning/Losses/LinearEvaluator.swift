@@ -6,17 +6,16 @@ public import Platform
 ///
 /// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the
 /// slices. The same model therefore gives the same bits with any number of workers.
-@_documentation(visibility: internal)
-public final class LinearEvaluator {
+package final class LinearEvaluator {
     /// The largest size of all partial gradients together, in bytes.
     private static let gradientBudget = 16 << 20
     /// The smallest number of rows whose losses are summed together.
     private static let rowsPerSum = 1_024
 
-    public let data: SparseDataset
-    public let objective: LinearObjective
+    package let data: SparseDataset
+    let objective: LinearObjective
     /// The model's number of features. If a row has further features, they count as 0.
-    public let features: Int
+    package let features: Int
     /// The number of slices of the rows. Each has its own partial gradient.
     private let slices: Int
     /// Number of parts whose losses are summed separately.
@@ -33,7 +32,7 @@ public final class LinearEvaluator {
 
     /// Evaluates on rows with targets, which are -1 and +1 for classification. `features` is the model's number of
     /// features. To compute gradients, it must be at least the number of features in the data.
-    public init(data: SparseDataset, objective: LinearObjective, features: Int) throws(InputError) {
+    package init(data: SparseDataset, objective: LinearObjective, features: Int) throws(InputError) {
         self.data = data
         self.objective = objective
         self.features = features
@@ -49,7 +48,7 @@ public final class LinearEvaluator {
     /// Returns the metrics of `model` on all rows or on a sample of them, AUC only if requested.
     ///
     /// The workers of `team` share the rows. If there are more cores than workers, spare threads may do so instead.
-    public func evaluate(
+    package func evaluate(
         _ model: SharedParameters, team: WorkerTeam, withAUC: Bool = true, onSample: Bool = false
     ) -> Evaluation {
         let rows = onSample ? ranges.map(SampledRows.head) : ranges
@@ -65,13 +64,13 @@ public final class LinearEvaluator {
 
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
-    public func layOutGradient() throws(InputError) {
+    package func layOutGradient() throws(InputError) {
         try gradients.resize(to: slices * objective.parameterCount(features: features))
     }
 
     /// Writes the gradient of the objective, penalty included, to `gradient`, which must have as many elements as the
     /// model has parameters. All workers of `team` take part.
-    public func gradient(
+    package func gradient(
         of model: SharedParameters, team: WorkerTeam, into gradient: inout [Double]
     ) throws(InputError) {
         precondition(data.featureCount <= features, "\(data.featureCount) features, the model has \(features)")
@@ -98,7 +97,7 @@ public final class LinearEvaluator {
     }
 
     /// Returns the penalty of a model, (l2 / 2) norm(w)^2.
-    public func penalty(_ model: SharedParameters) -> Double {
+    package func penalty(_ model: SharedParameters) -> Double {
         guard objective.l2 > 0 else { return 0 }
         let weights = unsafe model.floats
         let sum = Blocks.sum(of: features) { block in
@@ -108,7 +107,7 @@ public final class LinearEvaluator {
     }
 
     /// The prediction for each row from the last evaluation.
-    public var predictions: [Float] {
+    package var predictions: [Float] {
         unsafe Blocks.copy(of: UnsafeBufferPointer(start: scores.pointer, count: data.rowCount))
     }
 
@@ -275,7 +274,7 @@ extension LinearEvaluator {
     /// To save memory, the features are processed in at most four ranges, called windows. A window takes 16 MiB, or two
     /// bytes per feature of the model if that is more. Every coordinate is summed in the order of the rows, so the same
     /// model gives the same bits with any number of workers.
-    public func gradientNormSquared(of model: SharedParameters, team: WorkerTeam) throws(InputError) -> Double {
+    package func gradientNormSquared(of model: SharedParameters, team: WorkerTeam) throws(InputError) -> Double {
         precondition(data.featureCount <= features, "\(data.featureCount) features, the model has \(features)")
         let derivatives = try PageBuffer<Double>(count: data.rowCount)
         switch objective.loss {
@@ -312,7 +311,7 @@ extension LinearEvaluator {
     }
 
     /// Bytes of memory that `gradientNormSquared` needs.
-    public static func gradientNormBytes(rowCount: Int, features: Int) -> Int {
+    package static func gradientNormBytes(rowCount: Int, features: Int) -> Int {
         let window = max(min(features, windowFeatures), (features + 3) / 4)
         return PageBuffer<Double>.byteCount(of: rowCount) + PageBuffer<Double>.byteCount(of: window)
     }

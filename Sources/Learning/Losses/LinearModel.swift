@@ -3,18 +3,18 @@ public import Kernels
 public import Platform
 
 /// A linear model: weights, an intercept, the loss that it was trained for, and the labels of its two classes.
-public struct LinearModel: Sendable, Equatable {
+package struct LinearModel: Sendable, Equatable {
     package var attachment = ModelAttachment()
-    public var loss: LossKind
+    package var loss: LossKind
     /// One weight per feature.
-    public var weights: [Float]
+    package var weights: [Float]
     /// b; nil for a model without an intercept.
-    public var intercept: Float?
+    package var intercept: Float?
     /// The labels for positive and negative scores; ignored for regression.
-    public var positiveLabel: Label
-    public var negativeLabel: Label
+    package var positiveLabel: Label
+    package var negativeLabel: Label
 
-    public init(
+    package init(
         loss: LossKind, weights: [Float], intercept: Float?, positiveLabel: Label = 1, negativeLabel: Label = -1
     ) {
         self.loss = loss
@@ -27,7 +27,7 @@ public struct LinearModel: Sendable, Equatable {
 
 extension SharedParameters {
     /// Copies the weights, followed by the intercept if the model has one.
-    public convenience init(_ model: LinearModel) throws(InputError) {
+    package convenience init(_ model: LinearModel) throws(InputError) {
         try self.init(count: model.weights.count + (model.intercept == nil ? 0 : 1))
         load(model.weights)
         if let intercept = model.intercept { self[model.weights.count] = intercept }

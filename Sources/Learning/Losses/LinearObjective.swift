@@ -23,7 +23,7 @@ public struct LinearObjective: Sendable, Codable, Equatable {
     /// including the 1 for the intercept.
     ///
     /// The mean loss contributes at most 1/4 (logistic) or 1 times that norm, and the penalty adds l2.
-    public func curvature(meanRowNormSquared: Double) -> Double {
+    package func curvature(meanRowNormSquared: Double) -> Double {
         (loss == .logistic ? 0.25 : 1) * meanRowNormSquared + l2
     }
 
@@ -38,13 +38,12 @@ public struct LinearObjective: Sendable, Codable, Equatable {
 ///
 /// The penalty is applied as an implicit step (see `sparseAddDecaying`). That keeps it stable for rare features, whose
 /// M / n_j is large.
-@_documentation(visibility: internal)
-public final class SparsePenalty: Sendable {
+package final class SparsePenalty: Sendable {
     /// M / n_j for each feature; 0 for features that are in no row.
-    public let weights: PageBuffer<Float>
+    package let weights: PageBuffer<Float>
 
     /// Counts the features of the training rows.
-    public init(_ data: SparseDataset) throws(InputError) {
+    package init(_ data: SparseDataset) throws(InputError) {
         weights = try Self.weights(counts: data.rowsOfFeatures(), rowCount: data.rowCount)
     }
 
@@ -65,27 +64,26 @@ public final class SparsePenalty: Sendable {
 
 /// One worker's view of its rows and of the model. It computes the prediction for a row, and applies the sparse SGD
 /// step in place.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct LinearStep: @unchecked Sendable {
+@usableFromInline @frozen @unsafe package struct LinearStep: @unchecked Sendable {
     // Sendable: no thread writes to rows and penalty while a view exists, and all accesses to the model are relaxed
     // atomics.
 
-    public let loss: LossKind
+    @usableFromInline package let loss: LossKind
     /// The number of weights.
-    public let features: Int
-    public let rows: CSRRows
-    public let model: ParameterPointer
+    @usableFromInline package let features: Int
+    @usableFromInline package let rows: CSRRows
+    @usableFromInline package let model: ParameterPointer
     /// The index of the intercept among the parameters; -1 if there is none.
-    public let interceptIndex: Int
+    @usableFromInline package let interceptIndex: Int
     /// M / n_j for each feature; nil if there is no penalty.
-    public let penaltyWeights: UnsafePointer<Float>?
-    public let l2: Float
+    @usableFromInline package let penaltyWeights: UnsafePointer<Float>?
+    @usableFromInline package let l2: Float
     /// The worker's random state for stochastic rounding; never nil if there is a penalty.
-    public let dither: UnsafeMutablePointer<UInt64>?
+    @usableFromInline package let dither: UnsafeMutablePointer<UInt64>?
     @usableFromInline package var weightPrefetch: WeightPrefetch
 
     /// Makes a view that is valid while the data set, the model and the penalty exist.
-    @inlinable public init(
+    @inlinable package init(
         objective: LinearObjective, features: Int, rows: CSRRows, model: ParameterPointer,
         penaltyWeights: UnsafePointer<Float>?, dither: UnsafeMutablePointer<UInt64>? = nil
     ) {
@@ -116,10 +114,10 @@ public final class SparsePenalty: Sendable {
     }
 
     /// Returns the target y of a row.
-    @inlinable @inline(__always) public func target(_ row: Int) -> Float { unsafe rows.labels[row] }
+    @inlinable @inline(__always) package func target(_ row: Int) -> Float { unsafe rows.labels[row] }
 
     /// Returns the prediction <w, x> + b for a row.
-    @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
+    @inlinable @inline(__always) package func prediction(_ row: Int) -> Float {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
         let indices = unsafe rows.indices + start
@@ -136,7 +134,7 @@ public final class SparsePenalty: Sendable {
     }
 
     /// Adds derivative * (x, 1), the gradient of the row's loss, to `sums`, which has one number per parameter.
-    public func accumulate(_ row: Int, derivative: Double, into sums: UnsafeMutablePointer<Double>) {
+    package func accumulate(_ row: Int, derivative: Double, into sums: UnsafeMutablePointer<Double>) {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
         unsafe sparseAccumulate(sums, rows.indices + start, rows.values + start, count, scale: derivative)
@@ -145,7 +143,7 @@ public final class SparsePenalty: Sendable {
 
     /// Takes an SGD step: w -= stepSize * (derivative * x + this row's share of the penalty), b -=
     /// stepSize * derivative.
-    @inlinable @inline(__always) public func apply(_ row: Int, derivative: Float, stepSize: Float) {
+    @inlinable @inline(__always) package func apply(_ row: Int, derivative: Float, stepSize: Float) {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
         let scale = -stepSize * derivative
@@ -161,7 +159,7 @@ public final class SparsePenalty: Sendable {
 
     /// Prefetches the row's weights for writing, which helps if another core wrote them last. `nonzeros` limits this to
     /// a part of the row.
-    @inlinable @inline(__always) public func claim(_ row: Int, nonzeros: Range<Int>? = nil) {
+    @inlinable @inline(__always) package func claim(_ row: Int, nonzeros: Range<Int>? = nil) {
         let start = unsafe rows.rowOffsets[row]
         let nonzeros = unsafe nonzeros ?? 0..<rows.rowOffsets[row &+ 1] &- start
         unsafe prefetchForAdding(model, rows.indices + start + nonzeros.lowerBound, nonzeros.count)
@@ -169,7 +167,7 @@ public final class SparsePenalty: Sendable {
 
     /// Like `apply`, but updates only the given range of the row's nonzeros and, if requested, the intercept.
     @inlinable @inline(__always)
-    public func apply(_ row: Int, nonzeros: Range<Int>, intercept: Bool, derivative: Float, stepSize: Float) {
+    package func apply(_ row: Int, nonzeros: Range<Int>, intercept: Bool, derivative: Float, stepSize: Float) {
         let start = unsafe rows.rowOffsets[row] &+ nonzeros.lowerBound
         let scale = -stepSize * derivative
         unsafe applyNonzeros(start, nonzeros.count, scale: scale, stepSize: stepSize)
@@ -178,7 +176,7 @@ public final class SparsePenalty: Sendable {
 
     /// Like `read(_:into:)`, but copies only the given range of the row's nonzeros and, if requested, the intercept.
     @inlinable @inline(__always)
-    public func read(
+    package func read(
         _ row: Int, nonzeros: Range<Int>, intercept: Bool, into coordinates: UnsafeMutablePointer<Float>
     ) {
         let start = unsafe rows.rowOffsets[row]
@@ -191,7 +189,7 @@ public final class SparsePenalty: Sendable {
     }
 
     /// Returns how many nonzeros of the row belong to features below `feature`.
-    public func nonzeros(_ row: Int, below feature: Int) -> Int {
+    package func nonzeros(_ row: Int, below feature: Int) -> Int {
         let start = unsafe rows.rowOffsets[row]
         var (low, high) = (0, unsafe rows.rowOffsets[row &+ 1] &- start)
         while low < high {
@@ -202,7 +200,7 @@ public final class SparsePenalty: Sendable {
     }
 
     /// Marks the cache lines that `apply` changes for a row.
-    @inlinable @inline(__always) public func mark(_ row: Int, in marks: LineMarks) {
+    @inlinable @inline(__always) package func mark(_ row: Int, in marks: LineMarks) {
         let start = unsafe rows.rowOffsets[row]
         unsafe markLines(marks, rows.indices + start, rows.rowOffsets[row &+ 1] &- start)
         if unsafe interceptIndex >= 0 {
@@ -212,12 +210,12 @@ public final class SparsePenalty: Sendable {
     }
 
     /// Returns the number of parameters that `prediction` reads for a row: one per nonzero, plus the intercept.
-    @inlinable @inline(__always) public func coordinateCount(_ row: Int) -> Int {
+    @inlinable @inline(__always) package func coordinateCount(_ row: Int) -> Int {
         unsafe rows.rowOffsets[row &+ 1] &- rows.rowOffsets[row] &+ (interceptIndex >= 0 ? 1 : 0)
     }
 
     /// Copies the parameters that `prediction` reads for a row to `coordinates`, and returns their number.
-    @inlinable @inline(__always) public func read(_ row: Int, into coordinates: UnsafeMutablePointer<Float>) -> Int {
+    @inlinable @inline(__always) package func read(_ row: Int, into coordinates: UnsafeMutablePointer<Float>) -> Int {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
         unsafe gather(model, rows.indices + start, count, into: coordinates)
@@ -226,7 +224,7 @@ public final class SparsePenalty: Sendable {
     }
 
     /// Returns exactly the same value as `prediction(_:)`, computed from the parameters that `read` has copied.
-    @inlinable @inline(__always) public func prediction(_ row: Int, from coordinates: UnsafePointer<Float>) -> Float {
+    @inlinable @inline(__always) package func prediction(_ row: Int, from coordinates: UnsafePointer<Float>) -> Float {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
         let dot = unsafe gatheredDot(coordinates, rows.values + start, count)

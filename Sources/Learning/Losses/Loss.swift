@@ -3,8 +3,7 @@ public import Kernels
 /// The loss F(z, y) of one row as a function of its prediction z = <w, x> + b and its target y.
 ///
 /// Loops over many rows are generic over the loss and specialised for each.
-@_documentation(visibility: internal)
-public protocol Loss: Sendable {
+package protocol Loss: Sendable {
     /// F(z, y), for evaluation.
     static func value(_ prediction: Double, _ target: Double) -> Double
     /// dF/dz in single precision, for the worker loops.
@@ -16,7 +15,7 @@ public protocol Loss: Sendable {
 }
 
 extension Loss {
-    public static func sum(_ predictions: UnsafePointer<Float>, targets: UnsafePointer<Float>, count: Int) -> Double {
+    package static func sum(_ predictions: UnsafePointer<Float>, targets: UnsafePointer<Float>, count: Int) -> Double {
         var sum = 0.0
         for row in 0..<count { unsafe sum += value(Double(predictions[row]), Double(targets[row])) }
         return sum
@@ -24,31 +23,28 @@ extension Loss {
 }
 
 /// The loss of logistic regression: log(1 + exp(-y z)) with y = -1 or +1. Its second derivative is at most 1/4.
-@_documentation(visibility: internal)
-public enum LogisticLoss: Loss {
-    @inlinable public static func value(_ z: Double, _ y: Double) -> Double { softplus(-y * z) }
-    @inlinable public static func derivative(_ z: Float, _ y: Float) -> Float { -y * sigmoid(-y * z) }
-    @inlinable public static func derivative(_ z: Double, _ y: Double) -> Double { -y * sigmoid(-y * z) }
-    public static func sum(_ predictions: UnsafePointer<Float>, targets: UnsafePointer<Float>, count: Int) -> Double {
+@usableFromInline package enum LogisticLoss: Loss {
+    @inlinable package static func value(_ z: Double, _ y: Double) -> Double { softplus(-y * z) }
+    @inlinable package static func derivative(_ z: Float, _ y: Float) -> Float { -y * sigmoid(-y * z) }
+    @inlinable package static func derivative(_ z: Double, _ y: Double) -> Double { -y * sigmoid(-y * z) }
+    package static func sum(_ predictions: UnsafePointer<Float>, targets: UnsafePointer<Float>, count: Int) -> Double {
         unsafe sumOfLogisticLosses(predictions, labels: targets, count: count)
     }
 }
 
 /// The loss of support vector machines: max(0, 1 - y z) with y = -1 or +1. The derivative at the kink is 0.
-@_documentation(visibility: internal)
-public enum HingeLoss: Loss {
+@usableFromInline package enum HingeLoss: Loss {
     // A NaN must stay NaN. `max` or a simple comparison would turn it into a loss of 0.
-    @inlinable public static func value(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : 1 - y * z }
-    @inlinable public static func derivative(_ z: Float, _ y: Float) -> Float { y * z >= 1 ? 0 : z.isNaN ? z : -y }
-    @inlinable public static func derivative(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : z.isNaN ? z : -y }
+    @inlinable package static func value(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : 1 - y * z }
+    @inlinable package static func derivative(_ z: Float, _ y: Float) -> Float { y * z >= 1 ? 0 : z.isNaN ? z : -y }
+    @inlinable package static func derivative(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : z.isNaN ? z : -y }
 }
 
 /// The loss of least squares: (z - y)^2 / 2 with any real y.
-@_documentation(visibility: internal)
-public enum SquaredLoss: Loss {
-    @inlinable public static func value(_ z: Double, _ y: Double) -> Double { 0.5 * (z - y) * (z - y) }
-    @inlinable public static func derivative(_ z: Float, _ y: Float) -> Float { z - y }
-    @inlinable public static func derivative(_ z: Double, _ y: Double) -> Double { z - y }
+@usableFromInline package enum SquaredLoss: Loss {
+    @inlinable package static func value(_ z: Double, _ y: Double) -> Double { 0.5 * (z - y) * (z - y) }
+    @inlinable package static func derivative(_ z: Float, _ y: Float) -> Float { z - y }
+    @inlinable package static func derivative(_ z: Double, _ y: Double) -> Double { z - y }
 }
 
 /// The loss that a run minimises, with its name on the command line.
@@ -58,11 +54,11 @@ public enum LossKind: String, CaseIterable, Codable, Sendable, BitwiseCopyable {
     case squared
 
     /// Whether the targets are classes (-1 and +1) rather than real numbers.
-    public var isClassification: Bool { self != .squared }
+    package var isClassification: Bool { self != .squared }
 
     /// dF/dz in single precision, for the worker loops. The processor predicts the branch, because it is the same for
     /// all rows.
-    @inlinable @inline(__always) public func derivative(_ prediction: Float, _ target: Float) -> Float {
+    @inlinable @inline(__always) package func derivative(_ prediction: Float, _ target: Float) -> Float {
         switch self {
         case .logistic: LogisticLoss.derivative(prediction, target)
         case .hinge: HingeLoss.derivative(prediction, target)

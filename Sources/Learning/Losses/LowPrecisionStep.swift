@@ -4,15 +4,14 @@ public import Synchronization
 
 /// Like `LinearStep`, for low-precision parameters: one worker's view of its rows and of the model, with its own
 /// rounding.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct LowPrecisionStep<Code: ParameterCode, Rounding: UnbiasedRounding> {
+@usableFromInline @frozen @unsafe package struct LowPrecisionStep<Code: ParameterCode, Rounding: UnbiasedRounding> {
     /// The corresponding step for float parameters. Only its rows, loss, intercept and penalty are used.
-    public let floats: LinearStep
+    @usableFromInline package let floats: LinearStep
     @usableFromInline let codes: UnsafeMutablePointer<Atomic<Code>>
     @usableFromInline let unit: Float
     @usableFromInline let rounding: Rounding
 
-    @inlinable public init(_ floats: LinearStep, on model: LowPrecisionParameters<Code>, rounding: Rounding) {
+    @inlinable package init(_ floats: LinearStep, on model: LowPrecisionParameters<Code>, rounding: Rounding) {
         unsafe self.floats = unsafe floats
         unsafe codes = unsafe model.codes
         unsafe unit = model.unit
@@ -20,7 +19,7 @@ public import Synchronization
     }
 
     /// Returns the prediction <w, x> + b for a row.
-    @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
+    @inlinable @inline(__always) package func prediction(_ row: Int) -> Float {
         let rows = unsafe floats.rows
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
@@ -31,7 +30,7 @@ public import Synchronization
 
     /// Takes an SGD step and rounds: w -= stepSize * (derivative * x + this row's share of the penalty), b -=
     /// stepSize * derivative.
-    @inlinable @inline(__always) public func apply(_ row: Int, derivative: Float, stepSize: Float) {
+    @inlinable @inline(__always) package func apply(_ row: Int, derivative: Float, stepSize: Float) {
         let rows = unsafe floats.rows
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start

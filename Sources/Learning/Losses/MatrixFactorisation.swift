@@ -21,25 +21,24 @@ public import Platform
 public import Synchronization
 
 /// The layout of x: the rows p_u of all users, the rows q_i of all items, K floats each, then all b_u, then all c_i.
-@_documentation(visibility: internal)
-public struct MatrixFactorisation: Sendable, Equatable {
-    public let users: Int
-    public let items: Int
+@usableFromInline package struct MatrixFactorisation: Sendable, Equatable {
+    @usableFromInline package let users: Int
+    @usableFromInline package let items: Int
     /// K, the number of factors: the rank of the product of the two matrices.
-    public let factors: Int
+    @usableFromInline package let factors: Int
     /// mu, the mean of the training ratings.
-    public let mean: Float
+    @usableFromInline package let mean: Float
     /// The standard deviation of the training ratings, from which the initial parameters and the step size are chosen.
-    public let deviation: Float
+    package let deviation: Float
     /// The strength of the L2 penalty, at least 0.
-    public private(set) var l2: Double
+    @usableFromInline package private(set) var l2: Double
     /// s, the size of the ratings relative to a scale of five stars. It is 1 in a saved model.
     package private(set) var scale: Float = 1
     /// sqrt(s), the unit of the biases in x.
     @usableFromInline package private(set) var biasUnit: Float = 1
 
     /// Throws if there are no factors, or too many for the model to fit into memory.
-    public init(
+    package init(
         users: Int, items: Int, factors: Int, mean: Float, deviation: Float = 1, l2: Double = 0
     ) throws(InputError) {
         let (count, overflow) = (users + items).multipliedReportingOverflow(
@@ -58,7 +57,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
     }
 
     /// Takes the numbers of users and items, the mean and the standard deviation from `ratings`.
-    public init(factors: Int, l2: Double = 0, fitting ratings: RatingsDataset) throws(InputError) {
+    package init(factors: Int, l2: Double = 0, fitting ratings: RatingsDataset) throws(InputError) {
         let mean = ratings.mean
         let rows = unsafe ratings.rows
         let squares = Blocks.sum(of: ratings.rowCount) { block in
@@ -91,17 +90,17 @@ public struct MatrixFactorisation: Sendable, Equatable {
         return converted
     }
 
-    public var parameterCount: Int { (users + items) * (factors + 1) }
+    package var parameterCount: Int { (users + items) * (factors + 1) }
 
     /// The index in x at which the factors of the items begin. The factors of the users begin at 0.
-    @inlinable public var itemFactors: Int { users &* factors }
+    @inlinable package var itemFactors: Int { users &* factors }
     /// Where the biases of users begin in x.
-    @inlinable public var userBiases: Int { (users &+ items) &* factors }
+    @inlinable package var userBiases: Int { (users &+ items) &* factors }
     /// Where the biases of items begin in x.
-    @inlinable public var itemBiases: Int { userBiases &+ users }
+    @inlinable package var itemBiases: Int { userBiases &+ users }
 
     /// Returns biases of 0 and random factors that are uniform in +-sqrt(`deviation` / (4 K)).
-    public func initialParameters(seed: UInt64) -> [Float] {
+    package func initialParameters(seed: UInt64) -> [Float] {
         let start = RandomStream(seed: seed, for: .modelStart)
         let limit = (deviation / (4 * Float(factors))).squareRoot()
         return unsafe Blocks.array(of: parameterCount, length: Blocks.usualLength / 4) { block, parameters in
@@ -112,17 +111,16 @@ public struct MatrixFactorisation: Sendable, Equatable {
 }
 
 /// One worker's view of the ratings and of the model, for predictions and gradients.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct RatingStep: @unchecked Sendable {
+@usableFromInline @frozen @unsafe package struct RatingStep: @unchecked Sendable {
     // Sendable: no thread writes to the ratings while a view exists, and all accesses to the model are relaxed atomics.
 
-    public let ratings: UnsafePointer<Rating>
-    public let model: ParameterPointer
+    @usableFromInline package let ratings: UnsafePointer<Rating>
+    @usableFromInline package let model: ParameterPointer
     @usableFromInline let shape: MatrixFactorisation
     @usableFromInline let l2: Float
 
     /// Makes a view that is valid while the ratings and the model exist.
-    @inlinable public init(_ shape: MatrixFactorisation, ratings: UnsafePointer<Rating>, model: ParameterPointer) {
+    @inlinable package init(_ shape: MatrixFactorisation, ratings: UnsafePointer<Rating>, model: ParameterPointer) {
         unsafe self.ratings = unsafe ratings
         unsafe self.model = unsafe model
         unsafe self.shape = shape
@@ -138,10 +136,10 @@ public struct MatrixFactorisation: Sendable, Equatable {
     }
 
     /// Returns the rating r_ui of a row.
-    @inlinable @inline(__always) public func target(_ row: Int) -> Float { unsafe ratings[row].value }
+    @inlinable @inline(__always) package func target(_ row: Int) -> Float { unsafe ratings[row].value }
 
     /// Returns the prediction y_ui for a row, whose user and item must be known.
-    @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
+    @inlinable @inline(__always) package func prediction(_ row: Int) -> Float {
         let rating = unsafe ratings[row]
         let product = unsafe factorProduct(userFactors(rating), itemFactors(rating), shape.factors)
         let b = unsafe model + (shape.userBiases &+ Int(rating.user))
@@ -151,7 +149,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
     }
 
     /// Adds share * gradient of one row, whose error is `derivative`, to `sums`, which has one number per parameter.
-    @inlinable public func accumulate<Sum: BinaryFloatingPoint>(
+    @inlinable package func accumulate<Sum: BinaryFloatingPoint>(
         _ row: Int, derivative: Float, share: Sum, into sums: UnsafeMutablePointer<Sum>
     ) {
         let rating = unsafe ratings[row]
@@ -177,7 +175,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
 
 extension MatrixFactorisation {
     /// Returns y_ui at x, without the terms that belong to an unknown user or item.
-    @inlinable public func prediction(user: UInt32, item: UInt32, at x: ParameterPointer) -> Float {
+    @inlinable package func prediction(user: UInt32, item: UInt32, at x: ParameterPointer) -> Float {
         let hasUser = user != Rating.unknown
         let hasItem = item != Rating.unknown
         var y = mean

@@ -10,7 +10,7 @@ public enum Activation: String, CaseIterable, Codable, Sendable {
 }
 
 /// The loss after the last layer, with its name on the command line.
-public enum OutputLoss: String, CaseIterable, Codable, Sendable {
+package enum OutputLoss: String, CaseIterable, Codable, Sendable {
     /// log(sum_k exp(z_k)) - z_label over K classes.
     case softmax
     /// The sum of (z_k - y_k)^2 / 2 over the outputs.
@@ -22,27 +22,27 @@ public enum OutputLoss: String, CaseIterable, Codable, Sendable {
 /// f(x) = (1/M) sum_m F(z(x; row m), label m) + (l2 / 2) norm(weights)^2, where z_0 = row and z_(k+1) = W_k
 /// a(z_k) + b_k. The activation a applies only to hidden layers, and biases are not penalised. The flat parameter
 /// vector has W_k (outputs x inputs, row-major) and b_k for each layer in order.
-public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
-    public let inputs: Int
+package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
+    package let inputs: Int
     /// The widths of the hidden layers, starting after the input.
-    public let hidden: [Int]
+    package let hidden: [Int]
     /// Number of classes, or of real outputs.
-    public let outputs: Int
-    public let activation: Activation
-    public let loss: OutputLoss
+    package let outputs: Int
+    package let activation: Activation
+    package let loss: OutputLoss
     /// The strength of the L2 penalty, at least 0.
-    public var l2: Double
-    public let parameterCount: Int
+    package var l2: Double
+    package let parameterCount: Int
 
     /// The upper limit for the width of a layer and for the rows of a block. The product of two such numbers cannot
     /// overflow.
     static let maximumExtent = Int(Int32.max)
 
-    public var predictionsPerRow: Int { outputs }
+    package var predictionsPerRow: Int { outputs }
 
     /// Throws if a width is below 1 or above 2^31 - 1, if a softmax has fewer than 2 classes, or if there are too many
     /// parameters to count.
-    public init(
+    package init(
         inputs: Int, hidden: [Int] = [], outputs: Int, activation: Activation = .relu, loss: OutputLoss, l2: Double = 0
     ) throws(InputError) {
         let widths = [inputs] + hidden + [outputs]
@@ -120,7 +120,7 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
     ///
     /// The limit is He's sqrt(6 / inputs) before a ReLU or GELU, and Glorot's sqrt(6 / (inputs + outputs)) before a
     /// tanh and in the last layer.
-    public func initialParameters(seed: UInt64) -> [Float] {
+    package func initialParameters(seed: UInt64) -> [Float] {
         var parameters = [Float](repeating: 0, count: parameterCount)
         guard !hidden.isEmpty else { return parameters }
         for (k, layer) in layers.enumerated() {
@@ -146,7 +146,7 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
             stream: RandomStream(seed: seed, for: .modelStart, rank: UInt32(truncatingIfNeeded: k)))
     }
 
-    public func check(_ rows: LabelledRows, name: String) throws(InputError) {
+    package func check(_ rows: LabelledRows, name: String) throws(InputError) {
         guard unsafe rows.width == inputs else {
             throw unsafe InputError(at: name, found: "\(rows.width) features", expected: "\(inputs), as the model has")
         }
@@ -172,7 +172,7 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         }
     }
 
-    public func penalty(at parameters: Span<Float>) -> Double {
+    package func penalty(at parameters: Span<Float>) -> Double {
         precondition(parameters.count == parameterCount, "\(parameters.count) parameters of \(parameterCount)")
         guard l2 > 0 else { return 0 }
         let sum = unsafe parameters.withUnsafeBufferPointer { x in
@@ -183,7 +183,7 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         return l2 / 2 * sum
     }
 
-    public func makeWorkspace(maximumRows: Int) throws(InputError) -> any DenseWorkspace {
+    package func makeWorkspace(maximumRows: Int) throws(InputError) -> any DenseWorkspace {
         try PerceptronWorkspace(self, maximumRows: maximumRows)
     }
 }

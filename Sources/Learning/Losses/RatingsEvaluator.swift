@@ -5,13 +5,12 @@ public import Platform
 /// Computes the loss, the root mean squared error, R2 and the full gradient of a matrix factorisation.
 ///
 /// As with `LinearEvaluator`, the same model gives the same bits with any number of workers.
-@_documentation(visibility: internal)
-public final class RatingsEvaluator {
+package final class RatingsEvaluator {
     /// The smallest number of ratings whose losses are summed together.
     private static let rowsPerSum = 1_024
 
-    public let data: RatingsDataset
-    public let shape: MatrixFactorisation
+    let data: RatingsDataset
+    let shape: MatrixFactorisation
     private let sums: PageBuffer<Sums>
     /// How often the penalty applies to each user and item; empty without a penalty.
     private let counts: (users: [Int], items: [Int])
@@ -23,7 +22,7 @@ public final class RatingsEvaluator {
         var squares = 0.0
     }
 
-    public init(data: RatingsDataset, shape: MatrixFactorisation) throws(InputError) {
+    package init(data: RatingsDataset, shape: MatrixFactorisation) throws(InputError) {
         self.data = data
         self.shape = shape
         sums = try PageBuffer(count: max(1, min(256, data.rowCount / Self.rowsPerSum)))
@@ -32,7 +31,7 @@ public final class RatingsEvaluator {
 
     /// Returns the metrics at `x` on all ratings or on a sample of them. Predictions omit the terms of unknown users
     /// and items.
-    public func evaluate(_ x: Span<Float>, team: WorkerTeam, onSample: Bool = false) -> Evaluation {
+    package func evaluate(_ x: Span<Float>, team: WorkerTeam, onSample: Bool = false) -> Evaluation {
         precondition(x.count == shape.parameterCount, "\(x.count) parameters for \(shape.parameterCount)")
         let parts = sums.count
         let all = (0..<parts).map { data.rowCount * $0 / parts..<data.rowCount * ($0 + 1) / parts }
@@ -77,7 +76,7 @@ public final class RatingsEvaluator {
 
     /// Writes the gradient of the objective, penalty included, to `gradient`, which must have one element per
     /// parameter.
-    public func gradient(of x: Span<Float>, into gradient: inout [Double]) {
+    package func gradient(of x: Span<Float>, into gradient: inout [Double]) {
         precondition(gradient.count == x.count, "\(gradient.count) coordinates for \(x.count)")
         let share = 1 / Double(max(1, data.rowCount))
         for j in gradient.indices { gradient[j] = 0 }
@@ -94,7 +93,7 @@ public final class RatingsEvaluator {
 
     /// Returns the penalty: the mean over the ratings of (l2 / 2) times the squared norm of the parameters that each
     /// rating uses.
-    public func penalty(_ x: Span<Float>) -> Double {
+    package func penalty(_ x: Span<Float>) -> Double {
         if shape.l2 == 0 { return 0 }
         func sum(_ counts: [Int], factors: Int, biases: Int) -> Double {
             Blocks.sum(of: counts.count, length: 1 << 12) { rows in

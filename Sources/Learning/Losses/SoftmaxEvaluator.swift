@@ -6,18 +6,17 @@ public import Platform
 ///
 /// All sums are in an order that depends only on the data, so the same parameters give the same bits with any number of
 /// workers.
-@_documentation(visibility: internal)
-public final class SoftmaxEvaluator {
-    public let data: SparseDataset
-    public let objective: SoftmaxObjective
+package final class SoftmaxEvaluator {
+    let data: SparseDataset
+    let objective: SoftmaxObjective
     /// The model's number of features. If a row has further features, they count as 0.
-    public let features: Int
+    let features: Int
     private let table: TableProducts
     /// The derivatives of each row's loss with respect to its scores, used by `gradient`.
     private var derivatives: PageBuffer<Float>
 
     /// Evaluates on rows whose labels are indices of classes.
-    public init(
+    package init(
         data: SparseDataset, objective: SoftmaxObjective, features: Int, team: WorkerTeam
     ) throws(InputError) {
         self.data = data
@@ -30,7 +29,7 @@ public final class SoftmaxEvaluator {
     }
 
     /// Returns mean loss and accuracy at `parameters`, on all rows or on a sample of them.
-    public func evaluate(_ parameters: Span<Float>, onSample: Bool = false) -> Evaluation {
+    func evaluate(_ parameters: Span<Float>, onSample: Bool = false) -> Evaluation {
         let ranges = table.blocks(onSample: onSample)
         let rows = unsafe data.rows
         let classes = objective.classes
@@ -55,7 +54,7 @@ public final class SoftmaxEvaluator {
     }
 
     /// Returns the K scores of each row, before the softmax. Labels are not read.
-    public func scores(_ parameters: Span<Float>) throws(InputError) -> [Float] {
+    package func scores(_ parameters: Span<Float>) throws(InputError) -> [Float] {
         let found = try PageBuffer<Float>(count: data.rowCount * objective.classes)
         unsafe fill(found.pointer, at: parameters) { _, _ in }
         return unsafe Blocks.copy(of: UnsafeBufferPointer(start: found.pointer, count: found.count))
@@ -74,13 +73,13 @@ public final class SoftmaxEvaluator {
 
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
-    public func layOutGradient() throws(InputError) {
+    package func layOutGradient() throws(InputError) {
         try derivatives.resize(to: data.rowCount * objective.classes)
     }
 
     /// Writes the gradient of the objective, penalty included, to `gradient`, which must have one element per
     /// parameter.
-    public func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
+    package func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         let classes = objective.classes
         try layOutGradient()
         let rows = unsafe data.rows

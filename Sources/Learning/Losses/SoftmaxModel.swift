@@ -8,15 +8,14 @@ internal import Platform
 /// The parameters are the K weights of the first feature, then those of the second, and so on, followed by the K
 /// elements of b if there is an intercept. With this layout, the step of a sparse row touches few cache lines. b is not
 /// penalised.
-@_documentation(visibility: internal)
-public struct SoftmaxObjective: Sendable, Codable, Equatable {
+package struct SoftmaxObjective: Sendable, Codable, Equatable {
     /// K, the number of classes; at least 2.
-    public let classes: Int
+    package let classes: Int
     /// The strength of the L2 penalty, at least 0.
-    public var l2: Double
-    public var intercept: Bool
+    package var l2: Double
+    package var intercept: Bool
 
-    public init(classes: Int, l2: Double = 0, intercept: Bool = true) {
+    package init(classes: Int, l2: Double = 0, intercept: Bool = true) {
         precondition(classes >= 2, "a softmax over \(classes) class")
         self.classes = classes
         self.l2 = l2
@@ -24,14 +23,14 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
     }
 
     /// Returns the length of the parameter vector for `features` features.
-    public func parameterCount(features: Int) -> Int { classes * (features + (intercept ? 1 : 0)) }
+    package func parameterCount(features: Int) -> Int { classes * (features + (intercept ? 1 : 0)) }
 
     /// Returns an upper bound on the smoothness constant L of the objective, from the mean squared norm of the rows,
     /// including the 1 for the intercept. The second derivative of log sum exp is at most 1/2.
-    public func curvature(meanRowNormSquared: Double) -> Double { 0.5 * meanRowNormSquared + l2 }
+    package func curvature(meanRowNormSquared: Double) -> Double { 0.5 * meanRowNormSquared + l2 }
 
     /// Returns the penalty, (l2 / 2) norm(W)^2.
-    public func penalty(at parameters: Span<Float>, features: Int) -> Double {
+    package func penalty(at parameters: Span<Float>, features: Int) -> Double {
         guard l2 > 0 else { return 0 }
         return unsafe parameters.withUnsafeBufferPointer {
             weights in
@@ -44,20 +43,19 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
 }
 
 /// Softmax regression on sparse rows, with the labels of its classes.
-@_documentation(visibility: internal)
-public struct SoftmaxModel: Sendable, Equatable {
+package struct SoftmaxModel: Sendable, Equatable {
     package var attachment = ModelAttachment()
     /// The labels in the data for the classes 0, 1, ….
-    public var labels: [Label]
-    public var features: Int
-    public var intercept: Bool
+    package var labels: [Label]
+    package var features: Int
+    package var intercept: Bool
     /// The parameter vector, in the layout of `SoftmaxObjective`.
-    public var parameters: [Float]
+    package var parameters: [Float]
     /// The loss of the K binary models if the model is one-versus-rest, as LIBLINEAR's usually are. It is nil if all
     /// classes were trained together. In both cases the class with the highest score is predicted.
-    public var oneVersusRest: LossKind?
+    package var oneVersusRest: LossKind?
 
-    public init(labels: [Label], features: Int, intercept: Bool, parameters: [Float]) {
+    package init(labels: [Label], features: Int, intercept: Bool, parameters: [Float]) {
         precondition(
             parameters.count == labels.count * (features + (intercept ? 1 : 0)),
             "\(parameters.count) parameters for \(labels.count) classes and \(features) features")
@@ -67,5 +65,5 @@ public struct SoftmaxModel: Sendable, Equatable {
         self.parameters = parameters
     }
 
-    public var objective: SoftmaxObjective { SoftmaxObjective(classes: labels.count, intercept: intercept) }
+    package var objective: SoftmaxObjective { SoftmaxObjective(classes: labels.count, intercept: intercept) }
 }

@@ -50,7 +50,6 @@ public struct AlgorithmFigure: Sendable {
 }
 
 /// A sentence whose numbers are formatted by the table that shows it: `"\(.count(rows)) rows in \(.seconds(time))"`.
-@_documentation(visibility: internal)
 public struct FigureText: Sendable, ExpressibleByStringInterpolation {
     public enum Part: Sendable {
         case text(String)
@@ -73,16 +72,15 @@ public struct FigureText: Sendable, ExpressibleByStringInterpolation {
         public mutating func appendInterpolation(_ part: Part) { parts.append(part) }
     }
 
-    public private(set) var parts: [Part]
+    package private(set) var parts: [Part]
 
     public init(stringLiteral text: String) { parts = [.text(text)] }
     public init(stringInterpolation: StringInterpolation) { parts = stringInterpolation.parts }
-    public static func += (text: inout FigureText, more: FigureText) { text.parts += more.parts }
+    package static func += (text: inout FigureText, more: FigureText) { text.parts += more.parts }
 }
 
 /// The values that an algorithm has added to one JSON object of a record. They are encoded next to the object's own
 /// keys.
-@_documentation(visibility: internal)
 public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public internal(set) var all: [AlgorithmFigure] = []
 
@@ -122,8 +120,7 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
 }
 
 /// A part of a record to which an algorithm can add its own named values.
-@_documentation(visibility: internal)
-public protocol RecordWithFigures: Codable {
+package protocol RecordWithFigures: Codable {
     var figures: AlgorithmFigures { get set }
 }
 

@@ -3,25 +3,24 @@ internal import Platform
 /// A histogram of one worker's sampled waits for a lock, with the staleness of the updates that waited.
 ///
 /// Bin k has the waits of 2^k to 2^(k + 1) clock ticks.
-@_documentation(visibility: internal)
-public struct LockWaits: Sendable {
+package struct LockWaits: Sendable {
     /// One update in this many is timed. The number is prime, so that the sample does not keep step with a regular
     /// pattern of the workers.
     ///
     /// Sampling more often costs throughput: before the processor reads the clock, it completes all pending
     /// instructions, and other workers wait for the lock meanwhile. Timing one update in 61 reduced the throughput by 1
     /// percent.
-    public static let period = 251
+    package static let period = 251
 
     private var counts = [UInt64](repeating: 0, count: 64)
     private var sums = [UInt64](repeating: 0, count: 64)
     /// Sums over the sampled updates. `missed` counts the updates of others during the wait.
     private var sampled = (count: 0.0, missed: 0.0, tau: 0.0, missedSquares: 0.0, products: 0.0, tauSquares: 0.0)
 
-    public init() {}
+    package init() {}
 
     /// Adds a wait of `ticks` by an update of staleness `tau`.
-    public mutating func record(ticks: UInt64, tau: UInt64) {
+    package mutating func record(ticks: UInt64, tau: UInt64) {
         let place = 63 - min(ticks, 1 << 62).leadingZeroBitCount
         counts[max(0, place)] += 1
         sums[max(0, place)] &+= tau
@@ -57,7 +56,7 @@ public struct LockWaits: Sendable {
     }
 
     /// The waits of all workers, the shortest first. Waits that are too short to measure count as 0 seconds.
-    public static func summary(of waits: [LockWaits]) -> [StalenessSummary.LockWait] {
+    package static func summary(of waits: [LockWaits]) -> [StalenessSummary.LockWait] {
         let tick = 1 / StampClock.best.ticksPerSecond
         return (0..<64).compactMap { place in
             let count = waits.reduce(0) { $0 + $1.counts[place] }

@@ -8,12 +8,12 @@ public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {
     /// other front ends.
     public let text: String
 
-    public init(_ text: String) {
+    package init(_ text: String) {
         self.text = text
         isWarning = false
     }
 
-    public init(warning text: String) {
+    package init(warning text: String) {
         self.text = text
         isWarning = true
     }

@@ -1,24 +1,23 @@
 /// The time windows in which workers measure their updates. All workers use the same windows.
 ///
 /// Each period has one window at a random time, in which workers record time stamps for their updates.
-@_documentation(visibility: internal)
-public struct ProbeWindows: Sendable, Equatable {
+package struct ProbeWindows: Sendable, Equatable {
     /// When the first period begins, which may be before the first update. All times are in clock ticks.
-    public let start: UInt64
-    public let period: UInt64
+    let start: UInt64
+    let period: UInt64
     /// The length of a window. It equals `period` if all updates are stamped.
-    public let length: UInt64
+    let length: UInt64
     /// A stamped update is evaluated only if its read starts within this range, in ticks after the window opened.
     ///
     /// Just after a window opens and just before it closes, some workers are not stamping. Their updates are then
     /// faster, which would distort the result.
-    public let counted: Range<UInt64>
+    let counted: Range<UInt64>
     /// The number of updates between two checks of the clock while the worker does not stamp.
-    public let updatesPerLook: Int
+    let updatesPerLook: Int
     /// The seed for the random times of the windows. If it is nil, a window opens at the start of each period.
     let seed: UInt64?
 
-    public init(
+    package init(
         start: UInt64, period: UInt64, length: UInt64, counted: Range<UInt64>? = nil, updatesPerLook: Int
     ) {
         self.init(
@@ -45,7 +44,7 @@ public struct ProbeWindows: Sendable, Equatable {
     /// - `segment`: the number of the stretch. It shifts the windows, so that they fall at different places in
     ///   different stretches. If stretches are short, most of them get no window.
     /// - `shortest`: the minimum length of a window, in ticks.
-    public init(every: Int, now: UInt64, updateTicks: Double, segment: Int, shortest: UInt64) {
+    package init(every: Int, now: UInt64, updateTicks: Double, segment: Int, shortest: UInt64) {
         func ticks(_ updates: Double) -> UInt64 {
             UInt64(min(max(1, updates * updateTicks), 1e15 / Double(every)))
         }

@@ -1,18 +1,17 @@
 /// An estimated number.
-@_documentation(visibility: internal)
 public struct EstimatedConstant: Codable, Sendable, Equatable {
     public var value: Double
     /// The standard error, if the value is a mean over random draws. If the value was computed from all rows, this is
     /// the largest error to expect.
     public var standardError: Double
 
-    public init(_ value: Double, standardError: Double) {
+    package init(_ value: Double, standardError: Double) {
         self.value = value
         self.standardError = standardError
     }
 
     /// The mean of independent values. The standard error of a single value is NaN.
-    public init(meanOf values: [Double]) {
+    package init(meanOf values: [Double]) {
         precondition(!values.isEmpty, "a mean of no values")
         let count = Double(values.count)
         let mean = Double.mean(of: values)
@@ -24,7 +23,6 @@ public struct EstimatedConstant: Codable, Sendable, Equatable {
 /// The constants that the book's theorems need, measured for a problem at some points.
 ///
 /// The theorems assume bounds for every x, so they use the largest measured value.
-@_documentation(visibility: internal)
 public struct ProblemConstants: Codable, Sendable, Equatable {
     /// The method by which the Lipschitz constant L was estimated.
     public enum LipschitzMethod: String, CaseIterable, Codable, Sendable {
@@ -49,7 +47,7 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
         public var spreadVariance: EstimatedConstant?
         public var codecs: [CodecErrors]
 
-        public init(
+        package init(
             name: String, lipschitz: EstimatedConstant, gradientNormSquared: Double, noiseVariance: EstimatedConstant,
             spreadVariance: EstimatedConstant?, codecs: [CodecErrors]
         ) {
@@ -73,7 +71,7 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
         /// after the error has settled, and is nil if it keeps growing.
         public var varianceWithFeedback: EstimatedConstant?
 
-        public init(
+        package init(
             codec: String, relativeError: EstimatedConstant, variance: EstimatedConstant,
             varianceWithFeedback: EstimatedConstant?
         ) {
@@ -95,7 +93,7 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
     /// The number of rows used for L and for the descent; nil for all.
     public var sampledRows: Int?
 
-    public init(
+    package init(
         places: [Place], gap: EstimatedConstant, lipschitzMethod: LipschitzMethod, workers: Int, batchSize: Int,
         sampledRows: Int?
     ) {
@@ -109,7 +107,6 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
 }
 
 /// The constants of the book's theorems. Each theorem uses the constants that occur in it, and ignores the others.
-@_documentation(visibility: internal)
 public struct TheoremConstants: Codable, Sendable, Equatable {
     /// L of Assumption 1, the Lipschitz constant of the gradient.
     public var lipschitz: Double
@@ -137,7 +134,7 @@ public struct TheoremConstants: Codable, Sendable, Equatable {
 extension Double {
     /// The mean of `values`, which must not be empty. If all values are equal, the mean is exactly that value, so that
     /// deviations from it are 0 and not rounding errors.
-    public static func mean(of values: [Double]) -> Double {
+    package static func mean(of values: [Double]) -> Double {
         let first = values[0].isFinite ? values[0] : 0
         return first + values.reduce(0) { $0 + ($1 - first) } / Double(values.count)
     }

@@ -3,7 +3,6 @@
 extension RunRecord {
     /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings,
     /// but the single worker counts with the speed that it has if it is no straggler.
-    @_documentation(visibility: internal)
     public struct SpeedUp: Codable, Sendable, Equatable {
         public var inUpdatesPerSecond: Double
         /// Nil if the speed of the single worker is unknown.

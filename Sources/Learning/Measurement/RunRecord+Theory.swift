@@ -16,7 +16,7 @@ extension RunRecord {
         /// The measurements from which `letters` were computed, with standard errors.
         public var constants: ProblemConstants
 
-        public init(
+        package init(
             theorem: String, iterations: Double, stepSize: Double, stepSizeAsPrinted: Double,
             letters: TheoremConstants, constants: ProblemConstants
         ) {

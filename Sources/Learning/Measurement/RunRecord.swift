@@ -35,7 +35,7 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     /// The size of the sample from which the metrics on the training rows were estimated; nil if all rows were used.
     public var sampledRows: Int?
 
-    public init(
+    package init(
         epoch: Double, updates: UInt64, seconds: Double, loss: Double, accuracy: Double?, auc: Double?, r2: Double?,
         trainLoss: Double?, objective: Double?, gradientNormSquared: Double?, consensusDistance: Double? = nil
     ) {
@@ -113,7 +113,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// The options on the command line, by name; flags have an empty value.
         public var options: [String: String]?
 
-        public init(
+        package init(
             algorithm: String, objective: String, l2: Double, intercept: Bool, workers: Int, placement: String,
             cpus: [Int?], order: String, batchSize: Int, stepSize: String, epochs: Int, seed: UInt64,
             targetLoss: Double?, maxSeconds: Double?, patience: Int?
@@ -166,7 +166,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// The column or array of the labels.
         public var label: String?
 
-        public init(
+        package init(
             inputs: Int, hidden: [Int], outputs: Int, activation: String?, loss: String, parameters: Int,
             standardise: String, label: String?
         ) {
@@ -238,7 +238,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var faults: Faults?
         public var figures = AlgorithmFigures()
 
-        public init(
+        package init(
             collective: String?, codec: String?, errorFeedback: Bool, momentum: Double, nesterov: Bool,
             weightDecay: Double, clipNorm: Double?, warmUpEpochs: Double, clock: String, latencySeconds: Double?,
             secondsPerMegabyte: Double?, ports: String?, straggler: String?, computeSeconds: Double?,
@@ -277,7 +277,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// varsigma^2 at the model that was kept.
         public var varsigmaSquaredAtKept: Double
 
-        public init(
+        package init(
             name: String, rows: [Int], varsigmaSquaredAtStart: Double, varsigmaSquaredAtKept: Double
         ) {
             self.name = name
@@ -303,7 +303,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var effect: String
         public var figures = AlgorithmFigures()
 
-        public init(
+        package init(
             name: String, messages: Int, lost: Int, missing: Int, stoppedSteps: UInt64, effect: String
         ) {
             self.name = name
@@ -327,7 +327,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var standardDeviation: Double
 
         /// `losses` must not be empty.
-        public init(_ losses: [Double]) {
+        package init(_ losses: [Double]) {
             workers = losses.count
             let mean = Double.mean(of: losses)
             self.mean = mean
@@ -426,7 +426,6 @@ public struct RunRecord: RecordWithFigures, Sendable {
 
     /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one
     /// worker.
-    @_documentation(visibility: internal)
     public var speedUpOverFastest: SpeedUp?
     /// The storage of `repeats`, named after its key.
     var pairs: [Repeat] = []
@@ -464,7 +463,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         }
     }
 
-    public init(
+    package init(
         settings: Settings, train: Data, test: Data?, variesBy: Variation?, status: RunStatus, points: [TrainingPoint],
         keptPoint: Int, updates: UInt64, samples: UInt64, seconds: Double, orderSeconds: Double,
         staleness: StalenessSummary, exchange: Exchange? = nil

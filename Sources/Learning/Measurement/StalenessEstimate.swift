@@ -10,8 +10,7 @@
 /// - Interruption comes from absences, in which the operating system has paused a worker. Take the absences between a
 ///   read and a write, count the updates that others make in them, and divide by the number of updates. An absence at
 ///   an unknown place in the loop counts with weight f.
-@_documentation(visibility: internal)
-public struct StalenessEstimate: Sendable {
+package struct StalenessEstimate: Sendable {
     /// The share of absences that are assigned to the wrong side of the write. A worker reads its `InterruptionMark`
     /// some nanoseconds before it writes, and misses an absence between the two. With all updates stamped, this
     /// happened in 9 of 742 absences.
@@ -25,11 +24,11 @@ public struct StalenessEstimate: Sendable {
     private var timeShare = RatioEstimate()
     private var updateShare = RatioEstimate()
 
-    public init() {}
+    package init() {}
 
     /// Adds the windows of the latest stretch of training. The workers' values for one window are correlated, so they
     /// are summed into one sample.
-    public mutating func add(windowsOf results: [UpdateMerge.Result]) {
+    package mutating func add(windowsOf results: [UpdateMerge.Result]) {
         var windows: [UInt64: WindowSums] = [:]
         for window in results.flatMap(\.windows) { windows[window.index, default: .init(window.index)].add(window) }
         for window in windows.values.sorted(by: { $0.index < $1.index }) {
@@ -40,7 +39,7 @@ public struct StalenessEstimate: Sendable {
 
     /// Estimates the matrix of who delayed whom. Row i, column j counts the updates by rank j between the reads and the
     /// writes of worker i. Nil if no updates were stamped in any window.
-    public func delayedBy(_ results: [UpdateMerge.Result]) -> [[UInt64]]? {
+    package func delayedBy(_ results: [UpdateMerge.Result]) -> [[UInt64]]? {
         guard let f = timeShare.value else { return nil }
         let fe = updateShare.value ?? f
         return results.map { result in
@@ -58,7 +57,7 @@ public struct StalenessEstimate: Sendable {
     /// - Parameters:
     ///   - results: what each worker recorded.
     ///   - logPeriod: ticks between two entries of a log.
-    public func parts(_ results: [UpdateMerge.Result], logPeriod: UInt64) -> StalenessParts? {
+    package func parts(_ results: [UpdateMerge.Result], logPeriod: UInt64) -> StalenessParts? {
         let logs = results.map(\.logged)
         let updates = Double(logs.reduce(0) { $0 + $1.updates })
         guard let f = timeShare.value, updates > 0 else { return nil }
@@ -100,7 +99,7 @@ public struct StalenessEstimate: Sendable {
 
     /// Estimates the distribution of staleness over all updates of one worker. The worker's log gives the staleness of
     /// its interrupted updates. All other updates are assumed to have the same distribution as `stamped`.
-    public func distribution(_ stamped: StalenessRecorder, _ result: UpdateMerge.Result) -> StalenessRecorder {
+    func distribution(_ stamped: StalenessRecorder, _ result: UpdateMerge.Result) -> StalenessRecorder {
         let all = StalenessRecorder()
         let logged = result.logged
         all.merge(logged.stalenessInUpdate)
@@ -115,7 +114,7 @@ public struct StalenessEstimate: Sendable {
 extension StalenessSummary {
     /// Estimates the staleness of all updates of a run from `estimate` and the workers' `results`. `stamped` and
     /// `readSpans` only hold the stamped updates.
-    public init(
+    package init(
         every: Int, _ estimate: StalenessEstimate, _ results: [UpdateMerge.Result], stamped: [StalenessRecorder],
         readSpans: [StalenessRecorder], logPeriod: UInt64
     ) {

@@ -8,8 +8,7 @@ internal import Platform
 ///
 /// `asgd` records every update, so `record` must be fast: for a value below 2,048 it is one addition, in memory that
 /// only this recorder uses. All other figures are computed on request.
-@_documentation(visibility: internal)
-@safe public final class StalenessRecorder: @unchecked Sendable {
+@usableFromInline @safe package final class StalenessRecorder: @unchecked Sendable {
     // Sendable: one worker writes during a run, and the coordinator reads between runs. Starting and ending the team of
     // threads separates these accesses.
 
@@ -32,9 +31,9 @@ internal import Platform
     }
 
     /// The memory that a recorder takes, in bytes, without `large`.
-    public static let memoryBytes = 8 * Int(exactValues)
+    package static let memoryBytes = 8 * Int(exactValues)
 
-    public init() {
+    package init() {
         let count = Int(Self.exactValues)
         unsafe cells = UnsafeMutableRawPointer.allocate(byteCount: 8 * count, alignment: 128)
             .bindMemory(to: UInt64.self, capacity: count)
@@ -43,7 +42,7 @@ internal import Platform
     }
 
     /// The contents of several recorders together.
-    public convenience init(all recorders: [StalenessRecorder]) {
+    package convenience init(all recorders: [StalenessRecorder]) {
         self.init()
         for recorder in recorders { merge(recorder) }
     }
@@ -54,7 +53,7 @@ internal import Platform
     }
 
     /// The number of recorded updates, and the sum of their staleness.
-    public var total: (count: UInt64, sum: UInt64) {
+    package var total: (count: UInt64, sum: UInt64) {
         var count = large.values.reduce(0, &+)
         var sum = largeSum
         for tau in 0..<Int(Self.exactValues) {
@@ -66,28 +65,28 @@ internal import Platform
     }
 
     /// The number of recorded updates.
-    public var count: UInt64 { total.count }
+    package var count: UInt64 { total.count }
     /// The sum of their staleness.
-    public var sum: UInt64 { total.sum }
+    package var sum: UInt64 { total.sum }
     /// The largest recorded staleness; 0 if there is none.
-    public var maximum: UInt64 {
+    package var maximum: UInt64 {
         if largest > 0 { return largest }
         return (0..<Self.exactValues).last { unsafe cells[Int($0)] > 0 } ?? 0
     }
 
     /// The number of updates with staleness `tau`, which must be below 2,048.
-    public func count(of tau: UInt64) -> UInt64 {
+    package func count(of tau: UInt64) -> UInt64 {
         precondition(tau < Self.exactValues, "staleness \(tau)")
         return unsafe cells[Int(tau)]
     }
 
     /// Records `times` updates with staleness `tau`.
-    @inlinable public func record(_ tau: UInt64, count times: UInt64 = 1) {
+    @inlinable package func record(_ tau: UInt64, count times: UInt64 = 1) {
         if tau < Self.exactValues { unsafe cells[Int(tau)] &+= times } else { recordLarge(tau, times) }
     }
 
     /// Removes `times` updates with staleness 0.
-    public func forget(_ times: UInt64) {
+    package func forget(_ times: UInt64) {
         precondition(times <= count(of: 0), "\(times) of \(count(of: 0)) updates")
         unsafe cells[0] -= times
     }
@@ -109,7 +108,7 @@ internal import Platform
     }
 
     /// Adds the contents of another recorder.
-    public func merge(_ other: StalenessRecorder) {
+    package func merge(_ other: StalenessRecorder) {
         for tau in 0..<Int(Self.exactValues) { unsafe cells[tau] &+= other.cells[tau] }
         large.merge(other.large) { $0 &+ $1 }
         largeSum &+= other.largeSum
@@ -117,7 +116,7 @@ internal import Platform
     }
 
     /// Adds `count` updates that follow the distribution in `other`. Does nothing if `other` is empty.
-    public func merge(_ other: StalenessRecorder, as count: UInt64) {
+    func merge(_ other: StalenessRecorder, as count: UInt64) {
         let share = Double(count) / Double(max(1, other.count))
         // Rounding cumulative counts makes the added updates sum up to `count`.
         var seen = UInt64(0)

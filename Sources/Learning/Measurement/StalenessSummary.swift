@@ -43,7 +43,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         /// ones to 0.1 percent.
         public var histogram: [[UInt64]] = []
 
-        public init(_ recorder: StalenessRecorder, rank: Int? = nil) {
+        package init(_ recorder: StalenessRecorder, rank: Int? = nil) {
             self.rank = rank
             guard recorder.count > 0 else { return }
             count = recorder.count
@@ -99,7 +99,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         /// The mean staleness of these updates; nil if none was recorded.
         public var mean: Double?
 
-        public init(updates: UInt64, count: UInt64, mean: Double?) {
+        package init(updates: UInt64, count: UInt64, mean: Double?) {
             self.updates = updates
             self.count = count
             self.mean = mean
@@ -114,7 +114,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         public var count: UInt64
         public var meanStaleness: Double
 
-        public init(atLeastSeconds: Double, count: UInt64, meanStaleness: Double) {
+        package init(atLeastSeconds: Double, count: UInt64, meanStaleness: Double) {
             self.atLeastSeconds = atLeastSeconds
             self.count = count
             self.meanStaleness = meanStaleness
@@ -131,7 +131,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         public var mean: Double
         public var max: UInt64
 
-        public init(worker: Int, neighbour: Int, count: UInt64, mean: Double, max: UInt64) {
+        package init(worker: Int, neighbour: Int, count: UInt64, mean: Double, max: UInt64) {
             self.worker = worker
             self.neighbour = neighbour
             self.count = count
@@ -162,7 +162,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var parts: StalenessParts?
     /// For a run whose updates were all stamped: what the `sampled` method would have reported. It is only computed on
     /// request, and not stored in records.
-    @_spi(Bench) public var estimatedParts: StalenessParts?
+    package var estimatedParts: StalenessParts?
     public var perWorker: [Distribution]
     /// The number that another program's log gives each of `perWorker`; nil if these are 0, 1, 2 and so on.
     package var workerIDs: [Int]?
@@ -220,7 +220,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// The share of throughput that recording staleness costs.
     public var measurementCost: MeasurementCost?
 
-    public init(method: Method, every: Int, recorders: [StalenessRecorder], readSpans: [StalenessRecorder] = []) {
+    package init(method: Method, every: Int, recorders: [StalenessRecorder], readSpans: [StalenessRecorder] = []) {
         self.init(.staleness, method: method, every: every, recorders: recorders, readSpans: readSpans)
         fitLaw()
     }
@@ -337,24 +337,23 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
 
 /// The cost of recording staleness, measured in pairs of passes with and without it. The order within a pair
 /// alternates.
-@_documentation(visibility: internal)
 public struct MeasurementCost: Codable, Sendable, Equatable {
     /// 1 - (updates per second with recording) / (updates per second without), the median over the pairs. The machine's
     /// speed drifts, but is about the same for both passes of a pair. Noise can make the share negative.
-    public var shareOfThroughput: Double
+    package var shareOfThroughput: Double
     /// The quartiles of this share over the pairs, which show how much noise there is.
-    public var lowerQuartile: Double
-    public var upperQuartile: Double
-    public var pairs: Int
+    package var lowerQuartile: Double
+    package var upperQuartile: Double
+    package var pairs: Int
 
     /// The approximate standard error of the median, estimated from the quartiles under a normal distribution.
-    public var standardError: Double { 0.93 * (upperQuartile - lowerQuartile) / Double(pairs).squareRoot() }
+    package var standardError: Double { 0.93 * (upperQuartile - lowerQuartile) / Double(pairs).squareRoot() }
     /// Whether the measurement is precise enough to report: two standard errors are at most 2 percent of the
     /// throughput.
-    public var isTelling: Bool { standardError <= 0.01 }
+    package var isTelling: Bool { standardError <= 0.01 }
 
     /// Takes the seconds of both passes of each pair. There must be at least one pair.
-    public init(secondsWith: [Double], secondsWithout: [Double]) {
+    package init(secondsWith: [Double], secondsWithout: [Double]) {
         precondition(!secondsWith.isEmpty && secondsWith.count == secondsWithout.count, "passes must come in pairs")
         let sorted = zip(secondsWith, secondsWithout).map { 1 - $1 / $0 }.sorted()
         shareOfThroughput = sorted.median!
@@ -365,7 +364,6 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
 }
 
 /// The mean staleness in updates, by cause. The parts add up to the total.
-@_documentation(visibility: internal)
 public struct StalenessParts: Codable, Sendable, Equatable {
     /// A mean over all updates of the run.
     public struct Mean: Codable, Sendable, Equatable {
@@ -374,7 +372,7 @@ public struct StalenessParts: Codable, Sendable, Equatable {
         /// how much runs differ from each other.
         public var standardErrorUpdates: Double
 
-        public init(_ mean: Double, standardError: Double) {
+        package init(_ mean: Double, standardError: Double) {
             meanUpdates = mean
             standardErrorUpdates = standardError
         }
@@ -389,7 +387,7 @@ public struct StalenessParts: Codable, Sendable, Equatable {
     /// The number of updates that were interrupted.
     public var interruptedUpdates: UInt64
 
-    public init(concurrency: Mean, interruption: Mean, total: Mean, interruptedUpdates: UInt64) {
+    init(concurrency: Mean, interruption: Mean, total: Mean, interruptedUpdates: UInt64) {
         self.concurrency = concurrency
         self.interruption = interruption
         self.total = total
@@ -401,7 +399,7 @@ public struct StalenessParts: Codable, Sendable, Equatable {
     ///
     /// Concurrency is the mean staleness of the updates that were not interrupted. Interruption is the rest of the
     /// total mean. All standard errors are 0. Nil if `count` is 0.
-    public init?(count: UInt64, sum: UInt64, interrupted: (count: UInt64, sum: UInt64)) {
+    package init?(count: UInt64, sum: UInt64, interrupted: (count: UInt64, sum: UInt64)) {
         guard count > 0 else { return nil }
         let total = Double(sum) / Double(count)
         let others = count - interrupted.count
@@ -423,8 +421,7 @@ public struct StalenessParts: Codable, Sendable, Equatable {
 }
 
 /// The mean staleness of consecutive periods of a run. If there are more than 512, neighbouring periods are joined.
-@_documentation(visibility: internal)
-public struct StalenessOverTime: Sendable {
+package struct StalenessOverTime: Sendable {
     private static let most = 512
     private var seen: (count: UInt64, sum: UInt64) = (0, 0)
     private var periods: [(updates: UInt64, count: UInt64, sum: UInt64)] = []
@@ -433,10 +430,10 @@ public struct StalenessOverTime: Sendable {
     private var length = 1
     private var filled = 0
 
-    public init() {}
+    package init() {}
 
     /// Ends a stretch. The run has made `updates` updates so far, and `recorders` hold all staleness recorded so far.
-    public mutating func note(updates: UInt64, _ recorders: [StalenessRecorder]) {
+    package mutating func note(updates: UInt64, _ recorders: [StalenessRecorder]) {
         var count = UInt64(0)
         var sum = UInt64(0)
         for total in recorders.map(\.total) {
@@ -448,7 +445,7 @@ public struct StalenessOverTime: Sendable {
 
     /// Ends a stretch. The run has made `updates` updates so far. The staleness of `count` of them is known, and adds
     /// up to `sum`. If `sum` is an estimate, it may be slightly less than in the last call.
-    public mutating func note(updates: UInt64, count: UInt64, sum: UInt64) {
+    package mutating func note(updates: UInt64, count: UInt64, sum: UInt64) {
         let sum = max(sum, seen.sum)
         let part = (updates: updates, count: count &- seen.count, sum: sum &- seen.sum)
         seen = (count, sum)
@@ -471,7 +468,7 @@ public struct StalenessOverTime: Sendable {
         filled = 1
     }
 
-    public var summary: [StalenessSummary.Period] {
+    package var summary: [StalenessSummary.Period] {
         periods.map {
             StalenessSummary.Period(
                 updates: $0.updates, count: $0.count, mean: $0.count > 0 ? Double($0.sum) / Double($0.count) : nil)

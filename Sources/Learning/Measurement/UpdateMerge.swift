@@ -3,24 +3,23 @@
 /// The staleness tau = t - D(t) of an update is the number of updates that other workers applied between the start of
 /// its read and the start of its write. Its overlap also counts the writes of others that were under way then. The logs
 /// are merged after each stretch of training, while the workers pause.
-@_documentation(visibility: internal)
-public struct UpdateMerge {
+package struct UpdateMerge {
     /// The results of all stretches so far.
-    public struct Result: Sendable {
+    package struct Result: Sendable {
         /// Updates by each rank between the reads and the writes of this worker's stamped updates.
-        public var delayedBy: [UInt64]
+        package var delayedBy: [UInt64]
         /// Sums over the stamped updates. `inFlightTicks` counts from the start of a read to the start of the write,
         /// and `updateTicks` counts whole updates.
-        public var inFlightTicks = 0.0
-        public var updateTicks = 0.0
+        package var inFlightTicks = 0.0
+        package var updateTicks = 0.0
         /// `workTicks` is the time that this worker spent training. `togetherTicks` is the part in which another worker
         /// trained, too, averaged over the other workers.
-        public var workTicks = 0.0
-        public var togetherTicks = 0.0
+        package var workTicks = 0.0
+        package var togetherTicks = 0.0
         /// What the log says about all updates, stamped or not.
         package var logged: LoggedDelays
         /// The number of stamped updates that were interrupted, and the sum of their staleness.
-        public internal(set) var interrupted: (count: UInt64, sum: UInt64) = (0, 0)
+        package internal(set) var interrupted: (count: UInt64, sum: UInt64) = (0, 0)
         /// The usual ticks between the start of a read and the start of the write.
         fileprivate var usualInFlight = RunningMedian()
         /// The overlap of each stamped update.
@@ -33,7 +32,7 @@ public struct UpdateMerge {
         /// The windows of the last stretch, in order.
         package var windows: [WindowSums] = []
 
-        public init(workers: Int) {
+        package init(workers: Int) {
             delayedBy = Array(repeating: 0, count: workers)
             logged = LoggedDelays(workers: workers)
             successive = SuccessiveDelays(workers: workers)
@@ -44,7 +43,7 @@ public struct UpdateMerge {
     }
 
     /// Reads the logs of all workers, and adds the results for `rank` to its recorders and to `result`.
-    public static func merge(
+    package static func merge(
         rank: Int, of probes: [UpdateProbe], staleness: StalenessRecorder, readSpan: StalenessRecorder,
         into result: inout Result
     ) {

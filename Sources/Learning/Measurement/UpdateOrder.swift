@@ -1,11 +1,10 @@
 /// Reconstructs the order of the updates to one window (a server's part of the model) from the workers' traces. It
 /// finds which worker made each update, whose updates delayed that update, and how many gradients were in flight.
-@_documentation(visibility: internal)
-public final class UpdateOrder {
+package final class UpdateOrder {
     /// The most memory for all traces of a run, in bytes.
-    public static let mostBytes = 64 << 20
+    package static let mostBytes = 64 << 20
     /// The largest number of workers for which the matrix `delayedBy` is computed. A larger matrix would be unreadable.
-    public static let mostWorkers = 256
+    package static let mostWorkers = 256
     /// The maximum number of additions to the matrix in one segment, which take a few tenths of a second. Once the
     /// limit is reached, further updates are left out of the matrix.
     private static let mostAdditions = 1 << 28
@@ -30,9 +29,9 @@ public final class UpdateOrder {
     private var single: UInt64 = 0
     private var most = 0
     /// The number of updates whose delays are in the matrix.
-    public var covered: UInt64 { single + steady.covered }
+    package var covered: UInt64 { single + steady.covered }
     /// The largest number of gradients in flight when a covered update was applied, including its own.
-    public var mostUnderWay: Int { max(most, steady.mostUnderWay) }
+    package var mostUnderWay: Int { max(most, steady.mostUnderWay) }
 
     /// The version of the first elements of `writers` and `steps`.
     private var first: UInt64 = 0
@@ -44,7 +43,7 @@ public final class UpdateOrder {
     private var summed = (count: 0, value: 0)
 
     /// `workers` must be at most `mostWorkers`.
-    public init(workers: Int) {
+    package init(workers: Int) {
         precondition(workers <= Self.mostWorkers, "\(workers) workers")
         self.workers = workers
         delays = Array(repeating: 0, count: workers * workers)
@@ -52,7 +51,7 @@ public final class UpdateOrder {
     }
 
     /// Row i, column j: updates by rank j between the reads and the updates of rank i.
-    public var delayedBy: [[UInt64]] {
+    package var delayedBy: [[UInt64]] {
         var delays = delays
         steady.add(to: &delays)
         return (0..<workers).map { Array(delays[$0 * workers..<($0 + 1) * workers]) }
@@ -60,7 +59,7 @@ public final class UpdateOrder {
 
     /// Adds one segment's traces, indexed by rank, and resets them for the next segment. `end` is the model's version
     /// at the boundary between the two segments.
-    public func merge(_ traces: [UpdateTrace], end: UInt64) {
+    package func merge(_ traces: [UpdateTrace], end: UInt64) {
         let start = traces.first?.start ?? 0
         var known = end
         for trace in traces where !trace.isComplete {

@@ -9,12 +9,11 @@ public import Platform
 ///
 /// The log has an entry at least every 100 microseconds, and before and after each absence. So ``UpdateMerge`` can
 /// count a worker's updates between any two moments.
-@_documentation(visibility: internal)
-@safe public final class UpdateProbe: @unchecked Sendable {
+@safe package final class UpdateProbe: @unchecked Sendable {
     // Sendable: the worker's thread writes during a stretch, and other threads read between stretches. Starting and
     // ending the team of threads separates these accesses.
 
-    public enum Mode: Sendable {
+    package enum Mode: Sendable {
         /// Outside the sampling windows: the worker only checks the clock from time to time.
         case away
         /// The worker records time stamps for every update.
@@ -22,42 +21,42 @@ public import Platform
     }
 
     /// The time limits of a probe, in ticks.
-    public struct Thresholds: Sendable, Equatable {
+    package struct Thresholds: Sendable, Equatable {
         /// If a check of the clock comes later than usual by more than this, the worker was paused. Values from 50 to
         /// 200 us give the same results. At 10 us, the delays caused by other workers' writes already look like
         /// absences.
-        public var absence: UInt64
+        var absence: UInt64
         /// The time after which the log gets another entry.
-        public var logPeriod: UInt64
+        package var logPeriod: UInt64
 
-        public init(absence: UInt64, logPeriod: UInt64) {
+        package init(absence: UInt64, logPeriod: UInt64) {
             self.absence = absence
             self.logPeriod = logPeriod
         }
 
         /// The default limits: 50 us to detect a pause, or more if updates are long, and 100 us between log entries.
         /// `updateTicks` is the usual duration of an update.
-        public init(ticksPerSecond: Double, updateTicks: Double) {
+        package init(ticksPerSecond: Double, updateTicks: Double) {
             self.init(
                 absence: UInt64(50e-6 * ticksPerSecond + min(8 * updateTicks, 1e15)),
                 logPeriod: UInt64(100e-6 * ticksPerSecond))
         }
 
         /// Detects no absences, and writes log entries only at the ends of windows.
-        public static let none = Thresholds(absence: .max / 2, logPeriod: .max)
+        package static let none = Thresholds(absence: .max / 2, logPeriod: .max)
     }
 
     /// The number of log entries that are reserved for moments between updates.
     static let reserve = 8
 
-    public let capacity: Int
+    let capacity: Int
     private let buffer: PageBuffer<UpdateStamps>
     private let stamps: UnsafeMutablePointer<UpdateStamps>
     /// The number of log entries.
-    public private(set) var count = 0
-    public private(set) var mode = Mode.away
+    package private(set) var count = 0
+    package private(set) var mode = Mode.away
     /// The number of updates between two checks of the clock, in the mode `away`.
-    public var updatesPerLook: Int { windows.updatesPerLook }
+    var updatesPerLook: Int { windows.updatesPerLook }
     private(set) var windows = ProbeWindows(start: 0, period: 1, length: 1, updatesPerLook: 1)
     private var modeEnd: UInt64 = 0
     private var counted: Range<UInt64> = 0..<0
@@ -80,7 +79,7 @@ public import Platform
 
     /// A log that also detects absences. `contextSwitches` counts the context switches of the worker's thread, and
     /// `sleeps` the voluntary ones. They are called after each absence.
-    public init(
+    package init(
         capacity: Int, thresholds: Thresholds,
         contextSwitches: @escaping @Sendable () -> UInt64 = threadContextSwitches,
         sleeps: @escaping @Sendable () -> UInt64 = { 0 }
@@ -112,7 +111,7 @@ public import Platform
 
     /// Begins a stretch at `now`, and clears the log. `completed` is the number of updates that the worker has made so
     /// far.
-    public func begin(_ windows: ProbeWindows, at now: UInt64, completed: UInt64) {
+    package func begin(_ windows: ProbeWindows, at now: UInt64, completed: UInt64) {
         usualCheckTicks.scale(by: Double(windows.updatesPerLook) / Double(updatesPerLook))
         self.windows = windows
         count = 0
@@ -124,13 +123,13 @@ public import Platform
     }
 
     /// The number of updates to make before the next call of `look`.
-    public func updatesUntilLook(completed: UInt64) -> Int { updatesPerLook - Int(completed &- lastCheck.completed) }
+    package func updatesUntilLook(completed: UInt64) -> Int { updatesPerLook - Int(completed &- lastCheck.completed) }
 
     /// Checks whether the worker was paused, and whether a window has opened or closed.
     ///
     /// `interrupted` says whether an `InterruptionMark` disappeared between the read and the write of an update since
     /// the last call. It is nil if the system has no such marks.
-    public func look(at now: UInt64, completed: UInt64, interrupted: Bool?) {
+    package func look(at now: UInt64, completed: UInt64, interrupted: Bool?) {
         if interrupted != false { wasInterrupted = interrupted }
         let updates = Int(completed &- lastCheck.completed)
         // The worker has run out of rows before the next clock check was due. Counting continues when it gets its next
@@ -153,27 +152,28 @@ public import Platform
     }
 
     /// The window that is open while `mode` is `stamping`.
-    public func window() -> StampingWindow {
+    package func window() -> StampingWindow {
         unsafe StampingWindow(
             stamps: stamps, limit: capacity - Self.reserve, end: modeEnd, counted: counted, count: count)
     }
 
     /// If a stamped update takes more ticks than this, the worker was paused. Then call
     /// `noteAbsence(in:until:completed:interrupted:)`.
-    public var absenceTicks: UInt64 { notesAbsences ? thresholds.absence : .max }
+    package var absenceTicks: UInt64 { notesAbsences ? thresholds.absence : .max }
 
     /// Whether absences in stamped updates are recorded. If all updates are stamped, their times already show the
     /// absences.
-    public var notesAbsences = true
+    package var notesAbsences = true
 
     /// Records that the worker was paused during the update that `window` stamped last, which ended at `now`.
     /// `interrupted` is as for `look`.
-    public func noteAbsence(in window: inout StampingWindow, until now: UInt64, completed: UInt64, interrupted: Bool?) {
+    package func noteAbsence(in window: inout StampingWindow, until now: UInt64, completed: UInt64, interrupted: Bool?)
+    {
         window.recordMoment(now, completed: completed, absence: absence(interrupted))
     }
 
     /// Ends a series of updates that were stamped in `window`, at `now`.
-    public func leave(_ window: StampingWindow, at now: UInt64, completed: UInt64) {
+    package func leave(_ window: StampingWindow, at now: UInt64, completed: UInt64) {
         count = window.count
         appendEntry(now, completed)
         lastCheck = (now, completed)
@@ -181,7 +181,7 @@ public import Platform
     }
 
     /// Ends the stretch.
-    public func finish(at now: UInt64, completed: UInt64) {
+    package func finish(at now: UInt64, completed: UInt64) {
         if count == capacity { count -= 1 }
         if completed > lastCheck.completed, isLate(now &- lastCheck.time, Int(completed &- lastCheck.completed)) {
             return noteAbsence(until: now, completed)
@@ -230,19 +230,18 @@ public import Platform
 }
 
 /// A log entry: the times of one update, or a moment between two updates.
-@_documentation(visibility: internal)
-@frozen public struct UpdateStamps: BitwiseCopyable, Sendable {
+@usableFromInline @frozen package struct UpdateStamps: BitwiseCopyable, Sendable {
     /// When the read of the update began, which is when the worker's previous update had been applied. For a moment
     /// between updates, the time of that moment.
-    public var begin: UInt64
+    @usableFromInline package var begin: UInt64
     /// When the read ended; 0 if the staleness of this update is not counted.
-    public var readEnd: UInt64
+    @usableFromInline package var readEnd: UInt64
     /// When the worker began to apply the update; 0 for a moment between updates.
-    public var write: UInt64
+    @usableFromInline package var write: UInt64
     /// The number of updates that this worker had applied at `begin`.
-    public var completed: UInt64
+    @usableFromInline package var completed: UInt64
 
-    @inlinable public init(begin: UInt64, readEnd: UInt64, write: UInt64, completed: UInt64) {
+    @inlinable package init(begin: UInt64, readEnd: UInt64, write: UInt64, completed: UInt64) {
         self.begin = begin
         self.readEnd = readEnd
         self.write = write
@@ -276,8 +275,7 @@ extension UpdateStamps {
 }
 
 /// The open stamping window, as a value for the worker's loop.
-@_documentation(visibility: internal)
-@safe @frozen public struct StampingWindow {
+@usableFromInline @safe @frozen package struct StampingWindow {
     @usableFromInline let stamps: UnsafeMutablePointer<UpdateStamps>
     @usableFromInline let limit: Int
     @usableFromInline let end: UInt64
@@ -287,10 +285,10 @@ extension UpdateStamps {
     @usableFromInline var count: Int
 
     /// Whether to stamp an update whose read begins at `begin`.
-    @inlinable public func isOpen(at begin: UInt64) -> Bool { begin < end && count < limit }
+    @inlinable package func isOpen(at begin: UInt64) -> Bool { begin < end && count < limit }
 
     /// Stores the times of an update.
-    @inlinable public mutating func record(begin: UInt64, readEnd: UInt64, write: UInt64, completed: UInt64) {
+    @inlinable package mutating func record(begin: UInt64, readEnd: UInt64, write: UInt64, completed: UInt64) {
         unsafe stamps[count] = UpdateStamps(
             begin: begin, readEnd: counted.contains(begin) ? readEnd : 0, write: write, completed: completed)
         count &+= 1

@@ -2,17 +2,16 @@ public import Platform
 
 /// Records the updates that one worker makes to one window of the model during a segment, with their staleness. Each
 /// update takes 8 bytes, in memory that no other worker touches.
-@_documentation(visibility: internal)
-@safe public final class UpdateTrace: @unchecked Sendable {
+@usableFromInline @safe package final class UpdateTrace: @unchecked Sendable {
     // Sendable: one worker writes while it runs, and the coordinator only reads and clears the trace while all workers
     // pause.
 
     /// One update.
-    public struct Entry: Sendable {
+    package struct Entry: Sendable {
         /// t, the number of earlier updates of the window, counted from the start of the segment.
-        public let t: UInt32
+        let t: UInt32
         /// The staleness tau = t - D(t).
-        public let tau: UInt32
+        let tau: UInt32
     }
 
     private let buffer: PageBuffer<UInt64>
@@ -22,7 +21,7 @@ public import Platform
     @usableFromInline let capacity: UInt64
 
     /// Room for `capacity` updates. Only used entries take memory.
-    public init(capacity: Int) throws(InputError) {
+    package init(capacity: Int) throws(InputError) {
         self.capacity = UInt64(capacity)
         // The entries are not added to the memory count here, because most of the capacity stays unused. The run counts
         // the memory of all its traces together.
@@ -31,16 +30,16 @@ public import Platform
     }
 
     /// The window's version at the start of the segment.
-    public private(set) var start: UInt64 = 0
+    package private(set) var start: UInt64 = 0
 
     /// The version that the worker read first. It is only set for a worker that reads again right after each of its
     /// updates. Nil for other workers, and before the first read.
     ///
     /// It must be set before the first update.
-    public var firstRead: UInt64?
+    package var firstRead: UInt64?
 
     /// Records update `t`. If the trace is full, it only counts the update. A tau above 2^32 - 1 is stored as 2^32 - 1.
-    @inlinable public func append(t: UInt64, tau: UInt64) {
+    @inlinable package func append(t: UInt64, tau: UInt64) {
         // If the count exceeds the capacity, updates are missing.
         let count = unsafe cells[0] &+ 1
         unsafe cells[0] = count
@@ -60,11 +59,11 @@ public import Platform
         unsafe cells[0] += words[0] - UInt64(words.count - 1)
     }
 
-    public var count: Int { unsafe Int(min(cells[0], capacity)) }
+    package var count: Int { unsafe Int(min(cells[0], capacity)) }
     /// Whether the trace has all updates of the segment.
-    public var isComplete: Bool { unsafe cells[0] <= capacity }
+    package var isComplete: Bool { unsafe cells[0] <= capacity }
 
-    public subscript(index: Int) -> Entry {
+    package subscript(index: Int) -> Entry {
         precondition(index >= 0 && index < count, "update \(index) of \(count)")
         let word = unsafe all.entries[index]
         return Entry(t: UInt32(all.place(of: word)), tau: UInt32(truncatingIfNeeded: word))
@@ -80,7 +79,7 @@ public import Platform
 
     /// Begins the next segment at version `start`, and removes the entries of earlier versions. Gradients that were
     /// already collected for the first update of the new segment remain.
-    public func begin(at start: UInt64) {
+    package func begin(at start: UInt64) {
         let first = count > 0 ? all.count(before: Int(start - self.start)) : 0
         let rest = count - first
         for index in 0..<rest { unsafe cells[1 + index] = cells[1 + first + index] }

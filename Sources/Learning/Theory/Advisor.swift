@@ -6,7 +6,7 @@ public import SwitchModel
 public import Training
 
 /// Compares all candidates (ways to train) on a network, to choose between relaxations as in section 6.5 of the book.
-public struct Advisor {
+package struct Advisor {
     private var advice: NetworkAdvice
     private var runs: TargetRuns?
     private let straggler: String?
@@ -19,7 +19,7 @@ public struct Advisor {
     /// - `advice`: predicts the cost of an iteration.
     /// - `runs`: trains on the data until a target loss. If nil, candidates are compared by their time per gradient.
     /// - `straggler`: which workers are slow, in the notation of `Straggler`; not a trace.
-    public init(_ advice: NetworkAdvice, runs: TargetRuns?, straggler: String? = nil, seed: UInt64) {
+    package init(_ advice: NetworkAdvice, runs: TargetRuns?, straggler: String? = nil, seed: UInt64) {
         self.advice = advice
         self.runs = runs
         self.straggler = straggler
@@ -27,37 +27,37 @@ public struct Advisor {
     }
 
     /// The results for one candidate.
-    public struct Row {
-        public let candidate: Candidate
-        public let price: IterationCost
+    package struct Row {
+        package let candidate: Candidate
+        package let price: IterationCost
         /// The seconds per gradient of the fastest synchronous candidate on the same network.
         package let exactSecondsPerGradient: Double
         /// Seconds to encode or decode a megabyte of floats, as included in `price`; nil without a codec.
-        public let codingSeconds: Double?
+        package let codingSeconds: Double?
         /// The coding time as measured on this machine, before rounding; nil if the caller supplied the time.
-        public let codingTime: CodingTime?
+        package let codingTime: CodingTime?
         /// The seconds per gradient if coding took only half of `codingTime`; nil if `codingTime` is nil. This shows
         /// how robust the advice is: a shared machine's speed can change that much within a minute.
         package let secondsWithFasterCoding: Double?
         /// The factor by which slow workers increase the time per gradient; nil if all workers are equally fast.
-        public let slowedBy: Double?
-        public let breakEven: NetworkAdvice.BreakEven?
+        package let slowedBy: Double?
+        package let breakEven: NetworkAdvice.BreakEven?
         /// The number of iterations until the target loss, from runs in which messages take no time; nil without data.
-        public let free: TargetRuns.Outcome?
+        package let free: TargetRuns.Outcome?
         /// The result of a run on the network; nil if there was none or if it did not reach the target loss.
-        public fileprivate(set) var measured: TargetRuns.Progress?
+        package fileprivate(set) var measured: TargetRuns.Progress?
 
         /// The predicted seconds until the target loss; nil if the runs with free messages (`free`) did not reach it.
-        public var predictedSeconds: Double? { free?.progress.map { candidate.charged($0.updates) * price.seconds } }
+        package var predictedSeconds: Double? { free?.progress.map { candidate.charged($0.updates) * price.seconds } }
     }
 
     /// The state of a running comparison, for the progress display.
-    public struct Progress: Sendable {
-        public let candidate: Candidate
+    package struct Progress: Sendable {
+        package let candidate: Candidate
         /// The fraction of all candidates and runs that is done.
-        public let fraction: Double
+        package let fraction: Double
         /// The current loss; NaN while no model is trained.
-        public let loss: Double
+        package let loss: Double
     }
 
     private func model(workers: Int) throws(InputError) -> Straggler {
@@ -132,7 +132,7 @@ public struct Advisor {
     /// number of candidates that are also trained on the network; those with the shortest predicted times are chosen.
     ///
     /// A candidate is abandoned when it is four times as slow as the fastest one. `progress` is called repeatedly.
-    public mutating func rows(
+    package mutating func rows(
         workers: Int, over cost: NetworkCost, running: Int, progress: (Progress) -> Void = { _ in }
     ) throws -> [Row] {
         let cost = cost.placingServers(after: workers)
@@ -269,7 +269,7 @@ public struct Advisor {
 
     /// The clock for training runs of a candidate on the network. Message times are scaled to a model with
     /// `advice.parameters` parameters, even if the model that is actually trained is smaller.
-    public mutating func clock(
+    package mutating func clock(
         for candidate: Candidate, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> ClockOptions {
         try clock(for: candidate, workers: 1, over: cost, straggler: straggler)
@@ -284,22 +284,22 @@ public struct Advisor {
     }
 
     /// The best candidate for one network and number of workers.
-    public struct Place {
-        public let workers: Int
-        public let network: NetworkCost
-        public let winner: Candidate
+    package struct Place {
+        package let workers: Int
+        package let network: NetworkCost
+        package let winner: Candidate
         /// The winner's seconds until the target loss; without data, its seconds per gradient. Infinite if no candidate
         /// reaches the target loss.
-        public let seconds: Double
+        package let seconds: Double
         /// Like `seconds`, for the fastest synchronous candidate.
-        public let exactSeconds: Double
+        package let exactSeconds: Double
         /// The best candidate that suits Adam; nil if the winner does.
         package let forAdam: Candidate?
     }
 
     /// Finds the best candidate for each number of workers on each network. The results are sorted by workers, then by
     /// network. `progress` is called repeatedly.
-    public mutating func sweep(
+    package mutating func sweep(
         workers counts: [Int], networks: [NetworkCost], progress: (Progress) -> Void = { _ in }
     ) throws -> [Place] {
         var places: [Place] = []

@@ -5,8 +5,7 @@ public import SwitchModel
 public import Training
 
 /// The relaxations of synchronous SGD, from the mildest to the strongest.
-@_documentation(visibility: internal)
-public enum Relaxation: String, Sendable, CaseIterable, Codable {
+package enum Relaxation: String, Sendable, CaseIterable, Codable {
     /// No relaxation: each step uses the exact gradients of all workers.
     case none = "synchronous"
     /// Messages are compressed (chapter 3 of the book).
@@ -20,12 +19,11 @@ public enum Relaxation: String, Sendable, CaseIterable, Codable {
 }
 
 /// A way to train: an algorithm with its collective or codec.
-@_documentation(visibility: internal)
-public struct Candidate: Sendable, CustomStringConvertible {
-    public let relaxation: Relaxation
-    public let algorithm: Algorithm
-    public let collective: String?
-    public let codec: CodecConfiguration?
+package struct Candidate: Sendable, CustomStringConvertible {
+    package let relaxation: Relaxation
+    package let algorithm: Algorithm
+    package let collective: String?
+    package let codec: CodecConfiguration?
     /// The size of the smallest model for which this candidate is offered.
     private var leastParameters = 1
 
@@ -41,7 +39,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
     }
 
     /// All candidates for N `workers`, at least 2, the mildest relaxation first.
-    public static func all(workers: Int) throws(InputError) -> [Candidate] {
+    package static func all(workers: Int) throws(InputError) -> [Candidate] {
         var all = [
             try Candidate(.none, "gradient-aggregation", collective: "ring-allreduce"),
             try Candidate(.none, "gradient-aggregation", collective: "halving-doubling"),
@@ -68,7 +66,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
 
     /// All candidates for a network. If the network divides the workers into groups of equal size, the hierarchical
     /// AllReduce is included, ahead of the other collectives.
-    public static func all(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
+    package static func all(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         var all = try all(workers: workers)
         guard hasEqualGroups(cost, workers: workers) else { return all }
         for (index, other) in all.enumerated() where other.relaxation == .rareAverages {
@@ -202,15 +200,15 @@ public struct Candidate: Sendable, CustomStringConvertible {
     }
 
     /// The codec or the collective; empty if the candidate sets neither.
-    public var exchange: String { codec?.description ?? collective ?? "" }
+    package var exchange: String { codec?.description ?? collective ?? "" }
     /// The codec and the collective, as far as the candidate sets them.
     package var wholeExchange: String { [codec?.description, collective].compactMap(\.self).joined(separator: " on ") }
     /// Whether the messages depend on the model's layers, and so do not grow in proportion to its size.
     package var hasLayeredCodec: Bool { codec?.specimen is any LayeredCodec }
-    public var description: String { exchange.isEmpty ? "\(algorithm)" : "\(algorithm), \(exchange)" }
+    package var description: String { exchange.isEmpty ? "\(algorithm)" : "\(algorithm), \(exchange)" }
 
     /// The options for `relaxed train`.
-    public var arguments: String {
+    package var arguments: String {
         "\(Setting.algorithm) \(algorithm)" + (collective.map { " \(Setting.collective) \($0)" } ?? "")
             + (codec.map { " \(Setting.codec) \($0)" } ?? "")
     }
@@ -222,7 +220,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
     func stepShare(workers: Int) -> Double { algorithm.facts.evaluates == .window ? 1 / Double(workers) : 1 }
 
     /// The options that control the messages between workers.
-    public var exchangeOptions: ExchangeOptions {
+    package var exchangeOptions: ExchangeOptions {
         var options = ExchangeOptions()
         options.collective = collective
         options.codec = codec

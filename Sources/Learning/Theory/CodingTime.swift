@@ -7,11 +7,10 @@ internal import Measurement
 package import Platform
 
 /// The measured speed of a codec on this machine, with its standard error.
-@_documentation(visibility: internal)
-public struct CodingTime: Sendable, Equatable {
+package struct CodingTime: Sendable, Equatable {
     /// The mean of the seconds to encode and to decode a megabyte of floats (10^6 bytes, 4 per float).
-    public let secondsPerMegabyte: Double
-    public let standardError: Double
+    package let secondsPerMegabyte: Double
+    package let standardError: Double
 }
 
 extension CodecConfiguration {

@@ -4,18 +4,17 @@ internal import Training
 
 /// The loss along the negative gradient from the starting point x_1, and the parabola that bounds this loss from above
 /// (Figure 1.1 of the book).
-@_documentation(visibility: internal)
-public struct DescentProfile: Sendable {
+package struct DescentProfile: Sendable {
     /// The Lipschitz constant L of the gradient: the larger of the values measured before and after a descent.
-    public let lipschitz: Double
+    package let lipschitz: Double
     /// The squared norm of the gradient at the starting point, norm(f'(x_1))^2.
-    public let gradientNormSquared: Double
+    let gradientNormSquared: Double
     /// The loss f(x_1 - gamma f'(x_1)) for step sizes gamma from 0 to 2.5 / L. The range extends past 2 / L, where the
     /// upper bound rises above the initial loss.
-    public let losses: [(stepSize: Double, loss: Double)]
+    package let losses: [(stepSize: Double, loss: Double)]
 
     /// Takes one pass over the rows for each of 26 step sizes. Throws if the gradient or L is 0.
-    public init(_ survey: ProblemSurvey) throws(InputError) {
+    package init(_ survey: ProblemSurvey) throws(InputError) {
         let lipschitz = try survey.constants().places.map(\.lipschitz.value).max() ?? 0
         let gradient = try survey.fullGradient(at: survey.start)
         self.lipschitz = lipschitz
@@ -35,10 +34,10 @@ public struct DescentProfile: Sendable {
 
     /// The tangent of the loss at the starting point: f(x_1) - gamma norm(f'(x_1))^2. The loss falls no faster in any
     /// other direction.
-    public func tangent(at stepSize: Double) -> Double { losses[0].loss - stepSize * gradientNormSquared }
+    package func tangent(at stepSize: Double) -> Double { losses[0].loss - stepSize * gradientNormSquared }
 
     /// The upper bound on the loss: the tangent plus (L / 2) gamma^2 norm(f'(x_1))^2. It is smallest at gamma = 1 / L.
-    public func bound(at stepSize: Double) -> Double {
+    package func bound(at stepSize: Double) -> Double {
         tangent(at: stepSize) + lipschitz / 2 * stepSize * stepSize * gradientNormSquared
     }
 }

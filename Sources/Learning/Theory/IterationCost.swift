@@ -19,26 +19,25 @@ public import Training
 /// cost.seconds                 // from one iteration to the next
 /// cost.secondsPerGradient      // for comparing algorithms: seconds per minibatch gradient that the model uses
 /// ```
-@_documentation(visibility: internal)
-public struct IterationCost: Sendable, Encodable, Equatable {
+package struct IterationCost: Sendable, Encodable, Equatable {
     /// Seconds from one iteration to the next in a long run.
-    public let seconds: Double
+    package let seconds: Double
     /// Bytes that all ranks together send per iteration.
-    public let bytes: Double
+    package let bytes: Double
     /// The number of minibatch gradients that the model uses per iteration.
-    public let gradients: Int
+    package let gradients: Int
     /// The staleness of asynchronous workers, tau = t - D(t): the number of updates between reading the model and
     /// applying the gradient. It is set only if the algorithm is asynchronous and the cost comes from a run (see
     /// `measured`).
-    public private(set) var staleness: Staleness?
+    package private(set) var staleness: Staleness?
 
-    public struct Staleness: Sendable, Encodable, Equatable {
-        public let mean: Double
-        public let largest: Int
+    package struct Staleness: Sendable, Encodable, Equatable {
+        package let mean: Double
+        package let largest: Int
     }
 
     /// `seconds` divided by `gradients`.
-    public var secondsPerGradient: Double { seconds / Double(gradients) }
+    package var secondsPerGradient: Double { seconds / Double(gradients) }
 
     /// The cost of an iteration of `algorithm` with N `workers` and a model of `parameters` floats.
     ///
@@ -48,7 +47,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     ///
     /// Throws if `clock` is not a modelled clock with a computation time. Also throws if the algorithm does not support
     /// the clock, a setting, the codec or N.
-    public init(
+    package init(
         of algorithm: Algorithm, parameters: Int, workers: Int, clock: ClockOptions,
         exchange: ExchangeOptions = ExchangeOptions()
     ) throws(InputError) {
@@ -118,7 +117,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     }
 
     /// The largest factor by which `measured` multiplies the transfer time of a byte, to make up for the smaller model.
-    public static func largestScale(parameters: Int) -> Double {
+    package static func largestScale(parameters: Int) -> Double {
         Double(parameters) / Double(fewestFloats(for: parameters))
     }
 
@@ -143,7 +142,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     ///
     /// The measurement excludes the start of the run, when all workers start at once, and the end, when the final model
     /// goes to all workers.
-    public static func measured(
+    package static func measured(
         of algorithm: Algorithm, parameters: Int, workers: Int, clock: ClockOptions,
         exchange: ExchangeOptions = ExchangeOptions()
     ) throws(InputError) -> IterationCost {
@@ -199,23 +198,22 @@ public struct IterationCost: Sendable, Encodable, Equatable {
 /// The problem f(x) = 0 with d parameters and any number of rows.
 ///
 /// It replaces a real problem if only the time of a run is of interest, not what it learns.
-@_documentation(visibility: internal)
-public struct ModelSize: MinibatchProblem {
-    public let parameterCount: Int
-    public let rowCount: Int
+package struct ModelSize: MinibatchProblem {
+    package let parameterCount: Int
+    package let rowCount: Int
 
     /// - Precondition: both are positive.
-    public init(parameters: Int, rows: Int = 1 << 40) {
+    package init(parameters: Int, rows: Int = 1 << 40) {
         precondition(parameters > 0 && rows > 0, "\(parameters) parameters, \(rows) rows")
         parameterCount = parameters
         rowCount = rows
     }
 
-    public var automaticStepSize: Double { 1 }
-    public func makeGradients(batchSize: Int) -> any MinibatchGradients { NoGradients() }
-    public func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { NoFigures() }
+    package var automaticStepSize: Double { 1 }
+    package func makeGradients(batchSize: Int) -> any MinibatchGradients { NoGradients() }
+    package func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { NoFigures() }
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         ProblemSummary(
             objective: "0", l2: 0, intercept: false,
             train: ProblemSummary.Rows(

@@ -8,20 +8,19 @@ public import SwitchModel
 public import Training
 
 /// Predicts the cost of candidates for a model of a given size.
-@_documentation(visibility: internal)
-public struct NetworkAdvice {
-    public let parameters: Int
+package struct NetworkAdvice {
+    let parameters: Int
     /// Seconds that a worker takes for one minibatch gradient, unless it is slow.
-    public let computeSeconds: Double
+    let computeSeconds: Double
     private let codecSecondsPerMegabyte: Double?
     /// The codec times measured on this machine, by the description of the codec.
-    public private(set) var codingTimes: [String: CodingTime] = [:]
+    private(set) var codingTimes: [String: CodingTime] = [:]
     /// The same, also by the number of workers.
     private var timesByWorkers: [String: [Int: CodingTime]] = [:]
 
     /// `codecSecondsPerMegabyte` is the time to encode or decode a megabyte of floats; nil to measure each codec on
     /// this machine.
-    public init(parameters: Int, computeSeconds: Double, codecSecondsPerMegabyte: Double? = nil) {
+    package init(parameters: Int, computeSeconds: Double, codecSecondsPerMegabyte: Double? = nil) {
         self.parameters = parameters
         self.computeSeconds = computeSeconds
         self.codecSecondsPerMegabyte = codecSecondsPerMegabyte
@@ -56,7 +55,7 @@ public struct NetworkAdvice {
     }
 
     /// The cost of an iteration with N `workers`.
-    public mutating func price(
+    package mutating func price(
         _ candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> IterationCost {
         if straggler.isDrawn, let period = candidate.longPeriod {
@@ -107,7 +106,7 @@ public struct NetworkAdvice {
     }
 
     /// The networks on which a candidate takes less time per gradient than the fastest synchronous candidate.
-    public enum BreakEven: Sendable, Equatable {
+    package enum BreakEven: Sendable, Equatable {
         case belowBytesPerSecond(Double)
         case aboveLatencySeconds(Double)
         case always, never
@@ -118,7 +117,7 @@ public struct NetworkAdvice {
     ///
     /// All other properties of the network come from `cost`, and all workers are equally fast. Returns nil for other
     /// relaxations, and for networks whose links differ.
-    public mutating func breakEven(
+    package mutating func breakEven(
         _ candidate: Candidate, among all: [Candidate], workers: Int, over cost: NetworkCost
     ) throws(InputError) -> BreakEven? {
         guard cost.links == nil else { return nil }
@@ -183,20 +182,20 @@ public struct NetworkAdvice {
     }
 
     /// Candidates count as equally fast if their time per gradient is within this factor of the shortest time.
-    public static let slack = 1.25
+    package static let slack = 1.25
 
     /// The index of the mildest candidate whose time per gradient is at most `slack` times the shortest. `seconds` has
     /// the times in the order of the candidates.
     ///
     /// A relaxation that gains little time is not recommended, because it may need more gradients, and only training
     /// can tell how many.
-    public static func choice(_ seconds: [Double]) -> Int {
+    package static func choice(_ seconds: [Double]) -> Int {
         let fastest = seconds.min() ?? 0
         return seconds.firstIndex { $0 <= slack * fastest } ?? 0
     }
 
     /// The index of the smallest element, the first one if several are equal.
-    public static func fastest(_ seconds: [Double]) -> Int { seconds.indices.min { seconds[$0] < seconds[$1] } ?? 0 }
+    package static func fastest(_ seconds: [Double]) -> Int { seconds.indices.min { seconds[$0] < seconds[$1] } ?? 0 }
 }
 
 extension Double {

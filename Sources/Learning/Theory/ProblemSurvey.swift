@@ -8,8 +8,7 @@ public import Training
 
 /// Measures the constants of a problem that convergence theorems need, such as L and sigma. It measures them at two
 /// points: the starting point x_1, and the point that gradient descent reaches from there.
-@_documentation(visibility: internal)
-public final class ProblemSurvey {
+package final class ProblemSurvey {
     let problem: any MinibatchProblem
     let team: WorkerTeam
     let seed: UInt64
@@ -34,7 +33,7 @@ public final class ProblemSurvey {
     let mostDraws: Int
 
     /// `start` is x_1, by default the problem's initial parameters for this seed. Throws if there is not enough memory.
-    public init(
+    package init(
         _ problem: any MinibatchProblem, team: WorkerTeam, start: [Float]? = nil, seed: UInt64 = 1,
         mostDraws: Int = 4_096
     ) throws(InputError) {
@@ -69,7 +68,7 @@ public final class ProblemSurvey {
     ///   - partitions: the rows of each worker, for varsigma; empty to leave it out.
     ///   - batchSize: the rows per gradient, for the errors of codecs.
     ///   - codecs: the codecs whose errors to measure.
-    public func constants(
+    package func constants(
         partitions: [[Range<Int>]] = [], batchSize: Int = 1, codecs: [CodecConfiguration] = []
     ) throws(InputError) -> ProblemConstants {
         let landmarks = try landmarks()
@@ -126,7 +125,7 @@ public final class ProblemSurvey {
     }
 
     /// Measures the seconds for a gradient of `batchSize` rows on this machine: the median of 11 gradients at x_1.
-    public func computeSeconds(batchSize: Int) throws(InputError) -> Double {
+    package func computeSeconds(batchSize: Int) throws(InputError) -> Double {
         let source = try problem.makeGradients(batchSize: batchSize)
         var stream = RandomStream(seed: seed, for: .theory, rank: 4)
         var gradient = [Float](repeating: 0, count: start.count)

@@ -8,28 +8,28 @@ internal import SwitchModel
 public import Training
 
 /// The step size, rate and time that a theorem of the book gives for an algorithm.
-public struct RateForecast: Sendable {
-    public let algorithm: Algorithm
-    public let theorem: RateTheorem
+package struct RateForecast: Sendable {
+    package let algorithm: Algorithm
+    package let theorem: RateTheorem
     /// The constants in the theorem's formulas.
-    public private(set) var constants: TheoremConstants
+    package private(set) var constants: TheoremConstants
     /// The measured constants of the problem, from which `constants` are derived.
-    public let problem: ProblemConstants
+    package let problem: ProblemConstants
     /// The mean delay of asynchronous workers, N - 1; nil for other algorithms.
-    public private(set) var meanDelay: Double?
+    package private(set) var meanDelay: Double?
     /// T, the number of iterations.
-    public let iterations: Double
+    package let iterations: Double
     /// The number of row gradients per iteration. Table 1.2 of the book calls them queries.
-    public let rowsPerIteration: Double
+    package let rowsPerIteration: Double
     /// Seconds from one iteration to the next; nil if unknown.
-    public package(set) var secondsPerIteration: Double?
+    package var secondsPerIteration: Double?
 
-    public func stepSize(_ reading: Reading) -> Double {
+    package func stepSize(_ reading: Reading) -> Double {
         theorem.stepSize(constants, iterations: iterations, reading)
     }
 
     /// The theorem and its step size, for the record of a run that uses it.
-    public var record: RunRecord.Theory {
+    package var record: RunRecord.Theory {
         RunRecord.Theory(
             theorem: theorem.rawValue, iterations: iterations, stepSize: stepSize(.corrected),
             stepSizeAsPrinted: stepSize(.asPrinted), letters: constants, constants: problem)
@@ -37,11 +37,11 @@ public struct RateForecast: Sendable {
 
     /// The theorem's bound on the mean squared gradient norm, (1/T) sum norm(f'(x_t))^2. It uses the corrected step
     /// size, not the one that the book prints (see `Reading`).
-    public var bound: RateBound { theorem.bound(constants, iterations: iterations) }
+    package var bound: RateBound { theorem.bound(constants, iterations: iterations) }
 
     /// Returns the number of iterations after which the theorem guarantees (1/T) sum norm(f'(x_t))^2 <= `accuracy`.
     /// Also returns the cause of the bound's largest term.
-    public func reaching(_ accuracy: Double) -> (iterations: Double, dominant: RateCause) {
+    package func reaching(_ accuracy: Double) -> (iterations: Double, dominant: RateCause) {
         let needed = theorem.iterations(to: accuracy, constants)
         return (needed, theorem.bound(constants, iterations: needed).dominant)
     }
@@ -53,7 +53,7 @@ public struct RateForecast: Sendable {
     /// of the book's eq. 4.9, norm(f'(x_s))^2 occurs once for each gradient in flight at step s. At most N - 1
     /// gradients are in flight, not tau. So gamma L sqrt((N - 1) tau) <= 1/2 is sufficient for condition (4.8), as in
     /// Koloskova et al. (2022).
-    public var byMeanDelay: RateForecast? {
+    package var byMeanDelay: RateForecast? {
         guard let meanDelay, meanDelay < constants.delay else { return nil }
         var copy = self
         copy.constants.delay = (meanDelay * constants.delay).squareRoot()
@@ -70,7 +70,7 @@ extension ProblemSurvey {
     ///
     /// Throws if the book has no theorem for the algorithm or for an option. Also throws the errors that the run would
     /// throw.
-    public func forecast(
+    package func forecast(
         _ options: TrainingOptions, workers: Int, iterations: Double? = nil
     ) throws(InputError) -> RateForecast {
         let algorithm = options.algorithm

@@ -3,14 +3,12 @@ public import Measurement
 public import Training
 
 /// Which version of a formula to use: as the book prints it, or corrected.
-@_documentation(visibility: internal)
 public enum Reading: String, Sendable, CaseIterable, Codable {
     case asPrinted, corrected
 }
 
 /// The cause of a term in a convergence rate.
-@_documentation(visibility: internal)
-public enum RateCause: String, Sendable, CaseIterable, Codable {
+package enum RateCause: String, Sendable, CaseIterable, Codable {
     /// The distance from the optimum at the start: L and f(x_1) - f*.
     case start
     /// The noise of minibatch gradients: sigma.
@@ -24,16 +22,15 @@ public enum RateCause: String, Sendable, CaseIterable, Codable {
 }
 
 /// A bound on (1/T) sum_t E norm(f'(x_t))^2, as a sum of terms with different causes.
-@_documentation(visibility: internal)
-public struct RateBound: Sendable, Equatable {
+package struct RateBound: Sendable, Equatable {
     /// The terms that occur in the theorem, in the order of `RateCause`.
-    public internal(set) var terms: [(cause: RateCause, value: Double)]
+    package internal(set) var terms: [(cause: RateCause, value: Double)]
 
-    public var total: Double { terms.reduce(0) { $0 + $1.value } }
+    package var total: Double { terms.reduce(0) { $0 + $1.value } }
     /// The cause of the largest term.
-    public var dominant: RateCause { terms.max { $0.value < $1.value }!.cause }
+    package var dominant: RateCause { terms.max { $0.value < $1.value }!.cause }
 
-    public static func == (a: RateBound, b: RateBound) -> Bool {
+    package static func == (a: RateBound, b: RateBound) -> Bool {
         a.terms.map(\.cause) == b.terms.map(\.cause) && a.terms.map(\.value) == b.terms.map(\.value)
     }
 }
@@ -98,7 +95,7 @@ extension RateTheorem {
     /// - 4.2.2: 2 D / (gamma T) + gamma L sigma^2 (1 + 2 gamma L tau)
     /// - 5.2.6: (2 D / (gamma T) + gamma L sigma^2 / N + k (sigma^2 + 4 varsigma^2)) / (1 - 2 k), with
     ///   k = c / (1 - 4 c), c = (gamma L rho / (1 - rho))^2
-    public func bound(_ c: TheoremConstants, iterations: Double) -> RateBound {
+    package func bound(_ c: TheoremConstants, iterations: Double) -> RateBound {
         let inverse = inverseStep(c, iterations, .corrected)
         let step = 1 / inverse.reduce(0) { $0 + $1.value }
         let l = c.lipschitz
@@ -134,7 +131,7 @@ extension RateTheorem {
     }
 
     /// The smallest number of iterations for which the bound is at most `accuracy`, a squared gradient norm above 0.
-    public func iterations(to accuracy: Double, _ constants: TheoremConstants) -> Double {
+    package func iterations(to accuracy: Double, _ constants: TheoremConstants) -> Double {
         precondition(accuracy > 0, "an accuracy of \(accuracy)")
         func isReached(_ iterations: Double) -> Bool { bound(constants, iterations: iterations).total <= accuracy }
         if isReached(1) { return 1 }
@@ -160,7 +157,7 @@ extension ProblemConstants {
     ///   - withFeedback: whether the codec has error feedback. Then sigma' is infinite if the errors keep growing.
     ///   - rho: the second-largest eigenvalue modulus of the mixing matrix.
     ///   - delay: tau, the largest delay.
-    public func theorem(
+    package func theorem(
         batchSize: Int, workers: Int = 1, codec: String? = nil, withFeedback: Bool = false, rho: Double = 0,
         delay: Double = 0
     ) -> TheoremConstants {

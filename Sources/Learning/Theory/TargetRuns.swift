@@ -10,8 +10,7 @@ public import Training
 /// Trains a problem to the same target loss with different candidates, each with its own best step size.
 ///
 /// Each run is made with several seeds, and the median counts. So a lucky seed decides no step size and no winner.
-@_documentation(visibility: internal)
-public struct TargetRuns {
+package struct TargetRuns {
     private let problem: any MinibatchProblem
     private let team: WorkerTeam
     private let batchSize: Int
@@ -22,20 +21,20 @@ public struct TargetRuns {
     /// The step size at which searches begin. `init` sets it to the best one for synchronous SGD.
     private var stepSize: Double
     /// The loss to reach. It refers to the test rows if there are any, and otherwise to the training rows.
-    public private(set) var targetLoss: Double
+    package private(set) var targetLoss: Double
     private var found: [String: Outcome] = [:]
 
     /// The point at which a run reached the target loss. During the step size search, this point is interpolated
     /// linearly between two evaluations.
-    public struct Progress: Sendable, Encodable {
-        public let updates: Double
+    package struct Progress: Sendable, Encodable {
+        package let updates: Double
         /// Seconds of virtual time.
-        public let seconds: Double
+        package let seconds: Double
         /// The mean time of an iteration over the whole run.
-        public let secondsPerIteration: Double
-        public let stepSize: Double
+        package let secondsPerIteration: Double
+        package let stepSize: Double
         /// The number of evaluations per epoch that gives about 50 evaluations until the target loss.
-        public let evaluationsPerEpoch: Int
+        package let evaluationsPerEpoch: Int
         /// The seed of this run, whose time is the median.
         package let seed: UInt64
         /// The time with each seed; infinite if that run missed the target.
@@ -53,7 +52,7 @@ public struct TargetRuns {
     }
 
     /// The result of a search for the step size with the fewest updates.
-    public enum Outcome: Sendable {
+    package enum Outcome: Sendable {
         /// The target loss was reached.
         case reached(Progress)
         /// The target loss was not reached within this many updates, the limit of the search.
@@ -61,7 +60,7 @@ public struct TargetRuns {
         /// No run reached the target loss before its last epoch ended.
         case never
 
-        public var progress: Progress? { if case .reached(let progress) = self { progress } else { nil } }
+        package var progress: Progress? { if case .reached(let progress) = self { progress } else { nil } }
     }
 
     /// Runs synchronous SGD with N `workers` to find the step size at which searches begin, and the default
@@ -69,7 +68,7 @@ public struct TargetRuns {
     ///
     /// By default, the target is the loss after 99% of the decrease that synchronous SGD achieves in `epochs`. The last
     /// 1% would depend on rounding. The runs use `seed` and the next two seeds.
-    public init(
+    package init(
         _ problem: any MinibatchProblem, team: WorkerTeam, workers: Int, batchSize: Int, epochs: Int, seed: UInt64,
         targetLoss: Double? = nil, progress: (TrainingProgress) -> Void = { _ in }
     ) throws {
@@ -132,7 +131,7 @@ public struct TargetRuns {
     /// Messages take no time in these runs. On a real network, asynchronous candidates may need a different number,
     /// because the staleness changes. Candidates that differ only in their collective share their runs. The search is
     /// given up after `limit` updates.
-    public mutating func iterations(
+    mutating func iterations(
         _ candidate: Candidate, workers: Int, straggler: Straggler = .none, limit: Double = .infinity,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> Outcome {
@@ -173,7 +172,7 @@ public struct TargetRuns {
     }
 
     /// Trains a candidate on a network with one step size. Returns nil if it does not reach the target loss.
-    public func measure(
+    package func measure(
         _ candidate: Candidate, workers: Int, stepSize: Double, clock: ClockOptions, evaluationsPerEpoch: Int? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> Progress? {
@@ -185,7 +184,7 @@ public struct TargetRuns {
 
     /// Trains a candidate on a network with different step sizes, and returns the fastest run. Returns nil if none
     /// reaches the target loss within `limit` seconds.
-    public func fastest(
+    package func fastest(
         _ candidate: Candidate, workers: Int, clock: ClockOptions, limit: Double
     ) throws -> Progress? {
         var best: Progress?

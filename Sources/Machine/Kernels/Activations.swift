@@ -2,14 +2,12 @@
 // worker thread runs these functions on its own memory.
 
 /// target[i] = tanh(z[i]) for `count` elements; see ``hyperbolicTangent(_:)``. `target` may be `z`.
-@_documentation(visibility: internal)
-public func tanh(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
+package func tanh(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: target, z, z, count: count) { x, _ in hyperbolicTangent(x) }
 }
 
 /// delta[i] *= tanh'(z[i]) for `count` elements, given `values[i]` = tanh(z[i]).
-@_documentation(visibility: internal)
-public func tanhBackward(_ delta: UnsafeMutablePointer<Float>, values: UnsafePointer<Float>, count: Int) {
+package func tanhBackward(_ delta: UnsafeMutablePointer<Float>, values: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: delta, delta, values, count: count) { d, a in d * (1 - a * a) }
 }
 
@@ -17,14 +15,12 @@ public func tanhBackward(_ delta: UnsafeMutablePointer<Float>, values: UnsafePoi
 /// `target` may be `z`.
 ///
 /// (1 + tanh(u)) / 2 is the sigmoid of 2u, which needs only one exp.
-@_documentation(visibility: internal)
-public func gelu(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
+package func gelu(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: target, z, z, count: count) { x, _ in x / (1 + exponential(-geluArgument(x))) }
 }
 
 /// delta[i] *= GELU'(z[i]) for `count` elements, tanh form.
-@_documentation(visibility: internal)
-public func geluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
+package func geluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: delta, delta, z, count: count) { d, x in
         let gate = 1 / (1 + exponential(-geluArgument(x)))
         // Far from 0, the gate is exactly 0 or 1, and gate * (1 - gate) is 0. Clamping x keeps the other factor finite,

@@ -6,8 +6,7 @@
 internal import Synchronization
 
 /// sums[k] += sum over i of model[indices[i] * classes + k] * values[i], for all k below `classes`.
-@_documentation(visibility: internal)
-public func addClassProducts(
+package func addClassProducts(
     to sums: UnsafeMutablePointer<Float>, _ model: ParameterPointer, isShared: Bool, _ indices: UnsafePointer<UInt32>,
     _ values: UnsafePointer<Float>, _ count: Int, classes: Int
 ) {
@@ -35,8 +34,7 @@ package func addClassProducts(
 
 /// model[indices[i] * classes + k] += scale * derivatives[k] * values[i], for `count` distinct indices and all k below
 /// `classes`.
-@_documentation(visibility: internal)
-public func addClassSteps(
+package func addClassSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to model: ParameterPointer, isShared: Bool,
     _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int, classes: Int
 ) {
@@ -49,8 +47,7 @@ public func addClassSteps(
 
 /// Like `addClassSteps`, but then divides each changed coordinate by 1 + decay * weights[j], where j is its feature.
 /// This is the implicit step of a quadratic penalty, as in `sparseAddDecaying`.
-@_documentation(visibility: internal)
-public func addDecayingClassSteps(
+package func addDecayingClassSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to model: ParameterPointer, isShared: Bool,
     _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int, classes: Int, decay: Float,
     weights: UnsafePointer<Float>, dither: UnsafeMutablePointer<UInt64>
@@ -104,8 +101,7 @@ public func addDecayingClassSteps(
 }
 
 /// Marks the cache lines that hold the K weights of some features, as `markLines` does for single coordinates.
-@_documentation(visibility: internal)
-public func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int, classes: Int) {
+package func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int, classes: Int) {
     for i in 0..<count {
         let first = unsafe Int(indices[i]) &* classes
         // A cache line has 16 floats.

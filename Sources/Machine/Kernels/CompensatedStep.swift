@@ -8,9 +8,8 @@
 /// The gradient g was computed at the older model `read`. The second term corrects g for the change from `read` to x,
 /// with a diagonal approximation of the Hessian (Zheng et al. 2017, equation 10). The factor lambda * g * g is capped
 /// at `limit`.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func descendCompensated(
+package func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,
     lambda: Float, limit: Float = .infinity, stepSize: Float, count: Int
 ) {
@@ -24,8 +23,7 @@ public func descendCompensated(
 
 /// Like `descendCompensated`, but each element has its own factor lambda / sqrt(m + 1e-7), where m is the moving
 /// average of its g * g: m = decay * m + (1 - decay) * g * g.
-@_documentation(visibility: internal)
-public func descendCompensated(
+package func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,
     meanSquare: UnsafeMutablePointer<Float>, decay: Float, lambda: Float, limit: Float = .infinity, stepSize: Float,
     count: Int

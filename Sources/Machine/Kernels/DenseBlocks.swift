@@ -8,8 +8,7 @@ internal import Platform
 #endif
 
 /// Copies `count` rows of `width` floats into one contiguous block. Source rows begin `stride` floats apart.
-@_documentation(visibility: internal)
-public func gatherRows(
+package func gatherRows(
     into block: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, stride: Int, width: Int,
     rows: UnsafePointer<Int>, count: Int
 ) {
@@ -25,8 +24,7 @@ public func gatherRows(
 }
 
 /// Like the function above, for rows of bytes. Each byte is divided by `divisor`.
-@_documentation(visibility: internal)
-public func gatherRows(
+package func gatherRows(
     into block: UnsafeMutablePointer<Float>, from source: UnsafePointer<UInt8>, divisor: Float, stride: Int, width: Int,
     rows: UnsafePointer<Int>, count: Int
 ) {
@@ -41,8 +39,7 @@ public func gatherRows(
 
 /// target[j] = source[j] / divisor, rounded to the nearest float, for `count` bytes. The divisor is an integer from 1
 /// to 255.
-@_documentation(visibility: internal)
-public func expand(
+package func expand(
     _ source: UnsafePointer<UInt8>, divisor: Float, into target: UnsafeMutablePointer<Float>, count: Int
 ) {
     let whole = count & ~15
@@ -53,8 +50,7 @@ public func expand(
 }
 
 /// The sum of the squares of `count` bytes.
-@_documentation(visibility: internal)
-public func sumOfSquares(_ values: UnsafePointer<UInt8>, count: Int) -> UInt64 {
+package func sumOfSquares(_ values: UnsafePointer<UInt8>, count: Int) -> UInt64 {
     var total: UInt64 = 0
     for start in stride(from: 0, to: count, by: 4_096) {
         // The sum of 4,096 squares is below 2^32.
@@ -66,16 +62,14 @@ public func sumOfSquares(_ values: UnsafePointer<UInt8>, count: Int) -> UInt64 {
 }
 
 /// target[i] += scale * source[i] for `count` elements. The arrays must not overlap.
-@_documentation(visibility: internal)
-public func addScaled(
+package func addScaled(
     into target: UnsafeMutablePointer<Float>, _ source: UnsafePointer<Float>, scale: Float, count: Int
 ) {
     for i in 0..<count { unsafe target[i] = target[i].addingProduct(scale, source[i]) }
 }
 
 /// target[i] += scale * source[i] in double precision, for `count` elements.
-@_documentation(visibility: internal)
-public func addScaled(
+package func addScaled(
     into target: UnsafeMutablePointer<Double>, _ source: UnsafePointer<Float>, scale: Double, count: Int
 ) {
     for i in 0..<count { unsafe target[i] += scale * Double(source[i]) }

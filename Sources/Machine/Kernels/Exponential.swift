@@ -6,9 +6,8 @@
 /// Computes 2^n times a polynomial of degree 6 in r = x - n log 2 (Cephes' expf). n log 2 is subtracted in two parts: a
 /// softmax has arguments down to -87, where rounding n log 2 once would cause an error of 5e-6. Adding 1.5 * 2^23
 /// rounds a float to an integer and leaves this integer in the low bits.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
+package func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
     // A NaN fails both comparisons, so it passes through unchanged.
     let above = x.replacing(with: -87.3, where: x .< -87.3)
     let clamped = above.replacing(with: 88.3, where: above .> 88.3)
@@ -30,9 +29,8 @@ public func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
 ///
 /// Computes x times a ratio of polynomials in x^2 (degrees 6 and 3, minimax on [-7.9, 7.9], as in Eigen). This is
 /// precise near 0, too, where a formula with exp suffers from cancellation.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
+package func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
     let above = x.replacing(with: -7.905_311, where: x .< -7.905_311)
     let clamped = above.replacing(with: 7.905_311, where: above .> 7.905_311)
     let square = clamped * clamped
@@ -81,7 +79,6 @@ func mapLanes(
 }
 
 /// values[i] = exp(values[i]) for `count` elements. See ``exponential(_:)`` for range and error.
-@_documentation(visibility: internal)
-public func exponentiate(_ values: UnsafeMutablePointer<Float>, count: Int) {
+package func exponentiate(_ values: UnsafeMutablePointer<Float>, count: Int) {
     unsafe mapLanes(into: values, values, values, count: count) { x, _ in exponential(x) }
 }

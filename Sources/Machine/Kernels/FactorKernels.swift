@@ -9,9 +9,8 @@ public import CPlatformShims
 public import Synchronization
 
 /// sum_k p[k] q[k] over `count` coordinates, in float32.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func factorProduct(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int) -> Float {
+package func factorProduct(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int) -> Float {
     // Two accumulators are enough: for longer rows, memory is the bottleneck.
     var even = SIMD8<Float>()
     var odd = SIMD8<Float>()
@@ -38,9 +37,8 @@ public func factorProduct(_ p: ParameterPointer, _ q: ParameterPointer, _ count:
 /// p += scale q + decay p and q += scale p + decay q over `count` coordinates, both computed from the old values.
 ///
 /// This is the SGD step for one rating: with e its error, `scale` is -gamma e and `decay` is -gamma l2.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func factorStep(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int, scale: Float, decay: Float) {
+package func factorStep(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int, scale: Float, decay: Float) {
     let scales = SIMD8(repeating: scale)
     let decays = SIMD8(repeating: decay)
     var k = 0
@@ -87,9 +85,8 @@ package func factorGradient(
 }
 
 /// p += scale q + decay r over `count` coordinates: one half of `factorStep`, computed from copies of the old rows.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func factorStep(
+package func factorStep(
     _ p: ParameterPointer, along q: UnsafePointer<Float>, from r: UnsafePointer<Float>, _ count: Int, scale: Float,
     decay: Float
 ) {
@@ -101,8 +98,7 @@ public func factorStep(
 
 /// Casts a pointer to ordinary floats to the pointer type that these loops expect. No thread may write to the floats
 /// while a loop reads them.
-@_documentation(visibility: internal)
-public func parameterPointer(_ memory: UnsafePointer<Float>) -> ParameterPointer {
+package func parameterPointer(_ memory: UnsafePointer<Float>) -> ParameterPointer {
     // Atomic<Float> has the layout of a Float.
     unsafe UnsafeMutableRawPointer(mutating: memory).assumingMemoryBound(to: Atomic<Float>.self)
 }

@@ -2,8 +2,7 @@
 
 /// Sorts values by a 32-bit key in bits 1 ... 32, with three passes of counting sort. Bit 0 is not part of the key. The
 /// bits above the key must be 0.
-@_documentation(visibility: internal)
-public func sortByKey(_ values: inout [UInt64]) {
+package func sortByKey(_ values: inout [UInt64]) {
     let digits = 11
     // For short arrays, a comparison sort is faster than filling the counting tables.
     guard values.count > 1 << digits else {

@@ -3,15 +3,13 @@
 public import Glibc
 
 /// log(1 + exp(x)) without overflow, in double precision.
-@_documentation(visibility: internal)
-@inlinable public func softplus(_ x: Double) -> Double { max(x, 0) + log1p(exp(-abs(x))) }
+@inlinable package func softplus(_ x: Double) -> Double { max(x, 0) + log1p(exp(-abs(x))) }
 
 /// The sum over rows of log(1 + exp(-y z)) with y = -1 or +1, in double precision. Not finite if a score is NaN.
 ///
 /// Multiplies the factors 1 + exp(-|z|) first, so that hundreds of rows share one logarithm. Where exp(-|z|) is so
 /// small that adding it to 1 would lose precision, a series is used, with a relative error below 3e-13.
-@_documentation(visibility: internal)
-public func sumOfLogisticLosses(
+package func sumOfLogisticLosses(
     _ scores: UnsafePointer<Float>, labels: UnsafePointer<Float>, count: Int
 ) -> Double {
     var sum = 0.0
@@ -34,5 +32,4 @@ public func sumOfLogisticLosses(
 }
 
 /// 1 / (1 + exp(-x)) in double precision.
-@_documentation(visibility: internal)
-@inlinable public func sigmoid(_ x: Double) -> Double { 1 / (1 + exp(-x)) }
+@inlinable package func sigmoid(_ x: Double) -> Double { 1 / (1 + exp(-x)) }

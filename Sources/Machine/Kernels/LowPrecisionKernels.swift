@@ -9,15 +9,15 @@ public import Platform
 public import Synchronization
 
 /// The integer type that stores a parameter, as a multiple of the model's unit.
-@_documentation(visibility: internal)
-public protocol ParameterCode: FixedWidthInteger, SignedInteger, BitwiseCopyable, Sendable, AtomicRepresentable {
+@usableFromInline
+package protocol ParameterCode: FixedWidthInteger, SignedInteger, BitwiseCopyable, Sendable, AtomicRepresentable {
     static func load(_ code: UnsafeMutablePointer<Atomic<Self>>) -> Int32
     static func store(_ value: Int32, to code: UnsafeMutablePointer<Atomic<Self>>)
 }
 
 extension ParameterCode {
     /// The largest code. The smallest one is -largest.
-    @inlinable public static var largest: Int32 { @inline(__always) get { Int32(truncatingIfNeeded: Self.max) } }
+    @inlinable package static var largest: Int32 { @inline(__always) get { Int32(truncatingIfNeeded: Self.max) } }
 
     /// Adds whole units to a code and clamps the result to the range of codes.
     @inlinable @inline(__always)
@@ -27,30 +27,29 @@ extension ParameterCode {
 }
 
 extension Int8: ParameterCode {
-    @inlinable @inline(__always) public static func load(_ code: UnsafeMutablePointer<Atomic<Int8>>) -> Int32 {
+    @inlinable @inline(__always) package static func load(_ code: UnsafeMutablePointer<Atomic<Int8>>) -> Int32 {
         unsafe Int32(truncatingIfNeeded: code.pointee.load(ordering: .relaxed))
     }
     @inlinable @inline(__always)
-    public static func store(_ value: Int32, to code: UnsafeMutablePointer<Atomic<Int8>>) {
+    package static func store(_ value: Int32, to code: UnsafeMutablePointer<Atomic<Int8>>) {
         unsafe code.pointee.store(Int8(truncatingIfNeeded: value), ordering: .relaxed)
     }
 }
 
 extension Int16: ParameterCode {
-    @inlinable @inline(__always) public static func load(_ code: UnsafeMutablePointer<Atomic<Int16>>) -> Int32 {
+    @inlinable @inline(__always) package static func load(_ code: UnsafeMutablePointer<Atomic<Int16>>) -> Int32 {
         unsafe Int32(truncatingIfNeeded: code.pointee.load(ordering: .relaxed))
     }
     @inlinable @inline(__always)
-    public static func store(_ value: Int32, to code: UnsafeMutablePointer<Atomic<Int16>>) {
+    package static func store(_ value: Int32, to code: UnsafeMutablePointer<Atomic<Int16>>) {
         unsafe code.pointee.store(Int16(truncatingIfNeeded: value), ordering: .relaxed)
     }
 }
 
 /// Returns the sum of codes[indices[k]] * values[k] over `count` nonzeros. Multiplied by the model's unit, this is the
 /// prediction.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseDot<Code: ParameterCode>(
+package func sparseDot<Code: ParameterCode>(
     _ codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
     _ count: Int
 ) -> Float {
@@ -82,9 +81,8 @@ func eight<Code: ParameterCode>(_ codes: UnsafeMutablePointer<Atomic<Code>>, _ i
 
 /// codes[indices[k]] += scale * values[k] for `count` nonzeros with distinct indices. `scale` is a multiple of the
 /// model's unit, like the codes. `rounding` rounds each step to an integer.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
+package func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
     _ codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
     _ count: Int, scale: Float, rounding: Rounding
 ) {
@@ -98,9 +96,8 @@ public func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
 
 /// The low-precision version of `sparseAddDecaying`: (code + scale * values[k]) / (1 + decay * weights[j]) with
 /// j = indices[k].
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
+package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
     _ codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
     _ count: Int, scale: Float, decay: Float, weights: UnsafePointer<Float>, rounding: Rounding
 ) {
@@ -126,8 +123,7 @@ public func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
 }
 
 /// Rounds updates to whole units, up or down at random, so that the mean is exact.
-@_documentation(visibility: internal)
-public protocol UnbiasedRounding {
+@usableFromInline package protocol UnbiasedRounding {
     /// Adds steps[k], in units, to the codes of up to eight distinct indices.
     func add<Code: ParameterCode>(
         _ steps: SIMD8<Float>, to codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>,
@@ -135,15 +131,14 @@ public protocol UnbiasedRounding {
 }
 
 /// Rounds every update with a newly drawn random number (De Sa et al. 2015).
-@_documentation(visibility: internal)
-@frozen @unsafe public struct DrawnRounding: UnbiasedRounding {
+@usableFromInline @frozen @unsafe package struct DrawnRounding: UnbiasedRounding {
     @usableFromInline let draws: UnsafeMutablePointer<DrawBits.Cursor>
 
     /// `draws` is the calling worker's own source of random bits. Eight updates use two blocks of it.
-    @inlinable public init(_ draws: UnsafeMutablePointer<DrawBits.Cursor>) { unsafe self.draws = unsafe draws }
+    @inlinable package init(_ draws: UnsafeMutablePointer<DrawBits.Cursor>) { unsafe self.draws = unsafe draws }
 
     @inlinable @inline(__always)
-    public func add<Code: ParameterCode>(
+    package func add<Code: ParameterCode>(
         _ steps: SIMD8<Float>, to codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>,
         _ count: Int
     ) {
@@ -162,15 +157,14 @@ public protocol UnbiasedRounding {
 /// right probability. The errors of any number of updates add up to less than a unit, whereas the errors of
 /// `DrawnRounding` grow like a random walk. A code that does not change is not written, so other cores keep its cache
 /// line. Steps are multiples of 2^-16 of a unit.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct CarriedRounding: UnbiasedRounding {
+@usableFromInline @frozen @unsafe package struct CarriedRounding: UnbiasedRounding {
     @usableFromInline let parts: UnsafeMutablePointer<UInt16>
 
     /// `parts` holds the calling worker's accumulated fractions, one for each parameter.
-    @inlinable public init(_ parts: UnsafeMutablePointer<UInt16>) { unsafe self.parts = unsafe parts }
+    @inlinable package init(_ parts: UnsafeMutablePointer<UInt16>) { unsafe self.parts = unsafe parts }
 
     /// The initial fractions of worker `rank` for `count` parameters: uniformly random.
-    public static func makeParts(count: Int, rank: Int, seed: UInt64) throws(InputError) -> PageBuffer<UInt16> {
+    package static func makeParts(count: Int, rank: Int, seed: UInt64) throws(InputError) -> PageBuffer<UInt16> {
         let parts = try PageBuffer<UInt16>(count: count, hugePages: true)
         var draws = DrawBits(seed: seed, rank: UInt32(rank), step: 0, purpose: 2, for: .lowPrecision).cursor(at: 0)
         for start in stride(from: 0, to: count, by: 8) {
@@ -183,7 +177,7 @@ public protocol UnbiasedRounding {
     }
 
     @inlinable @inline(__always)
-    public func add<Code: ParameterCode>(
+    package func add<Code: ParameterCode>(
         _ steps: SIMD8<Float>, to codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>,
         _ count: Int
     ) {

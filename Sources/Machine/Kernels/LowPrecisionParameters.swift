@@ -8,25 +8,24 @@ public import Synchronization
 ///
 /// The unit adapts to the largest parameter. A parameter that would exceed the range of codes saturates until `fit`
 /// chooses a larger unit.
-@_documentation(visibility: internal)
-@safe public final class LowPrecisionParameters<Code: ParameterCode>: @unchecked Sendable {
+@usableFromInline @safe package final class LowPrecisionParameters<Code: ParameterCode>: @unchecked Sendable {
     // Sendable: threads access the codes as relaxed atomics. The other properties change only while no worker trains.
 
     /// d, the number of parameters.
-    public let count: Int
+    package let count: Int
     private let buffer: PageBuffer<Code>
     private let seed: UInt64
     /// The first code; valid while this object is alive.
-    public let codes: UnsafeMutablePointer<Atomic<Code>>
+    @usableFromInline package let codes: UnsafeMutablePointer<Atomic<Code>>
     /// The parameter value that the code 1 represents.
-    public private(set) var unit: Float = 1
+    @usableFromInline package private(set) var unit: Float = 1
     /// The number of times that the unit was chosen.
-    public private(set) var fits = 0
+    package private(set) var fits = 0
     /// The number of saturated parameters that `fit` found, summed over all its calls.
-    public private(set) var limited = 0
+    package private(set) var limited = 0
 
     /// Parameters that are all zero. Throws if there is not enough memory.
-    public init(count: Int, seed: UInt64) throws(InputError) {
+    package init(count: Int, seed: UInt64) throws(InputError) {
         self.count = count
         self.seed = seed
         buffer = try PageBuffer(count: count, hugePages: true)
@@ -37,7 +36,7 @@ public import Synchronization
     /// Rounds the parameters of `model` to codes. The unit is chosen so that the codes cover magnitudes up to
     /// max|parameter| * `room` + `reach`.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
-    public func take(_ model: SharedParameters, room: Float, reach: Float = 0) {
+    package func take(_ model: SharedParameters, room: Float, reach: Float = 0) {
         precondition(model.count == count, "\(model.count) parameters into \(count)")
         var largest: Float = 0
         for j in 0..<count { largest = unsafe max(largest, abs(model.pointer[j].load(ordering: .relaxed))) }
@@ -46,7 +45,7 @@ public import Synchronization
 
     /// Writes the values of all parameters to `model`.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
-    public func copy(to model: SharedParameters) {
+    package func copy(to model: SharedParameters) {
         precondition(model.count == count, "\(count) parameters into \(model.count)")
         for j in 0..<count {
             unsafe model.pointer[j].store(Float(Code.load(codes + j)) * unit, ordering: .relaxed)
@@ -56,7 +55,7 @@ public import Synchronization
     /// Chooses a new unit if parameters have saturated, or if they leave much of the range unused. `room` means the
     /// same as in `take`.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
-    public func fit(room: Float) {
+    package func fit(room: Float) {
         var largest: Int32 = 0
         var atEnd = 0
         for j in 0..<count {

@@ -5,8 +5,7 @@ internal import CPlatformShims
 
 /// target[i] = source[i] for `count` elements, with stores that bypass the caches, so that the target is not read
 /// first.
-@_documentation(visibility: internal)
-public func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
+package func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
     let misplaced = Int(UInt(bitPattern: target) % 16) / 4
     var i = min(count, (4 - misplaced) % 4)
     unsafe target.update(from: source, count: i)
@@ -20,8 +19,7 @@ public func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source
 }
 
 /// The sum of `count` floats in any order. This takes little more time than reading the memory.
-@_documentation(visibility: internal)
-public func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
+package func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
     let bytes = unsafe UnsafeRawPointer(values)
     var a = SIMD8<Float>.zero
     var b = SIMD8<Float>.zero
@@ -41,8 +39,7 @@ public func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
 }
 
 /// The least and the greatest magnitude among `count` floats that are not 0; infinity and 0 if there are none.
-@_documentation(visibility: internal)
-public func magnitudeRange(_ values: UnsafePointer<Float>, count: Int) -> (least: Float, greatest: Float) {
+package func magnitudeRange(_ values: UnsafePointer<Float>, count: Int) -> (least: Float, greatest: Float) {
     var least = SIMD8<Float>(repeating: .infinity)
     var greatest = SIMD8<Float>()
     let bytes = unsafe UnsafeRawPointer(values)

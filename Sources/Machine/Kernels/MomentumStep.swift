@@ -9,8 +9,7 @@
 /// - `lost`: the rounding errors of x so far, `count` elements that start at 0; nil to ignore them. They are added to
 ///   the next step, so that steps below half a unit in the last place of x are not lost (compensated summation, Kahan
 ///   1965).
-@_documentation(visibility: internal)
-public func descend(
+package func descend(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, scale: Float, decay: Float,
     stepSize: Float, count: Int, lost: UnsafeMutablePointer<Float>? = nil
 ) {
@@ -19,8 +18,7 @@ public func descend(
 
 /// Heavy-ball momentum (Polyak 1964): velocity = momentum * velocity + g, then x -= stepSize * velocity, with
 /// g = scale * gradient + decay * x.
-@_documentation(visibility: internal)
-public func descendHeavyBall(
+package func descendHeavyBall(
     _ x: UnsafeMutablePointer<Float>, velocity: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>,
     scale: Float, decay: Float, momentum: Float, stepSize: Float, count: Int, lost: UnsafeMutablePointer<Float>? = nil
 ) {
@@ -34,8 +32,7 @@ public func descendHeavyBall(
 
 /// Nesterov momentum: like the heavy ball, but x -= stepSize * (g + momentum * velocity) with the new velocity. As in
 /// Sutskever et al. (2013), x is the point at which the gradient is taken.
-@_documentation(visibility: internal)
-public func descendNesterov(
+package func descendNesterov(
     _ x: UnsafeMutablePointer<Float>, velocity: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>,
     scale: Float, decay: Float, momentum: Float, stepSize: Float, count: Int, lost: UnsafeMutablePointer<Float>? = nil
 ) {
@@ -68,8 +65,7 @@ public func descendNesterov(
 }
 
 /// values[i] *= factor, for `count` elements.
-@_documentation(visibility: internal)
-public func scale(_ values: UnsafeMutablePointer<Float>, by factor: Float, count: Int) {
+package func scale(_ values: UnsafeMutablePointer<Float>, by factor: Float, count: Int) {
     for i in 0..<count { unsafe values[i] *= factor }
 }
 

@@ -1,8 +1,7 @@
 // Computes floats modulo a period, for messages that carry only this remainder.
 
 /// Computes the phase of each element, from -1/2 to 1/2: target[i] = source[i] / period, minus the nearest integer.
-@_documentation(visibility: internal)
-public func takePhases(
+package func takePhases(
     into target: UnsafeMutablePointer<Float>, of source: UnsafePointer<Float>, period: Float, count: Int
 ) {
     let inverse = 1 / period
@@ -14,8 +13,7 @@ public func takePhases(
 
 /// target[i] += factor * r, where r is the smallest shift for which x[i] + r has the phase phases[i]. See `takePhases`
 /// for the definition of a phase.
-@_documentation(visibility: internal)
-public func addRemainders(
+package func addRemainders(
     into target: UnsafeMutablePointer<Float>, of phases: UnsafePointer<Float>, from x: UnsafePointer<Float>,
     period: Float, scaledBy factor: Float, count: Int
 ) {

@@ -1,16 +1,14 @@
 // Adds multiples of vectors.
 
 /// target[i] += factor * source[i] with one rounding, for `count` elements. The arrays must not overlap.
-@_documentation(visibility: internal)
-public func add(
+package func add(
     into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, scaledBy factor: Float, count: Int
 ) {
     for i in 0..<count { unsafe target[i] = target[i].addingProduct(factor, source[i]) }
 }
 
 /// target[i] += factor * (a[i] - b[i]), which changes nothing where a and b are equal.
-@_documentation(visibility: internal)
-public func addDifference(
+package func addDifference(
     into target: UnsafeMutablePointer<Float>, of a: UnsafePointer<Float>, minus b: UnsafePointer<Float>,
     scaledBy factor: Float, count: Int
 ) {
@@ -19,8 +17,7 @@ public func addDifference(
 
 /// target[i] += a * u[i], then += b * v[i], each with one rounding. Same result as two calls of `add`, in one pass over
 /// the target.
-@_documentation(visibility: internal)
-public func add(
+package func add(
     into target: UnsafeMutablePointer<Float>, _ a: Float, _ u: UnsafePointer<Float>, _ b: Float,
     _ v: UnsafePointer<Float>, count: Int
 ) {
@@ -29,8 +26,7 @@ public func add(
 
 /// target[i] = own * x[i] + a * u[i] for `count` elements, rounded as if own * x[i] had been stored before the second
 /// term was added. The target must overlap neither array.
-@_documentation(visibility: internal)
-public func mix(
+package func mix(
     into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, count: Int
 ) {
@@ -38,8 +34,7 @@ public func mix(
 }
 
 /// Like the function above, but then adds b * v[i].
-@_documentation(visibility: internal)
-public func mix(
+package func mix(
     into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, _ b: Float, _ v: UnsafePointer<Float>, count: Int
 ) {

@@ -8,19 +8,18 @@ internal import Synchronization
 ///
 /// Relaxed ordering suffices for every access: see SparseKernels.swift. Operations on the whole model must run while no
 /// worker writes.
-@_documentation(visibility: internal)
-@safe public final class SharedParameters: @unchecked Sendable {
+@usableFromInline @safe package final class SharedParameters: @unchecked Sendable {
     // Sendable: the buffer never moves or changes size, and its elements are only accessed as relaxed atomics.
 
     /// d, the number of coordinates.
-    public let count: Int
+    package let count: Int
     /// The model's own memory; nil if `reading` has borrowed the caller's.
     private let buffer: PageBuffer<Float>?
     /// The first coordinate; valid while this object is alive.
-    public let pointer: ParameterPointer
+    @usableFromInline package let pointer: ParameterPointer
 
     /// Throws if there is not enough memory for `count` floats.
-    public init(count: Int) throws(InputError) {
+    package init(count: Int) throws(InputError) {
         let buffer = try PageBuffer<Float>(count: count, hugePages: true)
         self.count = count
         unsafe pointer = atomics(buffer.pointer)
@@ -43,7 +42,7 @@ internal import Synchronization
     }
 
     /// One coordinate.
-    public subscript(index: Int) -> Float {
+    package subscript(index: Int) -> Float {
         get {
             precondition(index >= 0 && index < count, "coordinate \(index) of \(count)")
             return unsafe pointer[index].load(ordering: .relaxed)
@@ -55,7 +54,7 @@ internal import Synchronization
     }
 
     /// A copy of all coordinates.
-    public var values: [Float] {
+    package var values: [Float] {
         unsafe Blocks.array(of: count, length: 2 * Self.blockLength) { unsafe copy($0, sparingZerosOf: $1) }
     }
 
@@ -124,7 +123,7 @@ internal import Synchronization
     package func releasePages() { buffer?.release(0..<count) }
 
     /// Passes the coordinates to `body` as plain floats.
-    public func withSpan<Result, Failure: Error>(
+    package func withSpan<Result, Failure: Error>(
         _ body: (Span<Float>) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         let floats = unsafe UnsafeRawPointer(pointer).assumingMemoryBound(to: Float.self)
@@ -132,14 +131,14 @@ internal import Synchronization
     }
 
     /// Overwrites all coordinates with those of another model of the same length.
-    public func copy(from other: SharedParameters) {
+    package func copy(from other: SharedParameters) {
         precondition(count == other.count, "\(other.count) coordinates into \(count)")
         for j in 0..<count { unsafe pointer[j].store(other.pointer[j].load(ordering: .relaxed), ordering: .relaxed) }
     }
 
     /// Interleaves the pages over memory nodes, so that no single node serves all workers. With one node, puts all
     /// pages there.
-    public func interleave(overNodes nodes: [Int]) { buffer?.bind(NodeRanges(0..<count, over: nodes)) }
+    package func interleave(overNodes nodes: [Int]) { buffer?.bind(NodeRanges(0..<count, over: nodes)) }
 
     /// Puts each range of coordinates on its node.
     package func place(_ ranges: NodeRanges) { buffer?.bind(ranges) }

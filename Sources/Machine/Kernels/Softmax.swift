@@ -8,8 +8,7 @@ internal import Glibc
 ///
 /// The largest score of a row is subtracted first, so that nothing overflows. Probabilities have a relative error of
 /// 3e-7, down to 1e-38. Labels are integers in 0..<classes.
-@_documentation(visibility: internal)
-public func softmaxGradient(
+package func softmaxGradient(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int, scale: Float
 ) -> Double {
     let loss = unsafe subtractMaxima(scores, labels: labels, rows: rows, classes: classes)
@@ -28,8 +27,7 @@ public func softmaxGradient(
 
 /// Replaces the scores z of one row by softmax(z) - one-hot label. Returns false if a score is not finite; the results
 /// are then not finite either.
-@_documentation(visibility: internal)
-public func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: Int, classes: Int) -> Bool {
+package func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: Int, classes: Int) -> Bool {
     precondition(label >= 0 && label < classes, "label \(label) of \(classes) classes")
     let largest = unsafe maximum(scores, classes)
     for k in 0..<classes { unsafe scores[k] -= largest }
@@ -42,8 +40,7 @@ public func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: Int
 
 /// The sum of the losses as in ``softmaxGradient(_:labels:rows:classes:scale:)``, and the number of rows whose label
 /// has the largest score. Ties go to the first class, and a row with a NaN counts as wrong. Overwrites the scores.
-@_documentation(visibility: internal)
-public func softmaxLoss(
+package func softmaxLoss(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int
 ) -> (loss: Double, right: Int) {
     // With a constant, the compiler removes the loops over two classes.
@@ -144,8 +141,7 @@ private struct SumOfLogarithms {
 }
 
 /// Replaces predictions z by scale * (z - y) for `count` elements, and returns the sum of (z - y)^2 / 2.
-@_documentation(visibility: internal)
-public func squaredGradient(
+package func squaredGradient(
     _ predictions: UnsafeMutablePointer<Float>, targets: UnsafePointer<Float>, count: Int, scale: Float
 ) -> Double {
     var sum = 0.0

@@ -14,20 +14,17 @@ public import CPlatformShims
 public import Synchronization
 
 /// The coordinates of a model that threads may share: d relaxed atomic floats of 4 bytes each.
-@_documentation(visibility: internal)
-public typealias ParameterPointer = UnsafeMutablePointer<Atomic<Float>>
+@usableFromInline package typealias ParameterPointer = UnsafeMutablePointer<Atomic<Float>>
 
 /// Casts a thread's own floats to the pointer type that the loops for shared models expect.
-@_documentation(visibility: internal)
-@inlinable @inline(__always) public func atomics(_ memory: UnsafeMutablePointer<Float>) -> ParameterPointer {
+@inlinable @inline(__always) package func atomics(_ memory: UnsafeMutablePointer<Float>) -> ParameterPointer {
     // Atomic<Float> has the layout of a Float.
     unsafe UnsafeMutableRawPointer(memory).assumingMemoryBound(to: Atomic<Float>.self)
 }
 
 /// sum over k of model[indices[k]] * values[k], over `count` nonzeros, in float32 with four partial sums.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseDot(
+package func sparseDot(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int
 ) -> Float {
     unsafe sparseDot(model, indices, values, count) { _ in }
@@ -73,9 +70,8 @@ package func sparseDot(
 }
 
 /// coordinates[k] = model[indices[k]] for `count` nonzeros.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func gather(
+package func gather(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ count: Int,
     into coordinates: UnsafeMutablePointer<Float>
 ) {
@@ -84,9 +80,8 @@ public func gather(
 
 /// sum over k of coordinates[k] * values[k]. Bit-identical to `sparseDot` on the model from which the coordinates were
 /// gathered.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func gatheredDot(_ coordinates: UnsafePointer<Float>, _ values: UnsafePointer<Float>, _ count: Int) -> Float {
+package func gatheredDot(_ coordinates: UnsafePointer<Float>, _ values: UnsafePointer<Float>, _ count: Int) -> Float {
     var sums = SIMD4<Float>()
     var k = 0
     while k &+ 4 <= count {
@@ -103,9 +98,8 @@ public func gatheredDot(_ coordinates: UnsafePointer<Float>, _ values: UnsafePoi
 }
 
 /// model[indices[k]] += scale * values[k] for `count` nonzeros with distinct indices.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseAdd(
+package func sparseAdd(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
     scale: Float
 ) {
@@ -139,9 +133,8 @@ package func sparseAdd(
 ///
 /// This is the implicit step of a quadratic penalty with weight `weights[j]` on each touched coordinate (see
 /// `decayingIncrement`). It is stable for any decay >= 0.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseAddDecaying(
+package func sparseAddDecaying(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
     scale: Float, decay: Float, weights: UnsafePointer<Float>, dither: UnsafeMutablePointer<UInt64>
 ) {
@@ -172,9 +165,8 @@ public func sparseAddDecaying(
 /// time. A larger step differs from row to row, which has the same effect as random rounding.
 ///
 /// - `state`: the state of the calling thread's random numbers. Any initial value will do.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
+package func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
     let sum = x + increment
     return unsafe abs(step) < 0x1p-20 * abs(x) ? dithered(sum, lacking: increment - (sum - x), state) : sum
 }
@@ -193,9 +185,8 @@ public func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: Un
 
 /// Returns (x + step) / (1 + decay) - x, with a relative error of a few ulps. Evaluating that formula directly would
 /// lose a small decay, because 1 + decay rounds to 1.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> Float {
+package func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> Float {
     // Cap the decay to avoid overflow. At 2^40 it already shrinks x to nothing.
     let decay = min(decay, 0x1p40)
     return step.addingProduct(-decay, x) / (1 + decay)
@@ -203,17 +194,15 @@ public func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> F
 
 /// coordinate += a * b, as a relaxed load and a relaxed store. The update is not atomic as a whole and may be lost in a
 /// race.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func addProduct(_ a: Float, _ b: Float, to coordinate: ParameterPointer) {
+package func addProduct(_ a: Float, _ b: Float, to coordinate: ParameterPointer) {
     unsafe coordinate.pointee.store(
         coordinate.pointee.load(ordering: .relaxed).addingProduct(a, b), ordering: .relaxed)
 }
 
 /// accumulator[indices[k]] += scale * values[k] in double precision. The accumulator has a single writer.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseAccumulate(
+package func sparseAccumulate(
     _ accumulator: UnsafeMutablePointer<Double>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
     _ count: Int, scale: Double
 ) {
@@ -223,8 +212,7 @@ public func sparseAccumulate(
 }
 
 /// model[j] -= share * model[j] for the first `count` coordinates of a model with a single writer.
-@_documentation(visibility: internal)
-public func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
+package func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
     for j in 0..<count {
         let x = unsafe model[j].load(ordering: .relaxed)
         unsafe model[j].store(flushed(x.addingProduct(-share, x)), ordering: .relaxed)
@@ -234,9 +222,8 @@ public func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
 /// sum over k of model[indices[k]] * values[k] in double precision. Skips indices at or beyond `dimension`.
 ///
 /// Evaluation uses it, because its rows may contain features that the model has never seen.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sparseDotInDouble(
+package func sparseDotInDouble(
     _ model: ParameterPointer, dimension: Int, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
     _ count: Int
 ) -> Double {
@@ -250,9 +237,8 @@ public func sparseDotInDouble(
 /// Prefetches a row that will be needed soon, at most the first 1,024 bytes of each array.
 ///
 /// Only worthwhile if single rows are visited in random order: within a block, the processor's own prefetcher suffices.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int) {
+package func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int) {
     let end = min(count, 256)
     if end <= 0 { return }
     var k = 0
@@ -269,18 +255,15 @@ public func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePointe
 /// Prefetches all cache lines of a model that `sparseAdd` will change, for writing. Call it if another core has changed
 /// them last. Otherwise each line would be transferred twice, first for reading and then for writing, one line after
 /// the other.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func prefetchForAdding(_ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ count: Int) {
+package func prefetchForAdding(_ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ count: Int) {
     for k in 0..<count { unsafe relaxed_prefetch_for_writing(model + Int(indices[k])) }
 }
 
 /// Prefetches one cache line.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func prefetchForReading(_ address: UnsafeRawPointer) { unsafe relaxed_prefetch(address) }
+package func prefetchForReading(_ address: UnsafeRawPointer) { unsafe relaxed_prefetch(address) }
 
 /// Prefetches one cache line that will be written.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func prefetchForWriting(_ address: UnsafeRawPointer) { unsafe relaxed_prefetch_for_writing(address) }
+package func prefetchForWriting(_ address: UnsafeRawPointer) { unsafe relaxed_prefetch_for_writing(address) }

@@ -21,9 +21,8 @@ public import CPlatformShims
 }
 
 /// target[i] += source[i] for `count` elements. The arrays must not overlap.
-@_documentation(visibility: internal)
 @inlinable
-public func add(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
+package func add(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
     let to = UnsafeMutableRawPointer(target)
     let from = unsafe UnsafeRawPointer(source)
     let bytes = 4 &* count
@@ -49,17 +48,15 @@ public func add(into target: UnsafeMutablePointer<Float>, from source: UnsafePoi
 }
 
 /// target[i] = a[i] + b[i] for `count` elements. The target must overlap neither array.
-@_documentation(visibility: internal)
 @inlinable
-public func add(
+package func add(
     into target: UnsafeMutablePointer<Float>, _ a: UnsafePointer<Float>, _ b: UnsafePointer<Float>, count: Int
 ) {
     for i in 0..<count { unsafe target[i] = a[i] + b[i] }
 }
 
 /// target[i] = source[i] + scale * target[i] with one rounding, for `count` elements. The arrays must not overlap.
-@_documentation(visibility: internal)
-public func addScaled(
+package func addScaled(
     to target: UnsafeMutablePointer<Float>, scale: Float, _ source: UnsafePointer<Float>, count: Int
 ) {
     for i in 0..<count { unsafe target[i] = source[i].addingProduct(target[i], scale) }
@@ -69,9 +66,8 @@ public func addScaled(
 ///
 /// The C library copies with string instructions, which are the fastest way between two second-level caches. But they
 /// start slowly. Up to 2 KB, and from half a megabyte on, copying through four registers is up to a quarter faster.
-@_documentation(visibility: internal)
 @inlinable
-public func copy(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
+package func copy(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
     let to = UnsafeMutableRawPointer(target)
     let from = unsafe UnsafeRawPointer(source)
     let bytes = 4 * count
@@ -98,9 +94,8 @@ public func copy(into target: UnsafeMutablePointer<Float>, from source: UnsafePo
 /// Another core may just have written `b`. Its cache lines are therefore prefetched for writing. Otherwise each would
 /// be transferred twice, first for reading and then for writing. Vectors too large for the caches are left to the
 /// processor's own prefetcher, which is faster.
-@_documentation(visibility: internal)
 @inlinable
-public func addBoth(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer<Float>, count: Int) {
+package func addBoth(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer<Float>, count: Int) {
     let left = UnsafeMutableRawPointer(a)
     let right = UnsafeMutableRawPointer(b)
     let bytes = 4 &* count
@@ -136,8 +131,7 @@ public func addBoth(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer<
 /// Replaces every vector by the sum of all, ((v0 + v1) + v2) + …, for `count` elements. No two vectors may overlap.
 ///
 /// Sums blocks of 1,024 elements in the first-level cache, so that each vector is read once and written once.
-@_documentation(visibility: internal)
-public func addAll(_ vectors: UnsafeBufferPointer<UnsafeMutablePointer<Float>>, count: Int) {
+package func addAll(_ vectors: UnsafeBufferPointer<UnsafeMutablePointer<Float>>, count: Int) {
     if vectors.count == 2 { return unsafe addBoth(vectors[0], vectors[1], count: count) }
     guard vectors.count > 2 else { return }
     let blockCount = 1_024

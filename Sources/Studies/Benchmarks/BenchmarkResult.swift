@@ -51,7 +51,7 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     /// Whether all contestants were measured. A stop request or a lack of memory makes it false.
     public package(set) var isComplete = true
     /// The messages of the first iterations, if the request has asked for them.
-    public package(set) var timeline: Timeline?
+    package var timeline: Timeline?
 
     /// The tables and their legends.
     package var tables = ""

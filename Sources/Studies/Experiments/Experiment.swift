@@ -18,7 +18,7 @@ public import Training
 public final class Experiment {
     /// The maximum number of runs in virtual time that execute concurrently, if memory allows. Default: one per core.
     /// Runs on real clocks always execute one at a time.
-    public var mostAtOnce: Int
+    package var mostAtOnce: Int
     let scheduler: RunScheduler
     /// Set if the runs are the lines of a staleness study.
     var study: (plan: StudyPlan, owner: Study, trials: TrainedStudy)?
@@ -51,7 +51,7 @@ public final class Experiment {
     public var records: [RunRecord?] { scheduler.records }
 
     /// The number of runs that the searches for step sizes have made so far. With more cores, a study makes more.
-    public var trialCount: Int { scheduler.trialCount }
+    package var trialCount: Int { scheduler.trialCount }
 
     /// A summary of each series. A series is left out unless at least one of its runs has ended without being
     /// interrupted.

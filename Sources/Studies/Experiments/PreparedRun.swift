@@ -35,7 +35,7 @@ public struct PreparedRun: Sendable {
     public internal(set) var options: TrainingOptions
     /// N, the number of workers.
     public private(set) var workers: Int
-    public let identity: RunIdentity
+    package let identity: RunIdentity
     /// The name of the run's series in tables.
     public let label: String
     /// The number of workers and servers.

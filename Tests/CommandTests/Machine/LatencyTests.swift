@@ -1,6 +1,6 @@
 import Benchmarks
 import Foundation
-@_spi(Bench) import Measurement
+import Measurement
 import Platform
 import Reporting
 import Testing

@@ -9,9 +9,8 @@ public import Platform
 
 /// Random indices into a vector: each index is chosen with probability p, independently of the others. Only the gaps
 /// between chosen indices are drawn, so the time is proportional to their number.
-@_documentation(visibility: internal)
-public struct BernoulliPlaces: Sendable {
-    public let count: Int
+package struct BernoulliPlaces: Sendable {
+    package let count: Int
     private let bits: DrawBits
     private let instructions: InstructionSet
     /// 1 / log(1 - p).
@@ -20,7 +19,7 @@ public struct BernoulliPlaces: Sendable {
     private static let batch = 64
 
     /// `probability` must be in 1e-9 ... 1.
-    public init(count: Int, probability: Double, bits: DrawBits, instructions: InstructionSet = .best) {
+    package init(count: Int, probability: Double, bits: DrawBits, instructions: InstructionSet = .best) {
         precondition(probability >= 1e-9 && probability <= 1, "probability \(probability)")
         self.count = count
         self.bits = bits
@@ -85,7 +84,7 @@ public struct BernoulliPlaces: Sendable {
 
     /// Copies the chosen elements of x to `values`, and returns their number. `values` must have room for `count`
     /// elements.
-    public func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) -> Int {
+    package func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) -> Int {
         forEach {
             unsafe values[$0] = x[$1]
             return true
@@ -94,7 +93,7 @@ public struct BernoulliPlaces: Sendable {
 
     /// Sets the j-th chosen element of y to factor * values[j]. Returns whether exactly `kept` elements are chosen and
     /// all products are finite.
-    public func scatter(
+    package func scatter(
         _ values: UnsafeRawPointer, kept: Int, factor: Float, into y: UnsafeMutablePointer<Float>
     ) -> Bool {
         var check: Float = 0
@@ -110,7 +109,7 @@ public struct BernoulliPlaces: Sendable {
 
     /// Adds scale * (factor * values[j]) to the j-th chosen element of y. Returns whether exactly `kept` elements are
     /// chosen and all products with `factor` are finite.
-    public func scatter(
+    package func scatter(
         _ values: UnsafeRawPointer, kept: Int, factor: Float, adding scale: Float, to y: UnsafeMutablePointer<Float>
     ) -> Bool {
         var check: Float = 0

@@ -4,13 +4,12 @@
 /// Elias's omega code for integers n >= 1. To build it, start with a single zero bit. While n > 1, prepend the binary
 /// digits of n, and replace n by the number of these digits minus 1. Examples: 1 is `0`, 2 `100`, 3 `110`, 4 `101000`,
 /// 16 `10100100000`.
-@_documentation(visibility: internal)
-public enum EliasCode {
+@usableFromInline package enum EliasCode {
     /// The largest number that can be encoded and decoded. Its code has 46 bits.
-    public static let largest: UInt64 = 1 << 33
+    package static let largest: UInt64 = 1 << 33
 
     /// The code of n in the lowest bits, and its length in bits; 1 <= n <= `largest`.
-    @inlinable public static func code(of n: UInt64) -> (bits: UInt64, length: Int) {
+    @inlinable package static func code(of n: UInt64) -> (bits: UInt64, length: Int) {
         var bits: UInt64 = 0
         var length = 1
         var n = n
@@ -24,20 +23,19 @@ public enum EliasCode {
     }
 
     /// The length of the code of n in bits.
-    public static func length(of n: UInt64) -> Int { code(of: n).length }
+    package static func length(of n: UInt64) -> Int { code(of: n).length }
 }
 
 /// Appends codes to memory, which must have room for them.
-@_documentation(visibility: internal)
-@unsafe public struct BitWriter {
+@usableFromInline @unsafe package struct BitWriter {
     @usableFromInline var next: UnsafeMutableRawPointer
     @usableFromInline var pending: UInt64 = 0
     @usableFromInline var pendingCount = 0
 
-    @inlinable public init(to start: UnsafeMutableRawPointer) { unsafe next = start }
+    @inlinable package init(to start: UnsafeMutableRawPointer) { unsafe next = start }
 
     /// Appends the lowest `length` <= 32 bits of `bits`, highest bit first. The other bits must be zero.
-    @inline(__always) @inlinable public mutating func append(_ bits: UInt64, _ length: Int) {
+    @inline(__always) @inlinable package mutating func append(_ bits: UInt64, _ length: Int) {
         unsafe pending = pending &<< UInt64(truncatingIfNeeded: length) | bits
         unsafe pendingCount &+= length
         if unsafe pendingCount >= 32 {
@@ -49,7 +47,7 @@ public enum EliasCode {
     }
 
     /// Appends the omega code of n.
-    @inline(__always) @inlinable public mutating func appendElias(_ n: UInt64) {
+    @inline(__always) @inlinable package mutating func appendElias(_ n: UInt64) {
         if n == 1 { return unsafe append(0, 1) }
         let (bits, length) = EliasCode.code(of: n)
         if length > 32 { unsafe append(bits &>> 32, length &- 32) }
@@ -57,7 +55,7 @@ public enum EliasCode {
     }
 
     /// Writes the pending bits, padded with zeros to a whole byte, and returns the end.
-    @inlinable public mutating func finish() -> UnsafeMutableRawPointer {
+    @inlinable package mutating func finish() -> UnsafeMutableRawPointer {
         while unsafe pendingCount > 0 {
             let byte =
                 unsafe pendingCount >= 8 ? pending &>> UInt64(pendingCount - 8) : pending &<< UInt64(8 - pendingCount)
@@ -70,14 +68,13 @@ public enum EliasCode {
 }
 
 /// Reads codes from memory, which may hold invalid data. It never reads beyond the end.
-@_documentation(visibility: internal)
-@unsafe public struct BitReader {
+@usableFromInline @unsafe package struct BitReader {
     @usableFromInline let start: UnsafeRawPointer
     @usableFromInline let bitCount: Int
     /// The number of bits read so far, at most `bitCount`.
-    public internal(set) var position = 0
+    package internal(set) var position = 0
 
-    public init(from start: UnsafeRawPointer, byteCount: Int) {
+    package init(from start: UnsafeRawPointer, byteCount: Int) {
         unsafe self.start = start
         unsafe bitCount = 8 * byteCount
     }
@@ -104,7 +101,7 @@ public enum EliasCode {
     }
 
     /// The next bit, 0 or 1; nil at the end.
-    @inline(__always) public mutating func bit() -> UInt64? {
+    @inline(__always) package mutating func bit() -> UInt64? {
         guard unsafe position < bitCount else { return nil }
         let bit = unsafe window &>> 63
         unsafe position &+= 1
@@ -113,7 +110,7 @@ public enum EliasCode {
 
     /// Reads the omega code of a number. Returns nil if the code is invalid, or if the number exceeds `limit`. `limit`
     /// must be at most `EliasCode.largest`.
-    @inline(__always) public mutating func elias(upTo limit: UInt64) -> UInt64? {
+    @inline(__always) package mutating func elias(upTo limit: UInt64) -> UInt64? {
         var n: UInt64 = 1
         while unsafe position < bitCount {
             let bits = unsafe window
@@ -133,22 +130,21 @@ public enum EliasCode {
     }
 
     /// Whether only padding is left: less than a byte, all zeros.
-    public func isAtEnd() -> Bool {
+    package func isAtEnd() -> Bool {
         let left = unsafe bitCount - position
         return unsafe left < 8 && (left == 0 || window &>> UInt64(64 - left) == 0)
     }
 }
 
 /// Lookup tables for encoding small numbers and decoding short codes.
-@_documentation(visibility: internal)
-@safe public struct EliasTables: ~Copyable {
+@safe package struct EliasTables: ~Copyable {
     /// For each number below 256: its code, plus its code's length times 2^16.
     let codes: UnsafeMutablePointer<UInt32>
     /// Decoding table, indexed by the next 12 bits. An entry is 16 * (decoded number) + (code length), or 0 if the
     /// code is longer than 12 bits.
     let numbers: UnsafeMutablePointer<UInt16>
 
-    public init() {
+    package init() {
         unsafe codes = .allocate(capacity: 256)
         unsafe numbers = .allocate(capacity: 1 << 12)
         unsafe numbers.update(repeating: 0, count: 1 << 12)

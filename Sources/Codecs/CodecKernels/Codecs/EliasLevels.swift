@@ -6,12 +6,11 @@ internal import CPlatformShims
 /// The levels of a bucket as a string of bits. Each nonzero level is encoded as its distance from the previous nonzero
 /// level, a sign bit (1 if negative) and its magnitude. At the end comes the distance from the last nonzero level to
 /// the position after the bucket.
-@_documentation(visibility: internal)
-public enum EliasLevels {
+package enum EliasLevels {
     /// Appends `count` levels, integers below 2^24 in magnitude.
     ///
     /// - `distance`: the distance of the next level from the last nonzero one; 1 at the start of a bucket.
-    public static func write(
+    package static func write(
         _ levels: UnsafePointer<Float>, count: Int, distance: inout UInt64, tables: borrowing EliasTables,
         to writer: inout BitWriter
     ) {
@@ -66,7 +65,7 @@ public enum EliasLevels {
 
     /// Writes step * level for the nonzero levels of a bucket of `count` floats, or adds scale * step * level if
     /// `scale` is given. Returns false if the bits do not encode such a bucket with levels up to `limit`.
-    public static func read(
+    package static func read(
         _ reader: inout BitReader, count: Int, limit: Int, step: Float, tables: borrowing EliasTables,
         adding scale: Float?, into target: UnsafeMutablePointer<Float>
     ) -> Bool {
@@ -118,7 +117,7 @@ public enum EliasLevels {
     /// level l > 1 needs a float of more than l - 1 steps, so it uses at least (l - 1)^2 of the budget. Codes get
     /// longer only at powers of two. So the worst case spends the budget on the powers of two that add the most bits
     /// for their cost.
-    public static func maximumBits(count: Int, levels: Int) -> Int {
+    package static func maximumBits(count: Int, levels: Int) -> Int {
         // The encoder rounds to float32, which may add up to 2 * levels * 2^-24 steps to every float. Allow for that in
         // the norm.
         let norm = Double(levels) * (1 + Double(count).squareRoot() * 0x1p-22)

@@ -2,8 +2,7 @@
 // memory that no other thread uses meanwhile.
 
 /// Copies `count` floats, aligned or not, and returns whether all of them are finite.
-@_documentation(visibility: internal)
-public func copyFinite(into target: UnsafeMutableRawPointer, from source: UnsafeRawPointer, count: Int) -> Bool {
+package func copyFinite(into target: UnsafeMutableRawPointer, from source: UnsafeRawPointer, count: Int) -> Bool {
     unsafe passFinite(source, count: count) { at, values in
         unsafe target.storeBytes(of: values, toByteOffset: at, as: SIMD8<Float>.self)
     } one: { at, value in
@@ -13,8 +12,7 @@ public func copyFinite(into target: UnsafeMutableRawPointer, from source: Unsafe
 
 /// target[i] += scale * source[i] for `count` floats, aligned or not. Returns whether all floats of the source are
 /// finite.
-@_documentation(visibility: internal)
-public func addFinite(
+package func addFinite(
     into target: UnsafeMutableRawPointer, from source: UnsafeRawPointer, scale: Float, count: Int
 ) -> Bool {
     unsafe passFinite(source, count: count) { at, values in

@@ -10,22 +10,21 @@ public import Platform
 #endif
 
 /// Encodes vectors of one length as 16-bit floats, little-endian. Each vector has a common power of two as its scale.
-@_documentation(visibility: internal)
-@safe public struct HalfFloats: ~Copyable {
+@safe package struct HalfFloats: ~Copyable {
     /// The smallest exponent of a float16 vector. This power of two and its inverse are normal float32 numbers.
     package static let smallestExponent = -126
     /// A float16 vector is scaled up if all its magnitudes are below this. Otherwise float16 resolves at least 2^-16 of
     /// the largest one.
     private static let smallestUnscaled: Float = 0x1p-8
 
-    public let format: HalfFormat
-    public var count: Int
+    package let format: HalfFormat
+    package var count: Int
     /// The scale leaves room for this many times the largest float, so that sums of messages fit the format.
     package var headroom: Float = 1
     private let instructions: InstructionSet
     private let draw: UnsafeMutablePointer<UInt64>
 
-    public init(_ format: HalfFormat, count: Int, instructions: InstructionSet = .best) {
+    package init(_ format: HalfFormat, count: Int, instructions: InstructionSet = .best) {
         self.format = format
         self.count = count
         self.instructions = instructions
@@ -41,7 +40,7 @@ public import Platform
     /// float32.
     ///
     /// - `draws`: random bits for unbiased rounding, or nil to round to nearest, ties to even.
-    public func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Int? {
+    package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Int? {
         let random = unsafe stored(draws)
         let usual = unsafe magnitudeIfSmall(x).map { self.exponent(forMagnitude: $0) } ?? 0
         if unsafe run(x, random, exponent: usual, clamped: false, out) { return usual }
@@ -123,7 +122,7 @@ public import Platform
 
     /// Decodes the numbers, multiplies them by 2^exponent, and writes them to y or adds them times `scale`. Returns the
     /// index of the first one that is not finite, if any.
-    public func decode(
+    package func decode(
         _ bytes: UnsafeRawPointer, exponent: Int, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {
         let power = Float(sign: .plus, exponent: exponent, significand: 1)

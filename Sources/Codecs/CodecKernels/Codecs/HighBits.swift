@@ -8,26 +8,25 @@ internal import CPlatformShims
 /// Floats come in units of 512 / gcd(width, 32). Float i of a unit belongs to lane i % 16. Each lane packs its codes
 /// into 32-bit words from the lowest bit on, and the words of the 16 lanes are interleaved. The floats after the last
 /// whole unit follow as one string of bits, the lowest bit of a byte first, padded with zeros.
-@_documentation(visibility: internal)
-public struct HighBits: Sendable {
+package struct HighBits: Sendable {
     /// The number of bits sent per float, 1 ... 32.
-    public let width: Int
-    public var count: Int
+    package let width: Int
+    package var count: Int
 
-    public init(width: Int, count: Int) {
+    package init(width: Int, count: Int) {
         precondition((1...32).contains(width) && count >= 0, "\(count) codes of \(width) bits")
         self.width = width
         self.count = count
     }
 
-    public var encodedBytes: Int { (width * count + 7) / 8 }
+    package var encodedBytes: Int { (width * count + 7) / 8 }
     private var dropped: UInt32 { UInt32(32 - width) }
     private var unitCount: Int { 512 >> min(5, width.trailingZeroBitCount) }
     private var packedCount: Int { count / unitCount * unitCount }
     private static let infinity: UInt32 = 0x7F80_0000
 
     /// Packs `count` floats. Returns whether all are finite.
-    public func pack(_ x: UnsafePointer<Float>, into out: UnsafeMutableRawPointer) -> Bool {
+    package func pack(_ x: UnsafePointer<Float>, into out: UnsafeMutableRawPointer) -> Bool {
         let bits = UInt32(width)
         var largest = Words()
         var first = unsafe LanePacker(out, part: 0)
@@ -54,7 +53,7 @@ public struct HighBits: Sendable {
 
     /// Unpacks the floats, and writes them to y or adds them times `scale`. Returns nil on success. Otherwise returns
     /// the index of the first non-finite float, or `count` if the padding is not zero.
-    public func unpack(
+    package func unpack(
         _ bytes: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0

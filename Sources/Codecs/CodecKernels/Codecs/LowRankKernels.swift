@@ -10,18 +10,17 @@
 internal import Kernels
 
 /// A matrix of `rows` x `columns`, stored row by row. Only the first `count` elements are given; the others are zeros.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct PaddedMatrix {
-    public let elements: UnsafePointer<Float>
-    public let rows: Int
-    public let columns: Int
+@frozen @unsafe package struct PaddedMatrix {
+    package let elements: UnsafePointer<Float>
+    package let rows: Int
+    package let columns: Int
     /// The last row, padded with zeros. The rows before it are in `elements`.
-    public let lastRow: UnsafePointer<Float>
+    package let lastRow: UnsafePointer<Float>
 
     /// Copies the last row to `lastRow`, which has room for `columns` elements.
     ///
     /// Requires (rows - 1) * columns < count <= rows * columns.
-    public init(
+    package init(
         _ elements: UnsafePointer<Float>, count: Int, rows: Int, columns: Int, lastRow: UnsafeMutablePointer<Float>
     ) {
         let start = (rows - 1) * columns
@@ -40,8 +39,7 @@ internal import Kernels
 }
 
 /// products[k * rows + i] = sum over j of matrix[i, j] * vectors[k * columns + j], for `rank` vectors.
-@_documentation(visibility: internal)
-public func multiply(
+package func multiply(
     _ matrix: PaddedMatrix, by vectors: UnsafePointer<Float>, rank: Int, into products: UnsafeMutablePointer<Float>
 ) {
     let rows = unsafe matrix.rows
@@ -107,8 +105,7 @@ public func multiply(
 }
 
 /// products[k * columns + j] = sum over i of matrix[i, j] * vectors[k * rows + i], for `rank` vectors.
-@_documentation(visibility: internal)
-public func multiplyTransposed(
+package func multiplyTransposed(
     _ matrix: PaddedMatrix, by vectors: UnsafePointer<Float>, rank: Int, into products: UnsafeMutablePointer<Float>
 ) {
     let rows = unsafe matrix.rows
@@ -176,8 +173,7 @@ public func multiplyTransposed(
 
 /// target[i, j] = sum over k of left[k * rows + i] * right[k * columns + j], for the first `count` elements of a matrix
 /// of `rows` x `columns`. If `scale` is given, the sums times `scale` are added to the target instead.
-@_documentation(visibility: internal)
-public func expandFactors(
+package func expandFactors(
     left: UnsafePointer<Float>, right: UnsafePointer<Float>, rank: Int, rows: Int, columns: Int,
     into target: UnsafeMutablePointer<Float>, count: Int, adding scale: Float?
 ) {
@@ -221,8 +217,7 @@ public func expandFactors(
 }
 
 /// Like `expandFactors`, for sums that may overflow. Computes in double precision and clamps to the range of float.
-@_documentation(visibility: internal)
-public func expandLargeFactors(
+package func expandLargeFactors(
     left: UnsafePointer<Float>, right: UnsafePointer<Float>, rank: Int, rows: Int, columns: Int,
     into target: UnsafeMutablePointer<Float>, count: Int, adding scale: Float?
 ) {
@@ -242,8 +237,7 @@ public func expandLargeFactors(
 ///
 /// Uses modified Gram-Schmidt and applies it twice, because one pass leaves an error that grows with the linear
 /// dependence. Each vector is scaled first, so that its squares neither overflow nor underflow.
-@_documentation(visibility: internal)
-public func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, length: Int) {
+package func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, length: Int) {
     for k in 0..<rank {
         let vector = unsafe vectors + k * length
         guard unsafe scaleToUnitMaximum(vector, length) else { continue }

@@ -15,9 +15,8 @@ public import Platform
 ///
 /// Finding an exact threshold takes up to eleven passes. Each pass counts how many floats reach each of seven
 /// candidates, which determines three more of the threshold's 31 bits. No branch depends on the floats.
-@_documentation(visibility: internal)
-@safe public struct MagnitudeSelector: ~Copyable {
-    public var selection: SparseSelection
+@safe package struct MagnitudeSelector: ~Copyable {
+    package var selection: SparseSelection
     private let instructions: InstructionSet
     private let sample: UnsafeMutablePointer<Float>
     private let thresholds: UnsafeMutablePointer<UInt32>
@@ -34,7 +33,7 @@ public import Platform
     private static let tile = 1 << 12
 
     /// A selector for vectors of `count` floats, of which at most `largest` are chosen.
-    public init(count: Int, largest: Int, instructions: InstructionSet = .best) throws(InputError) {
+    package init(count: Int, largest: Int, instructions: InstructionSet = .best) throws(InputError) {
         selection = try SparseSelection(count: count, capacity: min(count, 2 * largest + 2 * Self.tile))
         self.instructions = instructions
         unsafe sample = .allocate(capacity: Self.largestSample)
@@ -62,7 +61,7 @@ public import Platform
     /// - `memory`: the state of error feedback, or nil for no feedback. The state has `feedbackCount` floats and
     ///   represents the residual r. With feedback, elements are chosen from v = x + factor * r, and the elements that
     ///   are not chosen become the new residual.
-    public mutating func chooseLargest(
+    package mutating func chooseLargest(
         _ k: Int, of x: UnsafePointer<Float>, feedback memory: UnsafeMutablePointer<Float>?, factor: Float
     ) {
         guard let memory = unsafe memory else {
@@ -101,7 +100,7 @@ public import Platform
     /// Chooses all floats with a magnitude of at least `threshold`, and all that are not finite.
     ///
     /// The instance must have been created with `largest` equal to `count`.
-    public mutating func choose(atLeast threshold: Float, of x: UnsafePointer<Float>) {
+    package mutating func choose(atLeast threshold: Float, of x: UnsafePointer<Float>) {
         precondition(threshold >= 0 && selection.capacity == selection.count, "a threshold of \(threshold)")
         _ = unsafe collect(atLeast: threshold.bitPattern, x, nil)
     }
@@ -109,11 +108,11 @@ public import Platform
     // MARK: Error feedback
 
     /// The number of floats in the state of error feedback.
-    public var feedbackCount: Int { selection.count + 3 }
+    package var feedbackCount: Int { selection.count + 3 }
 
     /// Converts the state of error feedback to the residual itself. The residual is in the first `count` floats, and
     /// the rest is set to zero, which means that no element is marked as chosen.
-    public func settle(_ memory: UnsafeMutablePointer<Float>) {
+    package func settle(_ memory: UnsafeMutablePointer<Float>) {
         let feedback = unsafe Feedback(u: memory, count: selection.count, factor: 1)
         for run in unsafe feedback.runs(of: 0..<selection.count) {
             unsafe clearMagnitudes(memory + run.lowerBound, run.count, atLeast: feedback.chosen(from: run.lowerBound))

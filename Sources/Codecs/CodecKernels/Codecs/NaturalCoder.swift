@@ -19,9 +19,8 @@ public import Platform
 /// Exponent 0 means zero, and e in 1 ... 254 means 2^(e - 127). Exponent 255 would be too large for a float, and means
 /// the largest float. Powers of two below 2^-126 cannot be represented. A vector that contains such small floats, and
 /// none above 2^104, is therefore multiplied by 2^23 before encoding.
-@_documentation(visibility: internal)
-@safe public struct NaturalCoder: ~Copyable {
-    public var count: Int
+@safe package struct NaturalCoder: ~Copyable {
+    package var count: Int
     private let instructions: InstructionSet
     private let draw: UnsafeMutablePointer<UInt64>
     private let extremes: UnsafeMutablePointer<UInt32>
@@ -29,7 +28,7 @@ public import Platform
     private static let blockBytes = 576
     private static let block = 512
 
-    public init(count: Int, instructions: InstructionSet = .best) {
+    package init(count: Int, instructions: InstructionSet = .best) {
         precondition(count >= 0, "\(count) floats")
         self.count = count
         self.instructions = instructions
@@ -45,12 +44,12 @@ public import Platform
     }
 
     /// The number of encoded bytes.
-    public var encodedBytes: Int { count + (count + 7) / 8 }
+    package var encodedBytes: Int { count + (count + 7) / 8 }
 
     private var blocks: Int { count / Self.block }
 
     /// The result of an encoding.
-    public enum Outcome: Sendable {
+    package enum Outcome: Sendable {
         /// The floats were encoded unchanged (`plain`), or multiplied by 2^23 first (`scaled`).
         case plain, scaled
         case notFinite
@@ -59,7 +58,7 @@ public import Platform
     // MARK: Encoding
 
     /// Encodes `count` floats into `encodedBytes` bytes.
-    public func encode(_ x: UnsafePointer<Float>, draws: DrawBits, into out: UnsafeMutableRawPointer) -> Outcome {
+    package func encode(_ x: UnsafePointer<Float>, draws: DrawBits, into out: UnsafeMutableRawPointer) -> Outcome {
         unsafe draws.store(to: draw)
         unsafe extremes[0] = 0
         unsafe extremes[1] = .max
@@ -118,7 +117,7 @@ public import Platform
     /// zero.
     ///
     /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
-    public func decode(
+    package func decode(
         _ bytes: UnsafeRawPointer, isScaled: Bool, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Bool {
         let start = blocks * Self.block

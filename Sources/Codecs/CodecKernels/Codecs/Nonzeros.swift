@@ -2,8 +2,7 @@
 
 /// Whether at most `limit` of `count` floats are nonzero. A NaN counts as nonzero. Reads the floats in blocks, and
 /// stops as soon as a block takes the total over the limit.
-@_documentation(visibility: internal)
-public func hasNonzeros(_ x: UnsafePointer<Float>, count: Int, atMost limit: Int) -> Bool {
+package func hasNonzeros(_ x: UnsafePointer<Float>, count: Int, atMost limit: Int) -> Bool {
     if limit < 0 { return false }
     let bytes = unsafe UnsafeRawPointer(x)
     let block = 4_096

@@ -14,14 +14,13 @@ public import Platform
 /// The scale is chosen so that the probabilities add up to a given number. Among all probabilities with that sum, these
 /// have the least variance: the sum of |x| (scale - |x|) over all |x| below the scale. A random number has 31 bits, so
 /// p is accurate to 2^-31.
-@_documentation(visibility: internal)
-@safe public struct OptimalSampler: ~Copyable {
-    public var selection: SparseSelection
+@safe package struct OptimalSampler: ~Copyable {
+    package var selection: SparseSelection
     private let instructions: InstructionSet
     private let draw: UnsafeMutablePointer<UInt64>
     private let sum: UnsafeMutablePointer<Double>
 
-    public init(count: Int, instructions: InstructionSet = .best) throws(InputError) {
+    package init(count: Int, instructions: InstructionSet = .best) throws(InputError) {
         selection = try SparseSelection(count: count, capacity: count)
         self.instructions = instructions
         unsafe draw = .allocate(capacity: 4)
@@ -39,7 +38,7 @@ public import Platform
     /// The sum of the probabilities is a concave, piecewise linear function of 1/scale, and Newton's method solves for
     /// it. Each iteration is one pass over the vector. It reduces (`expected` - sum) * slope to a quarter or less, and
     /// the last iteration hits the scale exactly. Typical vectors take three to six passes.
-    public func scale(of x: UnsafePointer<Float>, expected: Double) -> Float {
+    package func scale(of x: UnsafePointer<Float>, expected: Double) -> Float {
         var large = unsafe sumSmaller(x, than: .infinity)
         guard unsafe large == 0 && sum.pointee < .infinity else { return .nan }
         // The scale is clamped to the range of a float. If the upper limit applies, more elements are kept than
@@ -58,7 +57,7 @@ public import Platform
     }
 
     /// Samples elements of x with a `scale` from `scale(of:expected:)`.
-    public mutating func sample(_ x: UnsafePointer<Float>, scale: Float, bits: DrawBits) {
+    package mutating func sample(_ x: UnsafePointer<Float>, scale: Float, bits: DrawBits) {
         unsafe bits.store(to: draw)
         selection.kept = 0
         for block in 0..<selection.keptOfBlock.count {

@@ -23,12 +23,11 @@ public import Platform
 ///
 /// Random rounding uses 16 bits per float (15 for codes of 16 bits), so the probability of the upper knob is accurate
 /// to 2^-17.
-@_documentation(visibility: internal)
-@safe public struct Quantizer: ~Copyable {
-    public let bits: Int
-    public let scaling: Scaling
+@safe package struct Quantizer: ~Copyable {
+    package let bits: Int
+    package let scaling: Scaling
     /// The number of floats in the vector, and in a bucket. A bucket has at least one.
-    public private(set) var count, bucket: Int
+    package private(set) var count, bucket: Int
     private let stepBits: Int
     /// log2 of `floatsPerUnit`. A unit is the smallest group of floats whose codes are interleaved.
     private let unitShift: Int
@@ -41,12 +40,12 @@ public import Platform
     private let work: UnsafeMutablePointer<Float>
 
     /// A quantizer to 2^bits evenly spaced values between the minimum and the maximum of each bucket.
-    public init(bits: Int, count: Int, bucket: Int, instructions: InstructionSet = .best) {
+    package init(bits: Int, count: Int, bucket: Int, instructions: InstructionSet = .best) {
         self.init(.range, bits: bits, count: count, bucket: bucket, instructions: instructions)
     }
 
     /// A quantizer to signed levels. It uses the fewest bits that can hold 2 * levels + 1 codes.
-    public init(levels scaling: Scaling, count: Int, bucket: Int, instructions: InstructionSet = .best) {
+    package init(levels scaling: Scaling, count: Int, bucket: Int, instructions: InstructionSet = .best) {
         let bits = Int.bitWidth - (2 * scaling.levels).leadingZeroBitCount
         self.init(scaling, bits: bits, count: count, bucket: bucket, instructions: instructions)
     }
@@ -68,7 +67,7 @@ public import Platform
     }
 
     /// Changes the length of the vectors and of their buckets.
-    public mutating func resize(count: Int, bucket: Int) {
+    package mutating func resize(count: Int, bucket: Int) {
         precondition(count >= 0 && bucket >= 1, "\(count) floats in buckets of \(bucket)")
         self.count = count
         self.bucket = bucket
@@ -81,7 +80,7 @@ public import Platform
     }
 
     /// The number of encoded bytes of a vector.
-    public var encodedBytes: Int {
+    package var encodedBytes: Int {
         let rest = count % bucket
         return count / bucket * encodedBytes(ofBucket: bucket) + (rest == 0 ? 0 : encodedBytes(ofBucket: rest))
     }
@@ -109,7 +108,7 @@ public import Platform
     /// - `draws`: random bits, or nil to round to nearest.
     /// - `residual`: the residual r for error feedback, or nil. With it, v = x + feedback * r is encoded, and r becomes
     ///   v - Q(v).
-    public func encode(
+    package func encode(
         _ x: UnsafePointer<Float>, residual: UnsafeMutablePointer<Float>?, feedback: Float, draws: DrawBits?,
         into out: UnsafeMutableRawPointer
     ) -> Int? {
@@ -304,7 +303,7 @@ public import Platform
     /// any.
     ///
     /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
-    public func decode(
+    package func decode(
         _ bytes: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {
         // Non-temporal stores need aligned addresses, in every bucket.
@@ -387,7 +386,7 @@ public import Platform
     /// - `size`: the number of floats in the bucket.
     /// - `from`: the index of the first level to decode, a multiple of 512.
     /// - `count`: 512, or fewer at the end of the bucket.
-    public func levels(
+    package func levels(
         _ bytes: UnsafeRawPointer, bucket size: Int, from first: Int, count: Int,
         into levels: UnsafeMutablePointer<Float>
     ) {

@@ -3,7 +3,7 @@
 
 extension Quantizer {
     /// The values that the codes of a bucket represent.
-    public enum Scaling: Sendable, Equatable {
+    package enum Scaling: Sendable, Equatable {
         /// Knobs: evenly spaced values from the smallest to the largest float of the bucket (eq. 3.1 of the book).
         case range
         /// Levels -s ... s, in units of the l2 norm divided by s; s is in 1 ... 32,767.
@@ -12,7 +12,7 @@ extension Quantizer {
         case maximum
 
         /// The number s of levels above zero; 0 for knobs.
-        public var levels: Int {
+        package var levels: Int {
             switch self {
             case .range: 0
             case .norm(let levels): levels

@@ -9,8 +9,7 @@ public import Platform
 #endif
 
 /// Encodes floats as their signs, one bit each, with a scale for each bucket.
-@_documentation(visibility: internal)
-public enum Signs {
+package enum Signs {
     /// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32
     /// and one bit per float, set if x < 0.
     ///
@@ -20,7 +19,7 @@ public enum Signs {
     /// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x, followed by a scale for
     ///   each bucket, and represents the residual r = u - scale * sign(u). The function encodes v = x + factor * r. It
     ///   then stores v and its scales as the new state, up to the first bucket that is not finite.
-    public static func encode(
+    package static func encode(
         _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
         factor: Float, into out: UnsafeMutableRawPointer, instructions: InstructionSet
     ) -> Int? {
@@ -38,7 +37,7 @@ public enum Signs {
     }
 
     /// Converts the state of error feedback to the residual itself: `count` floats, followed by scales of zero.
-    public static func settle(
+    package static func settle(
         _ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int, instructions: InstructionSet
     ) {
         #if arch(x86_64)
@@ -53,7 +52,7 @@ public enum Signs {
     /// any.
     ///
     /// Large vectors are written with non-temporal stores.
-    public static func decode(
+    package static func decode(
         _ bytes: UnsafeRawPointer, count: Int, bucket: Int, adding: Bool, scale: Float,
         into y: UnsafeMutablePointer<Float>, instructions: InstructionSet
     ) -> Int? {

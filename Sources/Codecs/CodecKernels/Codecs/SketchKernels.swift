@@ -10,14 +10,13 @@ public import Kernels
 /// The hashes of one row of a count sketch: 32 bits of a `DrawBits` give a column and a sign for every element.
 ///
 /// The highest bit is the sign. The other 31 choose a column, each with probability 1 / width, accurate to 2^-31.
-@_documentation(visibility: internal)
-@frozen public struct SketchHash: Sendable {
+@usableFromInline @frozen package struct SketchHash: Sendable {
     @usableFromInline let bits: DrawBits
     @usableFromInline let width: UInt64
 
     /// The hashes of a row of a table. `row` is below 2^20, and `width`, the number of floats in a row, is at most
     /// 2^31.
-    public init(seed: UInt64, step: UInt64, row: Int, width: Int) {
+    package init(seed: UInt64, step: UInt64, row: Int, width: Int) {
         bits = DrawBits(seed: seed, rank: 0, step: step, purpose: UInt32(row))
         self.width = UInt64(width)
     }
@@ -33,8 +32,7 @@ public import Kernels
 }
 
 /// row[column(i)] += sign(i) * vector[i] for `count` elements.
-@_documentation(visibility: internal)
-public func addToSketch(
+package func addToSketch(
     _ vector: UnsafePointer<Float>, count: Int, hash: SketchHash, row: UnsafeMutablePointer<Float>
 ) {
     var words = hash.bits.cursor(at: 0)
@@ -49,7 +47,7 @@ public func addToSketch(
 }
 
 /// The number of elements that are estimated at a time.
-public let sketchBlock = 256
+package let sketchBlock = 256
 
 /// estimates[i] = the median over the rows of sign(i) * row[column(i)], for the `count` <= `sketchBlock` elements from
 /// `start` on. With an even number of rows, this is the mean of the two middle values.
@@ -57,8 +55,7 @@ public let sketchBlock = 256
 /// - `start`: a multiple of 8.
 /// - `table`: the rows, one after the other.
 /// - `space`: room for `sketchBlock` floats for each row.
-@_documentation(visibility: internal)
-public func sketchEstimates(
+package func sketchEstimates(
     table: UnsafePointer<Float>, width: Int, hashes: UnsafeBufferPointer<SketchHash>, start: Int, count: Int,
     space: UnsafeMutablePointer<Float>, into estimates: UnsafeMutablePointer<Float>
 ) {
@@ -119,8 +116,7 @@ private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<
 ///
 /// Bit patterns are ordered like magnitudes, so a radix selection finds the result in three passes, with digits of 11,
 /// 10 and 10 bits. `histogram` must have room for 2,048 counters, and 1 <= k <= count.
-@_documentation(visibility: internal)
-public func largestMagnitudes(
+package func largestMagnitudes(
     _ values: UnsafePointer<Float>, count: Int, k: Int, histogram: UnsafeMutablePointer<UInt32>
 ) -> (threshold: Float, ties: Int) {
     var prefix: UInt32 = 0

@@ -6,23 +6,22 @@ public import Platform
 /// Chosen elements of a vector of `count` floats: their values and places, in order.
 ///
 /// A "place" is a 16-bit index within a block of 65,536 elements, so it takes two bytes however long the vector is.
-@_documentation(visibility: internal)
-@safe public struct SparseSelection: ~Copyable {
+@safe package struct SparseSelection: ~Copyable {
     /// The number of elements in a block.
-    public static let block = 1 << 16
+    package static let block = 1 << 16
 
-    public let count: Int
+    package let count: Int
     /// The largest number of elements that can be chosen.
-    public let capacity: Int
+    package let capacity: Int
     /// The number of elements that have been chosen.
-    public internal(set) var kept = 0
+    package internal(set) var kept = 0
     let places: PageBuffer<UInt16>
     let floats: PageBuffer<Float>
     /// The number of chosen elements in each block.
     let keptOfBlock: PageBuffer<UInt32>
 
     /// Reserves space for `capacity` elements. Pages that are never used take no memory.
-    public init(count: Int, capacity: Int) throws(InputError) {
+    package init(count: Int, capacity: Int) throws(InputError) {
         // The kernels write up to 64 elements beyond the chosen ones.
         let places = try PageBuffer<UInt16>(count: capacity + 64, hugePages: true)
         let floats = try PageBuffer<Float>(count: capacity + 64, hugePages: true)
@@ -34,20 +33,20 @@ public import Platform
     }
 
     /// The chosen values, `kept` of them.
-    public var values: UnsafeMutablePointer<Float> { unsafe floats.pointer }
+    package var values: UnsafeMutablePointer<Float> { unsafe floats.pointer }
 
     /// The number of blocks in a vector.
-    public static func blockCount(of count: Int) -> Int { (count + block - 1) / block }
+    package static func blockCount(of count: Int) -> Int { (count + block - 1) / block }
 
     /// The range of vector indices that a block covers.
     func range(ofBlock index: Int) -> Range<Int> { index * Self.block..<min(count, (index + 1) * Self.block) }
 
     /// The bytes that encode the indices: a UInt32 per block for its number of chosen elements, then a UInt16 per
     /// element.
-    public static func placeBytes(count: Int, kept: Int) -> Int { 4 * blockCount(of: count) + 2 * kept }
+    package static func placeBytes(count: Int, kept: Int) -> Int { 4 * blockCount(of: count) + 2 * kept }
 
     /// Writes the indices of the chosen elements, which take `placeBytes` bytes.
-    public func writePlaces(to bytes: UnsafeMutableRawPointer) {
+    package func writePlaces(to bytes: UnsafeMutableRawPointer) {
         let head = 4 * keptOfBlock.count
         unsafe bytes.copyMemory(from: keptOfBlock.pointer, byteCount: head)
         unsafe (bytes + head).copyMemory(from: places.pointer, byteCount: 2 * kept)
@@ -57,7 +56,7 @@ public import Platform
 
     /// Returns the number of elements that a received list of indices claims to have. Returns nil if there are too few
     /// bytes for the counts of all blocks, or if a count exceeds the size of its block.
-    public static func kept(inPlaces bytes: UnsafeRawPointer, byteCount: Int, count: Int) -> Int? {
+    package static func kept(inPlaces bytes: UnsafeRawPointer, byteCount: Int, count: Int) -> Int? {
         guard byteCount >= 4 * blockCount(of: count) else { return nil }
         var sum = 0
         for block in 0..<blockCount(of: count) {
@@ -70,7 +69,7 @@ public import Platform
 
     /// Checks a received list of indices, which must ascend and lie within the vector. Returns the offset of the first
     /// invalid block, or nil if all are valid. `bytes` must hold as many indices as its counts claim.
-    public static func firstBadPlace(in bytes: UnsafeRawPointer, count: Int) -> Int? {
+    package static func firstBadPlace(in bytes: UnsafeRawPointer, count: Int) -> Int? {
         var at = 4 * blockCount(of: count)
         for block in 0..<blockCount(of: count) {
             let size = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
@@ -97,7 +96,7 @@ public import Platform
     /// checked the indices.
     ///
     /// Returns whether all values are finite.
-    public static func scatter(
+    package static func scatter(
         places bytes: UnsafeRawPointer, values: UnsafeRawPointer, count: Int, adding: Bool, scale: Float,
         into y: UnsafeMutablePointer<Float>
     ) -> Bool {

@@ -8,12 +8,11 @@ public import Kernels
 /// The rotation puts every element into a longer stratum with the same probability, so that all are kept equally often.
 /// Two elements of one stratum are never kept together, which only lowers the variance of sums. The indices are in
 /// order around the circle, so that memory is read forwards.
-@_documentation(visibility: internal)
-public struct StratifiedPlaces: Sendable {
-    public let count, kept: Int
+package struct StratifiedPlaces: Sendable {
+    package let count, kept: Int
     private let bits: DrawBits
 
-    public init(count: Int, kept: Int, bits: DrawBits) {
+    package init(count: Int, kept: Int, bits: DrawBits) {
         precondition(kept >= 0 && kept <= count, "\(kept) of \(count)")
         self.count = count
         self.kept = kept
@@ -49,12 +48,12 @@ public struct StratifiedPlaces: Sendable {
     }
 
     /// Copies the chosen elements of x to `values`.
-    public func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) {
+    package func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) {
         forEach { unsafe values[$0] = x[$1] }
     }
 
     /// Sets the j-th chosen element of y to factor * values[j]. Returns whether all products are finite.
-    public func scatter(_ values: UnsafeRawPointer, factor: Float, into y: UnsafeMutablePointer<Float>) -> Bool {
+    package func scatter(_ values: UnsafeRawPointer, factor: Float, into y: UnsafeMutablePointer<Float>) -> Bool {
         var check: Float = 0
         forEach {
             let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* $0, as: Float.self)
@@ -66,7 +65,7 @@ public struct StratifiedPlaces: Sendable {
 
     /// Adds scale * (factor * values[j]) to the j-th chosen element of y. Returns whether all products with `factor`
     /// are finite.
-    public func scatter(
+    package func scatter(
         _ values: UnsafeRawPointer, factor: Float, adding scale: Float, to y: UnsafeMutablePointer<Float>
     ) -> Bool {
         var check: Float = 0

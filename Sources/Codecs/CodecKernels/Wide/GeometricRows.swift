@@ -11,8 +11,7 @@ internal import CPlatformShims
 /// - `perLogarithm`: 1 / log(1 - p), or 0 for p = 1. No number may exceed 2^50.
 /// - `draw`: base and key of a `DrawBits`. Each number takes 64 bits.
 /// - `block`: the first block to draw from.
-@_documentation(visibility: internal)
-public func wideGeometric(
+package func wideGeometric(
     perLogarithm: Double, rows: Int, draw: UnsafePointer<UInt64>, block: UInt64, into out: UnsafeMutablePointer<UInt64>
 ) {
     var drawn = unsafe RandomWords(draw, block: block)

@@ -10,8 +10,7 @@ internal import CPlatformShims
 /// - `draw`: base and key of a `DrawBits` for unbiased random rounding; nil to round to nearest, ties to even. Two rows
 ///   of 16 floats share their random words: the first row uses the upper halves, the second row the lower halves.
 /// - `block`: the first block to draw from. Each block serves 8 floats.
-@_documentation(visibility: internal)
-public func wideHalves(
+package func wideHalves(
     bf16: Bool, _ x: UnsafePointer<Float>, pairs: Int, scale: Float, limit: UInt32, draw: UnsafePointer<UInt64>?,
     block: UInt64, into out: UnsafeMutableRawPointer
 ) -> Bool {
@@ -94,8 +93,7 @@ public func wideHalves(
 /// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
 /// - `adding`: whether to compute y += scale * x instead of y = x.
-@_documentation(visibility: internal)
-public func wideFloats(
+package func wideFloats(
     bf16: Bool, _ from: UnsafeRawPointer, rows: Int, unit: Float, streaming: Bool, adding: Bool, scale: Float,
     into y: UnsafeMutablePointer<Float>
 ) -> Bool {

@@ -5,8 +5,7 @@ internal import CPlatformShims
 
 /// Whether all codes are at most `last`. The codes are packed in groups called units, as QuantizeRows.swift describes,
 /// and `units` is the number of these groups. With 2 bits per code, `last` must be 2.
-@_documentation(visibility: internal)
-public func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
+package func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
     var largest = Words()
     var from = unsafe codes
     let words = units &* (bits &>> bits.trailingZeroBitCount)

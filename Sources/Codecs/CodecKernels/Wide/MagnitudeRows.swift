@@ -6,8 +6,7 @@ internal import CPlatformShims
 
 /// For each of seven thresholds, counts how many of `count` floats have at least that magnitude. The thresholds are bit
 /// patterns below 2^31.
-@_documentation(visibility: internal)
-public func wideCountMagnitudes(
+package func wideCountMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, thresholds: UnsafePointer<UInt32>, into counts: UnsafeMutablePointer<Int>
 ) {
     let t0 = unsafe below(thresholds[0])
@@ -78,8 +77,7 @@ public func wideCountMagnitudes(
 ///
 /// Returns the number of appended floats, or -1 if that number would exceed `capacity` - 64. May overwrite up to 64
 /// elements after the appended ones.
-@_documentation(visibility: internal)
-public func wideCollectMagnitudes(
+package func wideCollectMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, threshold: UInt32, first: UInt16, capacity: Int,
     places: UnsafeMutablePointer<UInt16>, values: UnsafeMutablePointer<Float>
 ) -> Int {
@@ -142,8 +140,7 @@ private func append(
 ///
 /// - `draw`: base and key of a `DrawBits`. Each float takes 32 bits.
 /// - `block`: the first block to draw from.
-@_documentation(visibility: internal)
-public func wideSampleMagnitudes(
+package func wideSampleMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, scale: Float, draw: UnsafePointer<UInt64>, block: UInt64, first: UInt16,
     places: UnsafeMutablePointer<UInt16>, values: UnsafeMutablePointer<Float>
 ) -> Int {
@@ -183,8 +180,7 @@ public func wideSampleMagnitudes(
 
 /// Returns how many of `count` floats have at least the magnitude `threshold`, and stores the sum of the other
 /// magnitudes in `sum`, in double precision.
-@_documentation(visibility: internal)
-public func wideSumSmaller(
+package func wideSumSmaller(
     _ x: UnsafePointer<Float>, count: Int, threshold: Float, sum: UnsafeMutablePointer<Double>
 ) -> Int {
     let limit = Floats(repeating: threshold)
@@ -218,8 +214,7 @@ public func wideSumSmaller(
 ///
 /// - `masks`: room for a word for each 64 floats. Elements are appended eight words later, when their stores and
 ///   comparisons have completed, which makes mispredicted branches cheaper.
-@_documentation(visibility: internal)
-public func wideCollectSums(
+package func wideCollectSums(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int,
     threshold: UInt32, first: UInt16, masks: UnsafeMutablePointer<UInt64>, places: UnsafeMutablePointer<UInt16>,
     values: UnsafeMutablePointer<Float>
@@ -259,8 +254,7 @@ public func wideCollectSums(
 
 /// Computes v = x + factor * r and stores it in u. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen`
 /// is a bit pattern, at most 2^31.
-@_documentation(visibility: internal)
-public func wideAddFeedback(
+package func wideAddFeedback(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int
 ) {
     let adder = Adder(factor: factor, chosen: chosen)
@@ -276,8 +270,7 @@ public func wideAddFeedback(
 }
 
 /// Sets u to 0 where its magnitude is at least `chosen`, which is at most 2^31.
-@_documentation(visibility: internal)
-public func wideClearMagnitudes(_ u: UnsafeMutablePointer<Float>, count: Int, chosen: UInt32) {
+package func wideClearMagnitudes(_ u: UnsafeMutablePointer<Float>, count: Int, chosen: UInt32) {
     let limit = below(chosen)
     var i = 0
     while i &+ 16 <= count {

@@ -13,8 +13,7 @@ internal import CPlatformShims
 /// - `block`: the first block to draw from. Each block serves 4 floats.
 /// - `extremes`: two values that the function updates: the bit pattern of the largest magnitude, and one less than that
 ///   of the smallest nonzero magnitude.
-@_documentation(visibility: internal)
-public func wideNaturalEncode(
+package func wideNaturalEncode(
     _ x: UnsafePointer<Float>, blocks: Int, draw: UnsafePointer<UInt64>, block: UInt64,
     extremes: UnsafeMutablePointer<UInt32>, into out: UnsafeMutableRawPointer
 ) {
@@ -65,8 +64,7 @@ public func wideNaturalEncode(
 ///
 /// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
-@_documentation(visibility: internal)
-public func wideNaturalDecode(
+package func wideNaturalDecode(
     _ from: UnsafeRawPointer, blocks: Int, factor: Float, streaming: Bool, adding: Bool, scale: Float,
     into y: UnsafeMutablePointer<Float>
 ) {

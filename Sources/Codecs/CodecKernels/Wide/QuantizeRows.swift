@@ -14,8 +14,7 @@ internal import CPlatformShims
 ///
 /// This function does not prefetch, because it is so fast that its prefetches would exceed the number that a core can
 /// have in flight. `wideQuantize` runs five times as long, and prefetches this function's input instead.
-@_documentation(visibility: internal)
-@inline(never) public func wideRange(_ x: UnsafePointer<Float>, count: Int) -> (low: Float, high: Float) {
+@inline(never) package func wideRange(_ x: UnsafePointer<Float>, count: Int) -> (low: Float, high: Float) {
     guard count >= 16 else {
         var low = unsafe x[0]
         var high = unsafe x[0]
@@ -56,8 +55,7 @@ internal import CPlatformShims
 }
 
 /// Computes residual = x + scale * residual and returns its range, as `wideRange` does.
-@_documentation(visibility: internal)
-@inline(never) public func wideFeedbackRange(
+@inline(never) package func wideFeedbackRange(
     _ x: UnsafePointer<Float>, residual: UnsafeMutablePointer<Float>, scale: Float, count: Int
 ) -> (low: Float, high: Float) {
     let factor = Floats(repeating: scale)
@@ -120,8 +118,7 @@ internal import CPlatformShims
 /// - `gradient`: the vector to prefetch for the ranges of later buckets. That is x or, with a residual, the vector to
 ///   which `wideFeedbackRange` adds the residual times `feedback`.
 /// - `isAhead`: whether to find the range of a bucket before the codes of the previous one are written.
-@_documentation(visibility: internal)
-public func wideQuantize(
+package func wideQuantize(
     bits: Int, _ x: UnsafePointer<Float>, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
     draw: UnsafePointer<UInt64>?, block: UInt64, residual: UnsafeMutablePointer<Float>?, feedback: Float,
     gradient: UnsafePointer<Float>, isAhead findsRangeEarly: Bool, into out: UnsafeMutableRawPointer
@@ -475,8 +472,7 @@ private struct AnyWidthCoder {
 /// - `map`: low and step of a single bucket, or nil if each has its own in the 8 bytes before its codes.
 /// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
-@_documentation(visibility: internal)
-public func wideDequantize(
+package func wideDequantize(
     bits: Int, _ from: UnsafeRawPointer, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
     streaming: Bool,
     adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>

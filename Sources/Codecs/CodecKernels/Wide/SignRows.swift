@@ -16,8 +16,7 @@ internal import CPlatformShims
 /// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x, followed by a scale for each
 ///   bucket, and represents the residual r = u - scale * sign(u). Storing r itself would take another pass once the
 ///   scale is known. The function encodes v = x + factor * r, and stores v and its scales as the new state.
-@_documentation(visibility: internal)
-public func wideEncodeSigns(
+package func wideEncodeSigns(
     _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
     factor: Float, into out: UnsafeMutableRawPointer
 ) -> Int {
@@ -33,8 +32,7 @@ public func wideEncodeSigns(
 private enum Added { case nothing, residual, scaledResidual }
 
 /// Converts the state of error feedback to the residual itself: `count` floats, followed by scales of zero.
-@_documentation(visibility: internal)
-public func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int) {
+package func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int) {
     var scale = unsafe feedback + count
     var start = 0
     while start < count {
@@ -212,8 +210,7 @@ private func packSigns(
 ///
 /// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
-@_documentation(visibility: internal)
-public func wideDecodeSigns(
+package func wideDecodeSigns(
     _ from: UnsafeRawPointer, count: Int, bucket: Int, streaming: Bool, adding: Bool, scale: Float,
     into y: UnsafeMutablePointer<Float>
 ) -> Int {

@@ -14,8 +14,7 @@ internal import Platform
 /// Encoded form: `CodecHeader` (setting: the first codec's number, plus 256 times the second's), the first codec's
 /// header and the positions of the kept elements, then the second codec's message, whose header has the number of
 /// elements. The second codec uses a different random seed.
-@_documentation(visibility: internal)
-public final class CompositionCodec: Codec {
+package final class CompositionCodec: Codec {
     /// A composition has no name of its own, and its size and bounds follow from those of its two codecs.
     static let facts = CodecFacts(
         name: "composition", number: 15,
@@ -23,7 +22,7 @@ public final class CompositionCodec: Codec {
         section: "3.1.1",
         forms: [], examples: ["top-k:fraction=0.01+quantize:bits=8"])
 
-    public let count: Int
+    package let count: Int
     private let first: any Sparsifier
     private let second: any Codec
     private let header: CodecHeader
@@ -47,16 +46,18 @@ public final class CompositionCodec: Codec {
     private let largestSecond: Int
     private let secondBound: Double?
 
-    public var name: String { "\(first.name)+\(second.name)" }
-    public var maximumEncodedBytes: Int { Self.headerBytes + first.placeBytes(kept: first.largestKept) + largestSecond }
-    public var hasFixedSize: Bool { first.keepsFixedNumber && second.hasFixedSize }
-    public var aggregation: CodecAggregation { .gathered }
-    public var isUnbiased: Bool { first.isUnbiased && second.isUnbiased }
-    public var checksEveryElement: Bool { first.checksEveryElement }
-    public var hasMemory: Bool { second.hasMemory }
-    public var memoryBytes: Int { first.memoryBytes + second.memoryBytes }
+    package var name: String { "\(first.name)+\(second.name)" }
+    package var maximumEncodedBytes: Int {
+        Self.headerBytes + first.placeBytes(kept: first.largestKept) + largestSecond
+    }
+    package var hasFixedSize: Bool { first.keepsFixedNumber && second.hasFixedSize }
+    package var aggregation: CodecAggregation { .gathered }
+    package var isUnbiased: Bool { first.isUnbiased && second.isUnbiased }
+    package var checksEveryElement: Bool { first.checksEveryElement }
+    package var hasMemory: Bool { second.hasMemory }
+    package var memoryBytes: Int { first.memoryBytes + second.memoryBytes }
 
-    public var relativeErrorBound: Double? {
+    package var relativeErrorBound: Double? {
         guard let a = first.relativeErrorBound, let b = secondBound else { return nil }
         if first.isUnbiased {
             let root = a.squareRoot() + ((1 + a) * b).squareRoot()
@@ -67,7 +68,7 @@ public final class CompositionCodec: Codec {
 
     /// A bound on the squared error. With a deterministic sparsifier, it is the error of the dropped elements plus the
     /// second codec's bound for the kept ones. Otherwise it is `relativeErrorBound` * |y|^2.
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         let places = UnsafeMutableRawPointer.allocate(
             byteCount: max(1, first.placeBytes(kept: first.largestKept)), alignment: 8)
         defer { unsafe places.deallocate() }
@@ -82,7 +83,7 @@ public final class CompositionCodec: Codec {
         return max(0, squares - (unsafe sumOfSquares(first.values, count: kept))) + bound
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -117,11 +118,11 @@ public final class CompositionCodec: Codec {
         guard unsafe largestMagnitude(first.values, count: kept) <= limit else { throw .tooLarge }
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: true, scale: scale, into: &vector)
     }
 

@@ -31,9 +31,8 @@ public import Platform
 ///
 /// Encoded form: `CodecHeader` (setting: rows), then seed and step as 64-bit integers, then the table in float32, row
 /// by row.
-@_documentation(visibility: internal)
-public final class CountSketchCodec: SummedCodec {
-    public static let facts = CodecFacts(
+package final class CountSketchCodec: SummedCodec {
+    static let facts = CodecFacts(
         name: "count-sketch", number: 14, summary: "sums of hashed elements, whose medians estimate a vector",
         section: "Charikar et al. 2002",
         settings: [
@@ -50,18 +49,18 @@ public final class CountSketchCodec: SummedCodec {
         ], examples: ["count-sketch"])
 
     /// Which estimates are decoded: all, or the k largest.
-    public enum Recovery: String, CaseIterable, Sendable {
+    package enum Recovery: String, CaseIterable, Sendable {
         case all
         case topK = "top-k"
     }
 
-    public let count: Int
-    public let rows: Int
+    package let count: Int
+    let rows: Int
     /// Floats in a row.
-    public let width: Int
-    public let recovery: Recovery
+    let width: Int
+    package let recovery: Recovery
     /// Number of estimates to keep if `recovery` is `topK`.
-    public let k: Int
+    let k: Int
 
     private let header: CodecHeader
     private let table: PageBuffer<Float>
@@ -76,7 +75,7 @@ public final class CountSketchCodec: SummedCodec {
     ///   - width: 1 to 2^31; nil for a fiftieth of `count`.
     ///   - recovery: which estimates are decoded.
     ///   - k: at least 1; nil for a hundredth of `count`. More than `count` means all.
-    public init(
+    package init(
         count: Int, rows: Int = 5, width: Int? = nil, recovery: Recovery = .all, k: Int? = nil
     ) throws(InputError) {
         precondition((1...255).contains(rows), "rows \(rows)")
@@ -107,19 +106,19 @@ public final class CountSketchCodec: SummedCodec {
             count: count, rows: rows, width: width == 0 ? nil : width, recovery: recovery, k: k == 0 ? nil : k)
     }
 
-    public var name: String {
+    package var name: String {
         let recover = recovery == .topK ? ",recover=top-k,k=\(max(1, k))" : ",recover=all"
         return "count-sketch:rows=\(rows),width=\(width)" + recover
     }
-    public var maximumEncodedBytes: Int { Self.tableOffset + 4 * tableCount }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { recovery == .all }
-    public var relativeErrorBound: Double? {
+    package var maximumEncodedBytes: Int { Self.tableOffset + 4 * tableCount }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { recovery == .all }
+    package var relativeErrorBound: Double? {
         guard recovery == .all else { return nil }
         return Double(rows) / Double((rows + 1) / 2) * Double(max(0, count - 1)) / Double(width)
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -133,23 +132,23 @@ public final class CountSketchCodec: SummedCodec {
         return maximumEncodedBytes
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, &vector, adding: nil)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, &vector, adding: scale)
     }
 
     // MARK: Aggregation
 
     /// Floats in a table.
-    public var tableCount: Int { rows * width }
-    public var roundCounts: [Int] { [tableCount] }
-    public var feedsBackOwnContribution: Bool { false }
+    var tableCount: Int { rows * width }
+    package var roundCounts: [Int] { [tableCount] }
+    package var feedsBackOwnContribution: Bool { false }
 
     /// Writes the vector's sketch table to `floats`.
-    public func contribute(
+    package func contribute(
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats table: inout MutableSpan<Float>
     ) throws(CodecError) {
         guard vector.count == count else { throw .wrongCount(found: vector.count, expected: count) }
@@ -161,7 +160,7 @@ public final class CountSketchCodec: SummedCodec {
 
     /// Throws `wrongCount` if the vector or the table has the wrong length, and `tooLarge` if the table has a NaN or an
     /// infinity.
-    public func recover(
+    package func recover(
         from table: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
         try check(vector)

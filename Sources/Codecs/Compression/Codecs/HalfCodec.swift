@@ -15,10 +15,9 @@ public import Platform
 /// Stochastic rounding is unbiased with two exceptions. With `fp16`, magnitudes below 2^(e-14) have a bias of at most
 /// 2^-14 of a step. A float beyond the largest number of the format times 2^e becomes that number; only floats within
 /// 1/128 of the largest float32 are that large.
-@_documentation(visibility: internal)
-public final class HalfCodec: ResizableCodec {
+package final class HalfCodec: ResizableCodec {
     /// The facts of `fp16` or of `bf16`.
-    public static func facts(of format: HalfFormat) -> CodecFacts {
+    static func facts(of format: HalfFormat) -> CodecFacts {
         let (name, number, bytes): (StaticString, UInt8, _) =
             format == .fp16 ? ("fp16", 1, "2 + 2 d") : ("bf16", 2, "2 d")
         return CodecFacts(
@@ -31,13 +30,13 @@ public final class HalfCodec: ResizableCodec {
             ], examples: format == .fp16 ? ["fp16"] : ["bf16", "bf16:rounding=stochastic"])
     }
 
-    public private(set) var count: Int
-    public let format: HalfFormat
-    public let rounding: Rounding
+    package private(set) var count: Int
+    let format: HalfFormat
+    let rounding: Rounding
     private var halves: HalfFloats
     private var header: CodecHeader
 
-    public init(
+    package init(
         _ format: HalfFormat, count: Int, rounding: Rounding = .nearest, instructions: InstructionSet = .best
     ) {
         self.count = count
@@ -47,7 +46,7 @@ public final class HalfCodec: ResizableCodec {
         header = CodecHeader(of: Self.facts(of: format), count: count)
     }
 
-    public func resize(to count: Int) {
+    package func resize(to count: Int) {
         self.count = count
         halves.count = count
         header = header.resized(to: count)
@@ -64,20 +63,20 @@ public final class HalfCodec: ResizableCodec {
         self.init(format, count: count, rounding: try settings.choice("rounding", default: .nearest))
     }
 
-    public var name: String { "\(header.name):rounding=\(rounding.rawValue)" }
+    package var name: String { "\(header.name):rounding=\(rounding.rawValue)" }
     var headerBytes: Int { CodecHeader.byteCount + (format == .fp16 ? 2 : 0) }
-    public var maximumEncodedBytes: Int { headerBytes + 2 * count }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { rounding == .stochastic }
+    package var maximumEncodedBytes: Int { headerBytes + 2 * count }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { rounding == .stochastic }
 
     /// The bound is 1 for nearest rounding, because a float too small for the format becomes 0, so its error is the
     /// float itself. For other floats the error is at most 2^-8 (`bf16`) or 2^-11 (`fp16`) of the float; see
     /// `errorBound(for:)`. Stochastic rounding has no bound, because a tiny float may become the smallest number of the
     /// format.
-    public var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
+    package var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
     /// The expected squared error for this vector, plus a margin of about 0.1%.
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         let magnitude = vector.indices.reduce(Float(0)) { max($0, abs(vector[$1])) }
         let power = Double(sign: .plus, exponent: halves.exponent(forMagnitude: magnitude), significand: 1)
         let largest = Double(format.largest) * power
@@ -95,12 +94,12 @@ public final class HalfCodec: ResizableCodec {
     }
 
     /// The distance between neighbouring numbers of the format at `limit`, or half of it for nearest rounding.
-    public func largestError(within limit: Double) -> Double? {
+    package func largestError(within limit: Double) -> Double? {
         let step = max(format.smallest, limit * Double(sign: .plus, exponent: -format.fractionBits, significand: 1))
         return rounding == .nearest ? step / 2 : step
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -119,11 +118,11 @@ public final class HalfCodec: ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: true, scale: scale, into: &vector)
     }
 

@@ -24,9 +24,8 @@ public import Platform
 /// result, as in PowerSGD, but the differences between the workers' data do not accumulate in the residuals.
 ///
 /// Encoded form: `CodecHeader` (setting r), then P and Q in float32, vector by vector: 4 r rows and 4 r columns bytes.
-@_documentation(visibility: internal)
-public final class LowRankCodec: SummedCodec {
-    public static let facts = CodecFacts(
+package final class LowRankCodec: SummedCodec {
+    static let facts = CodecFacts(
         name: "low-rank", number: 13, summary: "the vector as a matrix, approximated by two thin factors",
         section: "PowerSGD, Vogels et al. 2019",
         settings: [
@@ -38,16 +37,16 @@ public final class LowRankCodec: SummedCodec {
         forms: [.init(bytes: "4 rank (rows + columns)", isUnbiased: false, alpha: "1")], examples: ["low-rank:rank=4"])
 
     /// Whether Q starts from the previous step or from random numbers.
-    public enum Start: String, CaseIterable, Sendable { case warm, random }
+    package enum Start: String, CaseIterable, Sendable { case warm, random }
 
-    public let count: Int
+    package let count: Int
     /// Rows of the matrix; 0 for an empty vector.
-    public let rows: Int
+    package let rows: Int
     /// Columns of the matrix; 0 for an empty vector.
-    public let columns: Int
+    package let columns: Int
     /// Vectors in each factor: the requested rank, or the smaller side of the matrix if that is less.
-    public let rank: Int
-    public let start: Start
+    package let rank: Int
+    let start: Start
 
     /// The rank and the rows as they were requested.
     private let request: (rank: Int, rows: Int?)
@@ -62,7 +61,7 @@ public final class LowRankCodec: SummedCodec {
     ///   - rows: at least 1; nil for a matrix that is as square as possible. Rows that would contain only padding are
     ///     omitted.
     ///   - start: whether an encoding continues from the previous one.
-    public init(count: Int, rank: Int = 4, rows: Int? = nil, start: Start = .warm) throws(InputError) {
+    package init(count: Int, rank: Int = 4, rows: Int? = nil, start: Start = .warm) throws(InputError) {
         precondition(rank >= 1 && rank <= UInt16.max, "rank \(rank)")
         precondition(rows.map { $0 >= 1 } ?? true, "rows \(rows ?? 0)")
         self.count = count
@@ -88,14 +87,14 @@ public final class LowRankCodec: SummedCodec {
         try self.init(count: count, rank: rank, rows: rows == 0 ? nil : rows, start: try settings.choice("start"))
     }
 
-    public var name: String { "low-rank:rank=\(rank),rows=\(rows),start=\(start.rawValue)" }
-    public var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * rank * (rows + columns) }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { false }
-    public var hasMemory: Bool { start == .warm }
-    public var relativeErrorBound: Double? { 1 }
+    package var name: String { "low-rank:rank=\(rank),rows=\(rows),start=\(start.rawValue)" }
+    package var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * rank * (rows + columns) }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { false }
+    package var hasMemory: Bool { start == .warm }
+    package var relativeErrorBound: Double? { 1 }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -112,11 +111,11 @@ public final class LowRankCodec: SummedCodec {
         return maximumEncodedBytes
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try expand(bytes, into: &vector, adding: nil)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try expand(bytes, into: &vector, adding: scale)
     }
 
@@ -124,10 +123,10 @@ public final class LowRankCodec: SummedCodec {
 
     /// The first round sums the factor P, which has `rank` vectors of `rows` floats. The second round sums the factor
     /// Q, which has `rank` vectors of `columns` floats.
-    public var roundCounts: [Int] { [rows * rank, columns * rank] }
-    public var feedsBackOwnContribution: Bool { true }
+    package var roundCounts: [Int] { [rows * rank, columns * rank] }
+    package var feedsBackOwnContribution: Bool { true }
 
-    public func contribute(
+    package func contribute(
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
     ) throws(CodecError) {
         guard vector.count == count else { throw .wrongCount(found: vector.count, expected: count) }
@@ -142,7 +141,7 @@ public final class LowRankCodec: SummedCodec {
     }
 
     /// Decodes the summed factors into `vector`, and keeps Q as the start of the next step.
-    public func recover(
+    package func recover(
         from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
         try check(vector)
@@ -267,7 +266,7 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
 
     /// Returns a codec that factors each matrix of a model separately; nil if the model has no matrix.
     /// Biases are sent uncompressed, and so are matrices whose factors would not be smaller.
-    public func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)? {
+    package func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)? {
         let matrices = try shapes.map(ofMatrix)
         if matrices.allSatisfy({ $0 == nil }) { return nil }
         let shorter = matrices.map { $0.flatMap { $0.roundFloats < $0.count ? $0 : nil } }

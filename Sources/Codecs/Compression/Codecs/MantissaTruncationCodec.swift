@@ -10,7 +10,6 @@ internal import Platform
 /// remain.
 ///
 /// Encoded form: `CodecHeader` (setting: k), then ceil((32 - k) d / 8) bytes, as `HighBits` describes.
-@_documentation(visibility: internal)
 public final class MantissaTruncationCodec: ResizableCodec {
     public static let facts = CodecFacts(
         name: "mantissa-truncation", number: 3, summary: "floats without their low k bits", section: "3.2, clipping",
@@ -22,7 +21,7 @@ public final class MantissaTruncationCodec: ResizableCodec {
 
     public private(set) var count: Int
     /// k, 0 ... 31.
-    public let droppedBits: Int
+    let droppedBits: Int
     private var highBits: HighBits
     private var header: CodecHeader
 

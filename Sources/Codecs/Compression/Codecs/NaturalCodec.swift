@@ -19,37 +19,36 @@ public import Platform
 ///
 /// Encoded form: `CodecHeader` (setting 0), then as UInt32 the power of two by which the floats were multiplied, 0 or
 /// 23, then d + ceil(d / 8) bytes as `NaturalCoder` describes.
-@_documentation(visibility: internal)
-public final class NaturalCodec: ResizableCodec {
-    public static let facts = CodecFacts(
+package final class NaturalCodec: ResizableCodec {
+    static let facts = CodecFacts(
         name: "natural", number: 6, summary: "floats rounded at random to a neighbouring power of two",
         section: "Horvath et al. 2019",
         forms: [.init(bytes: "4 + d + ceil(d / 8)", isUnbiased: true, alpha: "1 / 8")], examples: ["natural"])
 
-    public private(set) var count: Int
+    package private(set) var count: Int
     private var coder: NaturalCoder
     private var header: CodecHeader
     private static let headerBytes = CodecHeader.byteCount + 4
 
-    public init(count: Int, instructions: InstructionSet = .best) {
+    package init(count: Int, instructions: InstructionSet = .best) {
         self.count = count
         coder = NaturalCoder(count: count, instructions: instructions)
         header = CodecHeader(of: Self.facts, count: count)
     }
 
-    public func resize(to count: Int) {
+    package func resize(to count: Int) {
         self.count = count
         coder.count = count
         header = header.resized(to: count)
     }
 
-    public var name: String { "natural" }
-    public var maximumEncodedBytes: Int { Self.headerBytes + coder.encodedBytes }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { true }
-    public var relativeErrorBound: Double? { 0.125 }
+    package var name: String { "natural" }
+    package var maximumEncodedBytes: Int { Self.headerBytes + coder.encodedBytes }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { true }
+    package var relativeErrorBound: Double? { 0.125 }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -67,11 +66,11 @@ public final class NaturalCodec: ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: true, scale: scale, into: &vector)
     }
 

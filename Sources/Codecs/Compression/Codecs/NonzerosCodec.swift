@@ -13,32 +13,31 @@ public import Platform
 /// Encoded form for k nonzero elements and b = ceil(d/65536) blocks:
 /// - if 4 b + 6 k < 4 d, 8 + 4 b + 6 k bytes: `CodecHeader` (setting 0), then the same as for `top-k`;
 /// - otherwise 8 + 4 d bytes: `CodecHeader` (setting 1), then d float32.
-@_documentation(visibility: internal)
-public final class NonzerosCodec: PlaceListSparsifier {
-    public static let facts = CodecFacts(
+package final class NonzerosCodec: PlaceListSparsifier {
+    package static let facts = CodecFacts(
         name: "nonzeros", number: 16, summary: "the nonzero elements, or all elements if that is shorter",
         section: "2.1.2, footnote",
         forms: [.init(bytes: "min(4 b + 6 k, 4 d)", hasFixedSize: false, isUnbiased: true, alpha: "0")],
         examples: ["nonzeros"])
 
-    public let count: Int
+    package let count: Int
     let header: CodecHeader
     private let plainHeader: CodecHeader
     private var selector: MagnitudeSelector
 
-    public init(count: Int, instructions: InstructionSet = .best) throws(InputError) {
+    package init(count: Int, instructions: InstructionSet = .best) throws(InputError) {
         self.count = count
         header = CodecHeader(of: Self.facts, count: count)
         plainHeader = CodecHeader(of: Self.facts, setting: 1, count: count)
         selector = try MagnitudeSelector(count: count, largest: count, instructions: instructions)
     }
 
-    public var name: String { "nonzeros" }
-    public var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * count }
-    public var hasFixedSize: Bool { false }
-    public var aggregation: CodecAggregation { .gathered }
-    public var isUnbiased: Bool { true }
-    public var relativeErrorBound: Double? { 0 }
+    package var name: String { "nonzeros" }
+    package var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * count }
+    package var hasFixedSize: Bool { false }
+    package var aggregation: CodecAggregation { .gathered }
+    package var isUnbiased: Bool { true }
+    package var relativeErrorBound: Double? { 0 }
 
     var largestKept: Int { count }
     var keepsFixedNumber: Bool { false }
@@ -58,7 +57,7 @@ public final class NonzerosCodec: PlaceListSparsifier {
         return CodecHeader.byteCount + SparseSelection.placeBytes(count: count, kept: nonzeros) + 4 * nonzeros
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -71,12 +70,12 @@ public final class NonzerosCodec: PlaceListSparsifier {
         return try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         guard try isSparse(bytes) else { return try decodePlain(bytes, plainHeader, adding: nil, to: &vector) }
         try decodeValues(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         guard try isSparse(bytes) else { return try decodePlain(bytes, plainHeader, adding: scale, to: &vector) }
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }

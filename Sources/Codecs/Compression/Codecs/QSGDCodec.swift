@@ -27,9 +27,8 @@ public import Platform
 /// position in the bucket, counted from 1. A bucket ends with the distance from its last nonzero level to the position
 /// after the bucket. Zeros fill the last byte. This layout is short if most levels are zero: on average, at most
 /// s (s + sqrt(n)) of n levels are not.
-@_documentation(visibility: internal)
-public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
-    public static let facts = CodecFacts(
+package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
+    static let facts = CodecFacts(
         name: "qsgd", number: 5, summary: "floats rounded at random to levels of a bucket's l2 norm",
         section: "Alistarh et al. 2017",
         settings: [
@@ -46,14 +45,14 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         ], examples: ["qsgd:levels=127", "qsgd:levels=4,layout=elias"])
 
     /// How levels are encoded.
-    public enum Layout: String, Sendable, CaseIterable { case dense, elias }
+    package enum Layout: String, Sendable, CaseIterable { case dense, elias }
 
-    public private(set) var count: Int
+    package private(set) var count: Int
     /// s, the number of levels above zero.
-    public let levels: Int
+    let levels: Int
     /// Floats in a bucket; 0 for the whole vector.
-    public let bucket: Int
-    public let layout: Layout
+    package let bucket: Int
+    let layout: Layout
     private var message: LevelMessage
     /// Workspace for the Elias layout: a message in the dense layout, and the unpacked levels of part of a bucket.
     private let dense: PageBuffer<UInt8>
@@ -62,7 +61,7 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
 
     /// `levels` must be in 1 ... 32,767. `bucket` is the number of floats that share a norm: 1 ... 2^32 - 1, or 0 for
     /// the whole vector. Multiples of 512 are fastest.
-    public init(
+    package init(
         count: Int, levels: Int = 127, bucket: Int = 512, layout: Layout = .dense, instructions: InstructionSet = .best
     ) throws(InputError) {
         precondition((1...Int(Int16.max)).contains(levels), "\(levels) levels")
@@ -77,7 +76,7 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         some = try PageBuffer(count: layout == .elias ? Self.mostLevels : 0)
     }
 
-    public func resize(to count: Int) {
+    package func resize(to count: Int) {
         message.resize(to: count)
         precondition(layout == .dense || message.quantizer.encodedBytes <= dense.count, "\(count) elements")
         self.count = count
@@ -92,20 +91,20 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
             layout: try settings.choice("layout"))
     }
 
-    public var name: String {
+    package var name: String {
         "qsgd:levels=\(levels),bucket=\(bucket == 0 ? "whole" : "\(bucket)"),layout=\(layout.rawValue)"
     }
-    public var hasFixedSize: Bool { layout == .dense }
-    public var isUnbiased: Bool { true }
-    public var relativeErrorBound: Double? { bound(min(message.quantizer.bucket, count)) }
+    package var hasFixedSize: Bool { layout == .dense }
+    package var isUnbiased: Bool { true }
+    package var relativeErrorBound: Double? { bound(min(message.quantizer.bucket, count)) }
 
     /// The size of a message, exact for the dense layout. For the Elias layout it is the worst case, to within a few
     /// bits: no level is 0, and the levels are as large as the norm allows.
-    public var maximumEncodedBytes: Int {
+    package var maximumEncodedBytes: Int {
         layout == .dense ? message.byteCount : bitsOffset + (maximumBits + 7) / 8
     }
 
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         for start in stride(from: 0, to: vector.count, by: message.quantizer.bucket) {
             let range = start..<min(vector.count, start + message.quantizer.bucket)
@@ -122,7 +121,7 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         return min(n / (s * s), n.squareRoot() / s)
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -131,7 +130,7 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         return layout == .dense ? maximumEncodedBytes : try writeElias(into: &bytes)
     }
 
-    public func encode(
+    package func encode(
         _ vector: Span<Float>, feedback residual: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
@@ -143,13 +142,13 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         return layout == .dense ? maximumEncodedBytes : try writeElias(into: &bytes)
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         guard layout == .dense else { return try readElias(bytes, adding: nil, into: &vector) }
         try message.decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         guard layout == .dense else { return try readElias(bytes, adding: scale, into: &vector) }
         try message.decode(bytes, adding: true, scale: scale, into: &vector)

@@ -15,9 +15,8 @@ public import Platform
 /// Stochastic rounding uses 16 random bits per float. The bias is therefore at most 2^-17 of a step, plus a float32
 /// rounding error of 2^-22 of the bucket's largest magnitude. Nearest rounding is accurate to 2^-16 of a step, and
 /// rounds ties up.
-@_documentation(visibility: internal)
-public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
-    public static let facts = CodecFacts(
+package final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
+    static let facts = CodecFacts(
         name: "quantize", number: 4, summary: "floats rounded to 2^bits equal steps within a bucket",
         section: "eq. 3.1",
         settings: [
@@ -36,18 +35,18 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
                 alpha: "(n - 2) / (2 (2^bits - 1)^2)")
         ], examples: ["quantize:bits=8", "quantize:bits=4", "quantize:bits=2"])
 
-    public private(set) var count: Int
-    public let bits: Int
+    package private(set) var count: Int
+    package let bits: Int
     /// Floats in a bucket; 0 for the whole vector.
-    public let bucket: Int
-    public let rounding: Rounding
+    package let bucket: Int
+    package let rounding: Rounding
     private var quantizer: Quantizer
     private var header: CodecHeader
     static let headerBytes = CodecHeader.byteCount + 4
 
     /// `bits` per float must be in 1 ... 16. `bucket` is the number of floats that share a minimum and a maximum: 1 ...
     /// 2^32 - 1, or 0 for the whole vector. Multiples of 512 are fastest.
-    public init(
+    package init(
         count: Int, bits: Int = 8, bucket: Int = 512, rounding: Rounding = .stochastic,
         instructions: InstructionSet = .best
     ) {
@@ -61,7 +60,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         header = CodecHeader(of: Self.facts, setting: UInt16(bits), count: count)
     }
 
-    public func resize(to count: Int) {
+    package func resize(to count: Int) {
         self.count = count
         quantizer.resize(count: count, bucket: max(1, bucket == 0 ? count : bucket))
         header = header.resized(to: count)
@@ -79,19 +78,19 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         return QuantizeCodec(count: count, bits: bits, bucket: bucket, rounding: rounding)
     }
 
-    public var name: String {
+    package var name: String {
         "quantize:bits=\(bits),bucket=\(bucket == 0 ? "whole" : "\(bucket)"),rounding=\(rounding.rawValue)"
     }
-    public var maximumEncodedBytes: Int { Self.headerBytes + quantizer.encodedBytes }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { rounding == .stochastic }
+    package var maximumEncodedBytes: Int { Self.headerBytes + quantizer.encodedBytes }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { rounding == .stochastic }
 
     /// The bound is (B - 2) / (2 (2^bits - 1)^2) for buckets of B floats.
     ///
     /// A float's mean squared error is at most Delta^2/4, where Delta is the distance between knobs (the quantization
     /// values). (max - min)^2 is at most 2 |y|^2, and the smallest and the largest float have no error. For denormals
     /// the error may be four times as large, because their step is rounded up to a multiple of the smallest float.
-    public var relativeErrorBound: Double? {
+    package var relativeErrorBound: Double? {
         let size = Double(min(quantizer.bucket, count))
         let levels = Double(1 << bits - 1)
         return Self.addingFloatRounding((max(0, size - 2) / (2 * levels * levels)), squares: size)
@@ -99,7 +98,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
 
     /// The expected squared error: the sum of (x - c)(c' - x) over all floats x, where c and c' are the quantization
     /// values on either side of x. For nearest rounding, it is the sum of the squared distances to the nearer value.
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         var squares = 0.0
         for start in stride(from: 0, to: vector.count, by: quantizer.bucket) {
@@ -121,7 +120,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
 
     /// The distance between quantization values, or half of it for nearest rounding, plus the rounding error of
     /// float32.
-    public func largestError(within limit: Double) -> Double? {
+    package func largestError(within limit: Double) -> Double? {
         let step = 2 * limit / Double(1 << bits - 1)
         return (rounding == .nearest ? step / 2 : step) + 0x1p-16 * step + 0x1p-22 * limit
     }
@@ -132,7 +131,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         return root * root
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -146,7 +145,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func encode(
+    package func encode(
         _ vector: Span<Float>, feedback residual: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
@@ -166,11 +165,11 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: true, scale: scale, into: &vector)
     }
 

@@ -16,9 +16,8 @@ public import Platform
 ///
 /// **Aggregation.** Decoding is linear in the values, so workers with the same draw sum their kept values, 4 k bytes
 /// each, and send no indices.
-@_documentation(visibility: internal)
-public final class RandomKCodec: Sparsifier, SummedCodec {
-    public static let facts = CodecFacts(
+package final class RandomKCodec: Sparsifier, SummedCodec {
+    package static let facts = CodecFacts(
         name: "random-k", number: 9, summary: "k random elements, for which only a seed is sent",
         section: "3.2",
         settings: [
@@ -31,24 +30,24 @@ public final class RandomKCodec: Sparsifier, SummedCodec {
         ], examples: ["random-k:fraction=0.01"])
 
     /// The factor for kept elements: d/k for `unbiased`, 1 for `none`.
-    public enum Scale: String, CaseIterable, Sendable { case unbiased, none }
+    package enum Scale: String, CaseIterable, Sendable { case unbiased, none }
 
-    public let count: Int
+    package let count: Int
     /// Number of elements kept.
-    public let kept: Int
-    public let scale: Scale
+    let kept: Int
+    let scale: Scale
     private let quantity: String
     let header: CodecHeader
     private let space: PageBuffer<Float>
 
     /// Keeps `kept` elements, or all if there are fewer.
-    public convenience init(count: Int, kept: Int, scale: Scale = .unbiased) throws(InputError) {
+    package convenience init(count: Int, kept: Int, scale: Scale = .unbiased) throws(InputError) {
         precondition(kept >= 1, "\(kept) elements to keep")
         try self.init(count: count, kept: min(kept, count), quantity: "k=\(kept)", scale: scale)
     }
 
     /// Keeps ceil(fraction * count) elements. The fraction is above 0 and at most 1.
-    public convenience init(count: Int, fraction: Double = 0.01, scale: Scale = .unbiased) throws(InputError) {
+    convenience init(count: Int, fraction: Double = 0.01, scale: Scale = .unbiased) throws(InputError) {
         let kept = elements(fraction, of: count)
         try self.init(count: count, kept: kept, quantity: "fraction=\(fraction)", scale: scale)
     }
@@ -71,12 +70,12 @@ public final class RandomKCodec: Sparsifier, SummedCodec {
         space = try PageBuffer(count: kept, hugePages: true)
     }
 
-    public var name: String { "random-k:\(quantity),scale=\(scale)" }
-    public var maximumEncodedBytes: Int { encodedBytes(kept: kept) }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { scale == .unbiased }
-    public var checksEveryElement: Bool { false }
-    public var relativeErrorBound: Double? {
+    package var name: String { "random-k:\(quantity),scale=\(scale)" }
+    package var maximumEncodedBytes: Int { encodedBytes(kept: kept) }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { scale == .unbiased }
+    package var checksEveryElement: Bool { false }
+    package var relativeErrorBound: Double? {
         guard count > 0 else { return 0 }
         let ratio = Double(count) / Double(kept)
         return scale == .unbiased ? ratio - 1 : 1 - 1 / ratio
@@ -88,26 +87,26 @@ public final class RandomKCodec: Sparsifier, SummedCodec {
     var isDeterministic: Bool { false }
     var values: UnsafeMutablePointer<Float> { unsafe space.pointer }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 
     // MARK: Aggregation
 
-    public var roundCounts: [Int] { [kept] }
-    public var feedsBackOwnContribution: Bool { true }
+    package var roundCounts: [Int] { [kept] }
+    package var feedsBackOwnContribution: Bool { true }
 
-    public func contribute(
+    package func contribute(
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
     ) throws(CodecError) {
         guard vector.count == count else { throw .wrongCount(found: vector.count, expected: count) }
@@ -119,7 +118,7 @@ public final class RandomKCodec: Sparsifier, SummedCodec {
         unsafe floats.withUnsafeMutableBufferPointer { unsafe $0.baseAddress?.update(from: values, count: kept) }
     }
 
-    public func recover(
+    package func recover(
         from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
         try check(vector)

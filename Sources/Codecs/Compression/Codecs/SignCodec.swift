@@ -13,9 +13,8 @@ public import Platform
 /// Encoded form, 8 + 4 ceil(d/n) + ceil(d/8) bytes: `CodecHeader` (setting: n/8, or 0 for the whole vector; bit 15 for
 /// `l2`), then for each bucket its scale as a float32 and its sign bits, 1 for x < 0, the lowest bit of a byte first.
 /// Zeros fill the last byte.
-@_documentation(visibility: internal)
-public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
-    public static let facts = CodecFacts(
+package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
+    package static let facts = CodecFacts(
         name: "sign", number: 8, summary: "signs, times the mean magnitude of their bucket",
         section: "3.2, 1-bit quantization",
         settings: [
@@ -29,17 +28,17 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         ], examples: ["sign"])
 
     /// The norm from which a bucket's scale is computed.
-    public enum Norm: String, CaseIterable, Sendable { case l1, l2 }
+    package enum Norm: String, CaseIterable, Sendable { case l1, l2 }
 
-    public private(set) var count: Int
-    public let norm: Norm
+    package private(set) var count: Int
+    let norm: Norm
     /// Elements in a bucket (the last one may be shorter); nil for one bucket.
-    public let bucket: Int?
+    let bucket: Int?
     private let instructions: InstructionSet
     private var header: CodecHeader
 
     /// Uses buckets of `bucket` elements, a multiple of 8 from 8 to 262,136; nil for one bucket.
-    public init(count: Int, bucket: Int? = 512, norm: Norm = .l1, instructions: InstructionSet = .best) {
+    package init(count: Int, bucket: Int? = 512, norm: Norm = .l1, instructions: InstructionSet = .best) {
         precondition(
             bucket.map { $0 >= 8 && $0 <= Self.largestBucket && $0 % 8 == 0 } ?? true, "a bucket of \(bucket!)")
         self.count = count
@@ -62,7 +61,7 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
 
     static let largestBucket = 8 * 0x7FFF
 
-    public func resize(to count: Int) {
+    package func resize(to count: Int) {
         self.count = count
         header = header.resized(to: count)
     }
@@ -71,16 +70,16 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     private var size: Int { bucket ?? max(8, (count + 7) / 8 * 8) }
     private var buckets: Int { (count + size - 1) / size }
 
-    public var name: String { "sign:bucket=\(bucket.map(String.init) ?? "whole"),norm=\(norm)" }
-    public var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * buckets + (count + 7) / 8 }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { false }
-    public var relativeErrorBound: Double? {
+    package var name: String { "sign:bucket=\(bucket.map(String.init) ?? "whole"),norm=\(norm)" }
+    package var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * buckets + (count + 7) / 8 }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { false }
+    package var relativeErrorBound: Double? {
         let largest = Double(max(1, min(size, count)))
         return norm == .l1 ? 1 - 1 / largest : largest - 1
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -96,9 +95,9 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
 
     /// The feedback buffer holds v = gradient + residual, followed by the scale of each bucket. The new residual is
     /// computed from v and the scales only when it is needed, because computing it right away would take a second pass.
-    public var feedbackCount: Int { count + buckets }
+    package var feedbackCount: Int { count + buckets }
 
-    public func encode(
+    package func encode(
         _ vector: Span<Float>, feedback memory: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
@@ -116,7 +115,7 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func settle(_ memory: inout MutableSpan<Float>) {
+    package func settle(_ memory: inout MutableSpan<Float>) {
         precondition(memory.count == feedbackCount, "\(memory.count) floats for the feedback of \(count)")
         unsafe memory.withUnsafeMutableBufferPointer { memory in
             guard let memory = memory.baseAddress else { return }
@@ -124,11 +123,11 @@ public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         }
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decode(bytes, adding: true, scale: scale, into: &vector)
     }
 

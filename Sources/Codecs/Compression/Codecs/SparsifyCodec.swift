@@ -20,9 +20,8 @@ public import Platform
 ///   step (UInt64), p as a float64, then the kept values z as float32, not divided by p;
 /// - with `optimal`, 8 + 4 b + 6 k bytes for b = ceil(d/65536) blocks: `CodecHeader` (setting 1), then the same as for
 ///   `top-k`. The values are z/p: z itself if p = 1, otherwise s with the sign of z.
-@_documentation(visibility: internal)
-public final class SparsifyCodec: Sparsifier {
-    public static let facts = CodecFacts(
+package final class SparsifyCodec: Sparsifier {
+    package static let facts = CodecFacts(
         name: "sparsify", number: 10, summary: "elements kept with probability p, and divided by it",
         section: "3.2, Wangni et al. 2018",
         settings: [
@@ -40,7 +39,7 @@ public final class SparsifyCodec: Sparsifier {
         ], examples: ["sparsify:probability=0.01", "sparsify:probability=optimal,density=0.01"])
 
     /// The probability with which an element is kept.
-    public enum Probability: Sendable, Hashable {
+    package enum Probability: Sendable, Hashable {
         /// One probability for all elements, in 1e-9 ... 1.
         case uniform(Double)
         /// The probabilities with the least variance. `density` is the share of elements to keep on average, above 0
@@ -48,15 +47,15 @@ public final class SparsifyCodec: Sparsifier {
         case optimal(density: Double)
     }
 
-    public let count: Int
-    public let probability: Probability
+    package let count: Int
+    let probability: Probability
     let header: CodecHeader
     /// The kept values, if all elements have the same probability. There is room for all elements, but the system
     /// provides memory only as it is used.
     private let space: PageBuffer<Float>
     private var sampler: OptimalSampler
 
-    public init(
+    package init(
         count: Int, probability: Probability = .uniform(0.01), instructions: InstructionSet = .best
     ) throws(InputError) {
         self.count = count
@@ -92,18 +91,18 @@ public final class SparsifyCodec: Sparsifier {
 
     static let leastProbability = 1e-9
 
-    public var name: String {
+    package var name: String {
         switch probability {
         case .uniform(let p): "sparsify:probability=\(p)"
         case .optimal(let density): "sparsify:probability=optimal,density=\(density)"
         }
     }
-    public var maximumEncodedBytes: Int { encodedBytes(kept: count) }
-    public var hasFixedSize: Bool { false }
-    public var aggregation: CodecAggregation { .gathered }
-    public var isUnbiased: Bool { true }
-    public var checksEveryElement: Bool { uniform == nil }
-    public var relativeErrorBound: Double? {
+    package var maximumEncodedBytes: Int { encodedBytes(kept: count) }
+    package var hasFixedSize: Bool { false }
+    package var aggregation: CodecAggregation { .gathered }
+    package var isUnbiased: Bool { true }
+    package var checksEveryElement: Bool { uniform == nil }
+    package var relativeErrorBound: Double? {
         switch probability {
         case .uniform(let p): (1 - p) / p
         case .optimal(let density): 1 / density - 1
@@ -122,7 +121,7 @@ public final class SparsifyCodec: Sparsifier {
     var values: UnsafeMutablePointer<Float> { unsafe uniform == nil ? sampler.selection.values : space.pointer }
 
     /// For `optimal`, the exact variance: the sum of |y| (s - |y|) over the elements with |y| < s.
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         switch probability {
         case .uniform(let p):
@@ -141,17 +140,17 @@ public final class SparsifyCodec: Sparsifier {
         return sum
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 

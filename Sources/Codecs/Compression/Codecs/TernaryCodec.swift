@@ -14,29 +14,28 @@ public import Platform
 /// after the other, each 4 + ceil(n / 4) bytes for its n floats: m in float32, then 0, 1 or 2 for -1, 0 or 1 in 2 bits
 /// as `Quantizer` describes. (Five values per byte would save a fifth, but cost a division or a table lookup for every
 /// byte.)
-@_documentation(visibility: internal)
-public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
-    public static let facts = CodecFacts(
+package final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
+    static let facts = CodecFacts(
         name: "ternary", number: 7, summary: "-1, 0 or 1 times a bucket's largest magnitude, at random",
         section: "TernGrad, Wen et al. 2017", settings: [.bucket],
         forms: [.init(bytes: "4", perBucket: "4 + ceil(n / 4)", isUnbiased: true, alpha: "(sqrt(n) - 1) / 2")],
         examples: ["ternary"])
 
-    public private(set) var count: Int
+    package private(set) var count: Int
     /// Floats in a bucket; 0 for the whole vector.
-    public let bucket: Int
+    let bucket: Int
     private var message: LevelMessage
 
     /// `bucket` is the number of floats that share a scale: 1 ... 2^32 - 1, or 0 for the whole vector. Multiples of 512
     /// are fastest.
-    public init(count: Int, bucket: Int = 512, instructions: InstructionSet = .best) {
+    package init(count: Int, bucket: Int = 512, instructions: InstructionSet = .best) {
         self.count = count
         self.bucket = bucket
         message = LevelMessage(
             of: Self.facts, setting: 0, count: count, bucket: bucket, scaling: .maximum, instructions: instructions)
     }
 
-    public func resize(to count: Int) {
+    package func resize(to count: Int) {
         self.count = count
         message.resize(to: count)
     }
@@ -49,19 +48,19 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
                 "bucket", default: 512, in: 1...Int(UInt32.max), orWord: "whole", meaning: 0))
     }
 
-    public var name: String { "ternary:bucket=\(bucket == 0 ? "whole" : "\(bucket)")" }
-    public var maximumEncodedBytes: Int { message.byteCount }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { true }
+    package var name: String { "ternary:bucket=\(bucket == 0 ? "whole" : "\(bucket)")" }
+    package var maximumEncodedBytes: Int { message.byteCount }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { true }
 
     /// The bound is (sqrt(n) - 1) / 2 for buckets of n floats. In the worst case, one float has the largest magnitude
     /// m, and the other n - 1 floats have the magnitude m / (sqrt(n) + 1).
-    public var relativeErrorBound: Double? {
+    package var relativeErrorBound: Double? {
         (max(1, Double(min(message.quantizer.bucket, count)).squareRoot()) - 1) / 2
     }
 
     /// The expected squared error for this vector.
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         for start in stride(from: 0, to: vector.count, by: message.quantizer.bucket) {
             let range = start..<min(vector.count, start + message.quantizer.bucket)
@@ -71,7 +70,7 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
         return sum
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try check(vector, bytes)
@@ -79,7 +78,7 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func encode(
+    package func encode(
         _ vector: Span<Float>, feedback residual: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
@@ -89,12 +88,12 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
         return maximumEncodedBytes
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         try message.decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         try message.decode(bytes, adding: true, scale: scale, into: &vector)
     }

@@ -11,9 +11,8 @@ public import Platform
 /// the largest ones are kept, because error feedback would never send anything of an evenly spread vector.
 ///
 /// Encoded form, 8 + 4 b + 6 k bytes for k elements kept and b = ceil(d/65536) blocks: the same as for `top-k`.
-@_documentation(visibility: internal)
-public final class ThresholdCodec: PlaceListSparsifier {
-    public static let facts = CodecFacts(
+package final class ThresholdCodec: PlaceListSparsifier {
+    package static let facts = CodecFacts(
         name: "threshold", number: 12, summary: "the elements whose magnitude reaches a threshold", section: "3.3",
         settings: [
             SettingFacts("rms", default: "2", "the threshold as a multiple of the root mean square"),
@@ -25,18 +24,18 @@ public final class ThresholdCodec: PlaceListSparsifier {
         ], examples: ["threshold:rms=3"])
 
     /// The magnitude that an element must reach to be kept.
-    public enum Threshold: Sendable, Hashable {
+    package enum Threshold: Sendable, Hashable {
         case magnitude(Float)
         case rootMeanSquares(Double)
     }
 
-    public let count: Int
-    public let threshold: Threshold
+    package let count: Int
+    let threshold: Threshold
     let header: CodecHeader
     private var selector: MagnitudeSelector
 
     /// The threshold must be greater than 0.
-    public init(count: Int, threshold: Threshold = .rootMeanSquares(2), instructions: InstructionSet = .best)
+    package init(count: Int, threshold: Threshold = .rootMeanSquares(2), instructions: InstructionSet = .best)
         throws(InputError)
     {
         self.count = count
@@ -52,17 +51,17 @@ public final class ThresholdCodec: PlaceListSparsifier {
         try self.init(count: count, threshold: value.map { .magnitude($0) } ?? .rootMeanSquares(multiple))
     }
 
-    public var name: String {
+    package var name: String {
         switch threshold {
         case .magnitude(let value): "threshold:value=\(value)"
         case .rootMeanSquares(let multiple): "threshold:rms=\(multiple)"
         }
     }
-    public var maximumEncodedBytes: Int { encodedBytes(kept: count) }
-    public var hasFixedSize: Bool { false }
-    public var aggregation: CodecAggregation { .gathered }
-    public var isUnbiased: Bool { false }
-    public var relativeErrorBound: Double? {
+    package var maximumEncodedBytes: Int { encodedBytes(kept: count) }
+    package var hasFixedSize: Bool { false }
+    package var aggregation: CodecAggregation { .gathered }
+    package var isUnbiased: Bool { false }
+    package var relativeErrorBound: Double? {
         guard case .rootMeanSquares(let multiple) = threshold else { return 1 }
         return min(1, multiple * multiple)
     }
@@ -74,7 +73,7 @@ public final class ThresholdCodec: PlaceListSparsifier {
     var values: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
 
     /// The sum of the squares of the elements below the threshold.
-    public func errorBound(for vector: Span<Float>) -> Double? {
+    package func errorBound(for vector: Span<Float>) -> Double? {
         let limit = unsafe vector.withUnsafeBufferPointer { vector in
             guard let x = vector.baseAddress else { return Float(0) }
             return unsafe self.limit(for: x)
@@ -84,17 +83,17 @@ public final class ThresholdCodec: PlaceListSparsifier {
         return squares
     }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 

@@ -11,28 +11,27 @@ public import Platform
 /// Encoded form, 8 + 4 b + 6 k bytes for b = ceil(d/65536) blocks: `CodecHeader` (setting 0); for each block of 65,536
 /// elements the number of elements kept, as a UInt32; the indices within their blocks as UInt16, ascending in each
 /// block; then the kept float32 in the same order.
-@_documentation(visibility: internal)
-public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
-    public static let facts = CodecFacts(
+package final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
+    package static let facts = CodecFacts(
         name: "top-k", number: 11, summary: "the k elements of largest magnitude", section: "3.1.1",
         settings: [.fraction, .kept],
         forms: [.init(bytes: "4 b + 6 k", isUnbiased: false, alpha: "1 - k / d")], examples: ["top-k:fraction=0.01"])
 
-    public let count: Int
+    package let count: Int
     /// Number of elements kept.
-    public let kept: Int
-    public let name: String
+    package let kept: Int
+    package let name: String
     let header: CodecHeader
     private var selector: MagnitudeSelector
 
     /// Keeps `kept` elements, or all if there are fewer.
-    public convenience init(count: Int, kept: Int, instructions: InstructionSet = .best) throws(InputError) {
+    package convenience init(count: Int, kept: Int, instructions: InstructionSet = .best) throws(InputError) {
         precondition(kept >= 1, "\(kept) elements to keep")
         try self.init(count: count, kept: min(kept, count), name: "top-k:k=\(kept)", instructions: instructions)
     }
 
     /// Keeps ceil(fraction * count) elements. The fraction is above 0 and at most 1.
-    public convenience init(count: Int, fraction: Double = 0.01, instructions: InstructionSet = .best)
+    package convenience init(count: Int, fraction: Double = 0.01, instructions: InstructionSet = .best)
         throws(InputError)
     {
         let kept = elements(fraction, of: count)
@@ -55,11 +54,11 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
         selector = try MagnitudeSelector(count: count, largest: kept, instructions: instructions)
     }
 
-    public var maximumEncodedBytes: Int { encodedBytes(kept: kept) }
-    public var hasFixedSize: Bool { true }
-    public var aggregation: CodecAggregation { .gathered }
-    public var isUnbiased: Bool { false }
-    public var relativeErrorBound: Double? { count == 0 ? 0 : 1 - Double(kept) / Double(count) }
+    package var maximumEncodedBytes: Int { encodedBytes(kept: kept) }
+    package var hasFixedSize: Bool { true }
+    package var aggregation: CodecAggregation { .gathered }
+    package var isUnbiased: Bool { false }
+    package var relativeErrorBound: Double? { count == 0 ? 0 : 1 - Double(kept) / Double(count) }
 
     var largestKept: Int { kept }
     var keepsFixedNumber: Bool { true }
@@ -67,7 +66,7 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     var isDeterministic: Bool { true }
     var values: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
 
-    public func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
+    package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
         try encodeValues(vector, draw: draw, into: &bytes)
@@ -76,9 +75,9 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     /// The feedback buffer holds v = gradient + residual, followed by the threshold that selected the kept elements.
     /// The new residual is v with the kept elements set to zero. The zeros are applied only when the residual is
     /// needed, because writing them right away would take a second pass.
-    public var feedbackCount: Int { selector.feedbackCount }
+    package var feedbackCount: Int { selector.feedbackCount }
 
-    public func encode(
+    package func encode(
         _ vector: Span<Float>, feedback memory: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
@@ -102,18 +101,18 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
         return maximumEncodedBytes
     }
 
-    public func settle(_ memory: inout MutableSpan<Float>) {
+    package func settle(_ memory: inout MutableSpan<Float>) {
         precondition(memory.count == feedbackCount, "\(memory.count) floats for the feedback of \(count)")
         unsafe memory.withUnsafeMutableBufferPointer { memory in
             unsafe selector.settle(memory.baseAddress!)
         }
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: false, scale: 1, into: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 

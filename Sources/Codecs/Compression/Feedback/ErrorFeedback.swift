@@ -15,10 +15,10 @@ public import Platform
 /// top-k and sign. With a larger alpha, as for stochastic quantization to few bits in large buckets, it may grow
 /// without bound. Unbiased codecs need no feedback. This class uses the codec as it is; training shrinks the vectors of
 /// such a codec first.
-public final class ErrorFeedback {
+package final class ErrorFeedback {
     /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes
     /// the messages.
-    public var codec: any Codec { place.codec }
+    package var codec: any Codec { place.codec }
     private let place: FeedbackCodec
     private let memory: FeedbackMemory
 
@@ -26,7 +26,7 @@ public final class ErrorFeedback {
     ///
     /// With `isFused`, a `FusedFeedbackCodec` encodes and updates the residual in fewer passes. The results are
     /// bit-identical.
-    public init(_ codec: any Codec, isFused: Bool = true) throws(InputError) {
+    package init(_ codec: any Codec, isFused: Bool = true) throws(InputError) {
         place = FeedbackCodec(codec, isFused: isFused)
         memory = try FeedbackMemory(floatCounts: [place.floatCount])
     }
@@ -42,7 +42,7 @@ public final class ErrorFeedback {
     ///   - stepSize: gamma_t, above zero. Any constant will do if the step size never changes.
     ///   - draw: determines the random numbers.
     ///   - bytes: at least `codec.maximumEncodedBytes`.
-    public func encode(
+    package func encode(
         _ gradient: Span<Float>, stepSize: Double = 1, draw: CodecDraw, into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
         memory.begin(stepSize: stepSize)
@@ -56,10 +56,10 @@ public final class ErrorFeedback {
 
     /// Passes the residual delta_t to `body`. Its `codec.count` floats are the compression error that has not been sent
     /// yet.
-    public func withResidual<Result>(_ body: (Span<Float>) throws -> Result) rethrows -> Result {
+    package func withResidual<Result>(_ body: (Span<Float>) throws -> Result) rethrows -> Result {
         try memory.withResidual(at: 0, by: place, body)
     }
 
     /// Sets the residual to zero and forgets the step size.
-    public func reset() { memory.reset() }
+    func reset() { memory.reset() }
 }

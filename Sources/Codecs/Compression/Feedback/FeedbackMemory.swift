@@ -5,28 +5,26 @@ internal import Kernels
 public import Platform
 
 /// A codec for error feedback, together with its `FusedFeedbackCodec` interface if it has one.
-@_documentation(visibility: internal)
-public struct FeedbackCodec {
-    public let codec: any Codec
+package struct FeedbackCodec {
+    let codec: any Codec
     let fused: (any FusedFeedbackCodec)?
 
     /// Wraps a codec. With `isFused`, a `FusedFeedbackCodec` encodes and updates the residual in fewer passes. The
     /// results are bit-identical.
-    public init(_ codec: any Codec, isFused: Bool = true) {
+    package init(_ codec: any Codec, isFused: Bool = true) {
         self.codec = codec
         fused = isFused ? codec as? any FusedFeedbackCodec : nil
     }
 
     /// Number of floats in the codec's feedback buffer, at least its `count`.
-    public var floatCount: Int { fused?.feedbackCount ?? codec.count }
+    package var floatCount: Int { fused?.feedbackCount ?? codec.count }
 }
 
 /// Several residuals in one buffer. A rank may compress several vectors per iteration, and each of these "places" has
 /// its own residual. `ErrorFeedback` has a single place.
 ///
 /// Every place encodes once per iteration, and all places have the same step size.
-@_documentation(visibility: internal)
-public final class FeedbackMemory {
+package final class FeedbackMemory {
     private let memory: PageBuffer<Float>
     /// Where each residual begins, and where the last ends.
     private let starts: [Int]
@@ -37,7 +35,7 @@ public final class FeedbackMemory {
 
     /// Starts with residuals of zero. `floatCounts` has the length of each (`FeedbackCodec.floatCount`). Throws if
     /// there is not enough memory.
-    public init(floatCounts: [Int]) throws(InputError) {
+    package init(floatCounts: [Int]) throws(InputError) {
         var starts = [0]
         starts.reserveCapacity(floatCounts.count + 1)
         var end = 0
@@ -53,7 +51,7 @@ public final class FeedbackMemory {
     }
 
     /// Begins an iteration with step size gamma_t, above zero.
-    public func begin(stepSize: Double) {
+    package func begin(stepSize: Double) {
         precondition(stepSize > 0 && stepSize.isFinite, "a step size of \(stepSize)")
         scale = Float((previousStepSize ?? stepSize) / stepSize)
         previousStepSize = stepSize
@@ -64,7 +62,7 @@ public final class FeedbackMemory {
     ///
     /// Throws the errors of the codec's `encode`; `notFinite` has the index and the value in v_t. After an error the
     /// residual of the place is zero.
-    public func encode(
+    package func encode(
         _ gradient: Span<Float>, at place: Int, by codec: FeedbackCodec, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
@@ -91,7 +89,7 @@ public final class FeedbackMemory {
 
     /// Passes the residual delta_t of one place to `body`. Its `codec.count` floats are the compression error that has
     /// not been sent yet.
-    public func withResidual<Result>(
+    package func withResidual<Result>(
         at place: Int, by codec: FeedbackCodec, _ body: (Span<Float>) throws -> Result
     ) rethrows -> Result {
         let (start, count) = unsafe floats(of: place, codec)
@@ -103,7 +101,7 @@ public final class FeedbackMemory {
     }
 
     /// Sets the residuals to zero and forgets the step size.
-    public func reset() {
+    func reset() {
         unsafe memory.pointer.update(repeating: 0, count: memory.count)
         previousStepSize = nil
     }

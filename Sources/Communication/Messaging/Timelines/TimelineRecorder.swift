@@ -75,7 +75,7 @@ final class TimelineRecorder {
 
 extension Fabric {
     /// The recorded messages and computations; nil if none were requested. Call this in a pause or after the run.
-    public var timeline: Timeline? {
+    package var timeline: Timeline? {
         if keepsThreadTimeline { return Timeline(threads: threadLogs.compactMap(\.self)) }
         guard case .virtual(let cost) = clock, let recorder = scheduler?.recorder else { return nil }
         return recorder.timeline(cost: cost)

@@ -1,7 +1,6 @@
 // Parses numbers as people and spreadsheets write them: 1,036 · 1.036,5 · $215.00 · 12.5% · (3.2) · −3.2 · 1.2D+01.
 
 /// The character before the fraction of a number.
-@_documentation(visibility: internal)
 public enum DecimalMark: String, Sendable, CaseIterable {
     case point = "."
     case comma = ","

@@ -7,7 +7,7 @@ public import Platform
 public final class DataInput {
     /// The path as the user gave it; `-` for standard input.
     public let path: String
-    public let format: DataFormat
+    package let format: DataFormat
     /// The format that the first bytes suggest. It differs from `format` if an option or a model has overruled it.
     let recognisedFormat: DataFormat
     let file: TextFile
@@ -19,7 +19,7 @@ public final class DataInput {
     let arrays: (any NamedArrays)?
     /// Whether the data are the arrays of a sparse matrix. The rows are then like those of LIBSVM text, with labels in
     /// a file of their own unless the matrix has `declaredLabels`.
-    public let isSparseMatrix: Bool
+    package let isSparseMatrix: Bool
     /// Nil unless a program has passed an array or a matrix with its labels.
     package let declaredLabels: DeclaredLabels?
     /// Whether a table keeps its text, so that it can be read again, even from a pipe.

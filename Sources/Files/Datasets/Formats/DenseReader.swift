@@ -26,31 +26,31 @@ public struct DenseReader: Sendable {
         /// it has one.
         public var label: String?
         /// The name of the column with the labels if `label` is nil. A CSV file without such a column has no labels.
-        public var usualLabel: String?
+        package var usualLabel: String?
         /// The array with the rows in an NPZ file. Default: `x` or `X`.
-        public var array: String?
+        package var array: String?
         public var header = Header.automatic
         /// Columns of a CSV file to leave out, by name or number.
-        public var ignored: [String] = []
+        package var ignored: [String] = []
         /// Columns of a CSV file to read as categories, even if their fields are numbers.
-        public var categories: [String] = []
+        package var categories: [String] = []
         /// Additional strings that mean a missing value in a CSV file. Empty fields and `NA`, `N/A`, `NaN`, `null` and
         /// `?`, in upper or lower case, always do. A number in this list matches every field with the same value.
-        public var missing: [String] = []
+        package var missing: [String] = []
         /// The separator of the fields in a table: an ASCII character; a blank for runs of blanks and tabs. Default:
         /// determined from the first lines.
         public var separator: UInt8?
         /// The decimal mark of a table. Default: determined from the first lines.
-        public var decimal: DecimalMark?
+        package var decimal: DecimalMark?
         /// The columns of the training data, to which the columns of a CSV file are matched. Other columns are left
         /// out. A category that the training data do not have gets 0 in all indicators.
-        public var like: [DenseColumn]?
+        package var like: [DenseColumn]?
         /// The names of all columns in the training file (`DenseDataset.fileColumns`), used if this file has no header.
-        public var likeColumns: [String]?
+        package var likeColumns: [String]?
         /// Whether every row of a CSV file is needed, as for predictions. If a label is missing, the file is then read
         /// without any labels. A line such as `,,` is a row of missing values, unless only such lines follow. By
         /// default, rows without a label or without any value are left out.
-        public var needsEveryRow = false
+        package var needsEveryRow = false
         /// Whether to add a note on the columns that the training data do not use, apart from those in `ignored`.
         package var notesUnusedColumns = false
         /// Whether the categories that `like` lacks are added to their columns, instead of being left out.
@@ -66,19 +66,19 @@ public struct DenseReader: Sendable {
 
     /// A data set, and how it was read.
     public struct Loaded: Sendable {
-        public let dataset: DenseDataset
+        package let dataset: DenseDataset
         /// The uncompressed size of the file in bytes, without a separate file of labels.
-        public let textBytes: Int
-        public let seconds: Double
+        package let textBytes: Int
+        package let seconds: Double
         /// Notes for the user on how the file was read, a sentence each.
-        public let notes: [String]
+        package let notes: [String]
         /// Nil unless the file is a table.
         package let spelling: TableSpelling?
     }
 
     public var options: Options
     /// The approximate number of bytes in a chunk of CSV text.
-    public var chunkBytes = 256 << 10
+    package var chunkBytes = 256 << 10
     private let team: WorkerTeam
 
     public init(team: WorkerTeam, options: Options = Options()) {
@@ -151,7 +151,7 @@ public struct DenseReader: Sendable {
 
     /// The label files that reading the data would use: the IDX and NPY files in `named`, and the label files next to
     /// the IDX files in `images`. Other entries of `named`, such as column names, are ignored.
-    public static func labelFiles(named: [String?], images: [String?]) -> [String] {
+    package static func labelFiles(named: [String?], images: [String?]) -> [String] {
         let named = named.compactMap { $0 }.filter { path in
             // Skip pipes, because reading their first bytes would consume them.
             var status = stat()

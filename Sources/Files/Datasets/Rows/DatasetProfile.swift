@@ -3,32 +3,31 @@
 public import Platform
 
 /// The size and the labels of a data set, and the features that most updates change.
-@_documentation(visibility: internal)
-public struct DatasetProfile: Sendable {
+package struct DatasetProfile: Sendable {
     /// The number of rows that have a feature.
-    public struct FeatureCount: Sendable, Equatable {
+    package struct FeatureCount: Sendable, Equatable {
         /// The feature, counted from 0.
-        public let feature: Int
-        public let rows: Int
+        package let feature: Int
+        package let rows: Int
     }
 
-    public let rowCount: Int
-    public let featureCount: Int
-    public let nonzeroCount: Int
+    package let rowCount: Int
+    package let featureCount: Int
+    package let nonzeroCount: Int
     /// The fewest and the most nonzeros of a row.
-    public let leastNonzeros: Int
-    public let mostNonzeros: Int
-    public let labels: LabelSummary
+    package let leastNonzeros: Int
+    package let mostNonzeros: Int
+    package let labels: LabelSummary
     /// The features that occur, by descending number of rows. Ties are sorted by feature index.
-    public let features: [FeatureCount]
+    package let features: [FeatureCount]
     /// The expected number of features that two random rows have in common: the sum over features of (share of rows
     /// with it)^2.
     ///
     /// It is an upper bound on the probability that two overlapping updates touch a common coordinate.
-    public let expectedSharedFeatures: Double
+    package let expectedSharedFeatures: Double
 
     /// Throws if there is no memory for the counters.
-    public init(_ dataset: SparseDataset) throws(InputError) {
+    package init(_ dataset: SparseDataset) throws(InputError) {
         let rows = unsafe dataset.rows
         var least = Int.max
         var most = 0
@@ -92,12 +91,12 @@ public struct DatasetProfile: Sendable {
     }
 
     /// The share of the cells of the matrix that are stored.
-    public var density: Double {
+    package var density: Double {
         featureCount == 0 ? 0 : Double(nonzeroCount) / (Double(rowCount) * Double(featureCount))
     }
 
     /// The share of all coordinate updates that fall on the `count` most frequent features.
-    public func shareOfUpdates(onTop count: Int) -> Double {
+    package func shareOfUpdates(onTop count: Int) -> Double {
         let updates = features.prefix(count).reduce(0) { $0 + $1.rows }
         return nonzeroCount == 0 ? 0 : Double(updates) / Double(nonzeroCount)
     }

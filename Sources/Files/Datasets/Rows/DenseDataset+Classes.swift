@@ -8,7 +8,7 @@ extension DenseDataset {
     /// By default, the classes are the distinct labels, ascending as numbers or as text. To evaluate a model on the
     /// rows, pass its classes as `names`. Throws if there are no labels, if more than `LabelSummary.limit` are
     /// distinct, or if one is not among `names`.
-    public func classified(as names: [String]? = nil) throws(InputError) -> DenseDataset {
+    package func classified(as names: [String]? = nil) throws(InputError) -> DenseDataset {
         guard let summary = labelSummary() else { throw unlabelled() }
         if let classNames, names == nil || names == classNames { return self }
         guard case .distinct(let counts) = summary else {
@@ -50,7 +50,7 @@ extension DenseDataset {
     /// Throws if all rows have the same class, since nothing can be learned from them.
     ///
     /// - Precondition: the labels are classes.
-    public func refuseOneClass() throws(InputError) {
+    package func refuseOneClass() throws(InputError) {
         guard let classNames else { preconditionFailure("\(name): the labels are not classes") }
         let first = label(ofRow: 0)
         if (1..<rowCount).contains(where: { label(ofRow: $0) != first }) { return }
@@ -61,7 +61,7 @@ extension DenseDataset {
     ///
     /// They do if they are strings, two distinct numbers, or a few integers that begin at 0 or 1 and have hardly any
     /// gaps. If all rows have the same number, it counts as a class only if it is -1, 0 or 1.
-    public var hasClassLabels: Bool {
+    package var hasClassLabels: Bool {
         if classNames != nil { return true }
         return labelSummary()?.areClassesOfTable(rowCount: rowCount) ?? false
     }
@@ -69,7 +69,7 @@ extension DenseDataset {
     /// The same rows, after a check that their labels are numbers.
     ///
     /// Throws if there are no labels, or if they are strings.
-    public func measured() throws(InputError) -> DenseDataset {
+    package func measured() throws(InputError) -> DenseDataset {
         if labelName == nil { throw unlabelled() }
         guard let classNames else { return self }
         throw InputError(

@@ -4,7 +4,7 @@ public import Platform
 
 extension Label {
     /// Parses a finite number; nil for any other text, and for integers of more than 64 bits.
-    public init?(parsing text: some StringProtocol) {
+    package init?(parsing text: some StringProtocol) {
         guard let value = Double(text), value.isFinite else { return nil }
         var digits = Array(text.utf8)
         guard
@@ -18,7 +18,7 @@ extension Label {
 
 extension PositiveRule {
     /// Parses the value of `--positive`: labels separated by commas.
-    public init(parsing text: String) throws(InputError) {
+    package init(parsing text: String) throws(InputError) {
         var labels: [Label] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             guard let label = Label(parsing: part) ?? Spellings.truthValue(String(part)).map({ Label($0) }) else {

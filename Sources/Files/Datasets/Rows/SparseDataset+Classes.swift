@@ -10,7 +10,7 @@ extension SparseDataset {
     ///
     /// Throws if there are more than `LabelSummary.limit` distinct labels, or if a label is not among `labels`. Without
     /// `labels`, it also throws if there is only one class.
-    public func classified(as labels: [Label]? = nil) throws(InputError) -> SparseDataset {
+    package func classified(as labels: [Label]? = nil) throws(InputError) -> SparseDataset {
         if let classLabels, labels == nil || labels == classLabels { return self }
         guard case .distinct(let counts) = labelSummary() else {
             throw InputError(
@@ -45,14 +45,14 @@ extension SparseDataset {
     ///
     /// Counts and years are not classes. Up to 10 distinct integers are always classes, even with gaps between them,
     /// because a file may have rows of only some classes.
-    public var hasManyClasses: Bool {
+    package var hasManyClasses: Bool {
         let summary = labelSummary()
         guard case .distinct(let counts) = summary, counts.count > 2, 2 * counts.count <= rowCount else { return false }
         return counts.allSatisfy(\.label.isWhole) && summary.areClasses(few: 10, first: -1...1, rowCount: rowCount)
     }
 
     /// Throws if this file counts its features from 0 and the training data do not.
-    public func requireNumbering(of train: SparseDataset) throws(InputError) {
+    package func requireNumbering(of train: SparseDataset) throws(InputError) {
         guard countsFromZero && !train.countsFromZero else { return }
         throw InputError(
             at: name, found: "a feature 0",

@@ -4,18 +4,17 @@
 internal import Platform
 
 /// Statistics of the values of a column; missing values are left out.
-@_documentation(visibility: internal)
-public struct ColumnStatistics: Sendable, Equatable {
+package struct ColumnStatistics: Sendable, Equatable {
     /// The number of missing values.
-    public let missing: Int
+    package let missing: Int
     /// The mean, or 0 if all values are missing. The deviation, the minimum and the maximum are then 0 too.
-    public let mean: Double
+    package let mean: Double
     /// The standard deviation, with the number of values as the divisor; exactly 0 if all values are equal.
-    public let deviation: Double
+    package let deviation: Double
     /// The smallest value, as in the file. A 32-bit float is converted through its shortest decimal form, so that 0.1
     /// stays 0.1.
-    public let minimum: Double
-    public let maximum: Double
+    package let minimum: Double
+    package let maximum: Double
 
     package init(missing: Int, mean: Double, deviation: Double, minimum: Double, maximum: Double) {
         self.missing = missing
@@ -46,7 +45,7 @@ extension ColumnStatistics {
 
 extension DenseDataset {
     /// The statistics of each column; sums are in `Double`.
-    public func columnStatistics() -> [ColumnStatistics] {
+    package func columnStatistics() -> [ColumnStatistics] {
         defer { withExtendedLifetime(self) {} }
         if let packing { return statistics(of: packing) }
         return storedStatistics()

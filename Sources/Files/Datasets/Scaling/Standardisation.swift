@@ -9,10 +9,9 @@ public import Platform
 /// Before scaling, a missing value is replaced with the column's mean over the training rows. The exception is a
 /// categorical column with missing values in the training rows, where "missing" may have a meaning, such as "no
 /// garage". A missing category then sets all indicators of the column to 0, so that the model can learn that meaning.
-@_documentation(visibility: internal)
-public struct Standardisation: Codable, Sendable, Equatable {
+package struct Standardisation: Codable, Sendable, Equatable {
     /// Which columns are scaled to mean 0 and standard deviation 1.
-    public enum Method: String, Sendable, CaseIterable {
+    package enum Method: String, Sendable, CaseIterable {
         /// Only measurements.
         ///
         /// Indicators stay 0 and 1. Scaling would turn a rare category into a value far from all others, and the step
@@ -29,19 +28,19 @@ public struct Standardisation: Codable, Sendable, Equatable {
     }
 
     /// The offset of each column, in its own unit.
-    public let offsets: [Double]
+    package let offsets: [Double]
     /// The scale of each column, above 0. It is 1 if the training rows all have the same value.
-    public let scales: [Double]
+    package let scales: [Double]
     /// The value that replaces missing ones in each column, in the unit of the raw values.
-    public let fills: [Double]
+    package let fills: [Double]
     /// The columns whose values first become sign(x) ln(1 + |x|). Their offsets, scales and fills refer to the
     /// transformed values.
-    public package(set) var logarithmicColumns: [Int] = []
+    package var logarithmicColumns: [Int] = []
 
     /// Creates a standardisation from saved numbers. By default, `fills` are the offsets.
     ///
     /// - Precondition: all arrays have the same length, and scales are above 0.
-    public init(offsets: [Double], scales: [Double], fills: [Double]? = nil) {
+    package init(offsets: [Double], scales: [Double], fills: [Double]? = nil) {
         let fills = fills ?? offsets
         precondition(
             offsets.count == scales.count && offsets.count == fills.count,
@@ -53,7 +52,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
     }
 
     /// Creates the standardisation that fits the rows of `dataset`.
-    public init(fitting dataset: DenseDataset, method: Method = .byKind) {
+    package init(fitting dataset: DenseDataset, method: Method = .byKind) {
         let statistics = dataset.columnStatistics()
         let brightest = zip(dataset.columns, statistics).reduce(0.0) { brightest, column in
             column.0.kind == .pixel ? max(brightest, column.1.maximum) : brightest
@@ -93,7 +92,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
 
     /// Creates the standardisation that fits the labels of `dataset`, which must be numbers. They get mean 0 and
     /// standard deviation 1, so that step sizes do not depend on their unit.
-    public init(fittingLabelsOf dataset: DenseDataset) { self.init(fitting: dataset.labels) }
+    package init(fittingLabelsOf dataset: DenseDataset) { self.init(fitting: dataset.labels) }
 
     package init(fitting labels: LabelPages) {
         let statistics = labels.statistics
@@ -104,7 +103,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
     /// are not copied. Nor are pixels, if all columns have the same divisor.
     ///
     /// Throws if the data set has a different number of columns than the training rows.
-    public func applied(to dataset: DenseDataset) throws(InputError) -> DenseDataset {
+    package func applied(to dataset: DenseDataset) throws(InputError) -> DenseDataset {
         let width = scales.count
         guard dataset.columnCount == width else {
             throw InputError(
@@ -156,7 +155,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
     /// The same rows with scaled labels, sharing the values.
     ///
     /// - Precondition: this has one column, and the labels are numbers.
-    public func applied(toLabelsOf dataset: DenseDataset) throws(InputError) -> DenseDataset {
+    package func applied(toLabelsOf dataset: DenseDataset) throws(InputError) -> DenseDataset {
         precondition(scales.count == 1 && dataset.classNames == nil, "\(scales.count) columns for labels")
         return dataset.with(labels: try applied(to: dataset.labels), classNames: nil)
     }

@@ -4,7 +4,7 @@
 import ArgumentParser
 import Benchmarks
 import CommandOptions
-@_spi(Bench) import Measurement
+import Measurement
 import Planning
 import Platform
 import Reporting

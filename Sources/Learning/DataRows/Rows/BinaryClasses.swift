@@ -3,7 +3,7 @@
 public import Platform
 
 /// Which raw labels count as positive.
-public enum PositiveRule: Sendable, Equatable {
+package enum PositiveRule: Sendable, Equatable {
     /// All labels are -1 or +1, or all are 0 or 1.
     case conventional
     /// These labels are positive and all others negative, as in `--positive 2,3,4,5,6`.
@@ -13,17 +13,16 @@ public enum PositiveRule: Sendable, Equatable {
 }
 
 /// The raw labels that became +1 and -1.
-@_documentation(visibility: internal)
-public struct BinaryClasses: Sendable, Equatable {
+package struct BinaryClasses: Sendable, Equatable {
     /// The positive labels that occur in the data, ascending.
-    public let positive: [Label]
+    package let positive: [Label]
     /// The negative labels that occur in the data, ascending.
-    public let negative: [Label]
+    package let negative: [Label]
     /// The two labels that a saved model stores. They are the file's own two labels, or +1 and -1 if the classes were
     /// formed by `PositiveRule.labels`.
-    public let modelLabels: (positive: Label, negative: Label)
+    package let modelLabels: (positive: Label, negative: Label)
 
-    public static func == (a: BinaryClasses, b: BinaryClasses) -> Bool {
+    package static func == (a: BinaryClasses, b: BinaryClasses) -> Bool {
         a.positive == b.positive && a.negative == b.negative && a.modelLabels == b.modelLabels
     }
 }
@@ -33,7 +32,7 @@ extension SparseDataset {
     ///
     /// Rows of a single class are accepted, since a model may be evaluated on them. Throws if the labels do not fit the
     /// rule, or if no row has one of the labels of `PositiveRule.labels`.
-    public func binary(positive rule: PositiveRule = .conventional) throws(InputError) -> SparseDataset {
+    package func binary(positive rule: PositiveRule = .conventional) throws(InputError) -> SparseDataset {
         try binary(binaryClasses(rule))
     }
 
@@ -90,7 +89,7 @@ extension SparseDataset {
     /// Throws if all rows have the same class, since nothing can be learned from them.
     ///
     /// - Precondition: `binary` has mapped the labels.
-    public func refuseOneClass() throws(InputError) {
+    package func refuseOneClass() throws(InputError) {
         guard let classes else { preconditionFailure("\(name): the labels are not classes") }
         if !classes.positive.isEmpty && !classes.negative.isEmpty { return }
         let labels = (classes.positive + classes.negative).map(\.text)

@@ -17,5 +17,5 @@ public enum DataFormat: String, Sendable, CaseIterable {
     case ratings
 
     /// Whether the data become a dense matrix, read by `DenseReader`.
-    public var isDense: Bool { self != .libsvm && self != .ratings }
+    package var isDense: Bool { self != .libsvm && self != .ratings }
 }

@@ -1,9 +1,8 @@
 // Describes a column of a dense data set.
 
 /// The name of a column, and the kind of its numbers. The kind decides how `Standardisation` scales the column.
-@_documentation(visibility: internal)
-public struct DenseColumn: Codable, Sendable, Equatable {
-    public enum Kind: Codable, Sendable, Equatable {
+package struct DenseColumn: Codable, Sendable, Equatable {
+    package enum Kind: Codable, Sendable, Equatable {
         /// A measurement.
         case numeric
         /// 1 in rows where the text column `column` has the value `category`, and 0 in all others.
@@ -13,8 +12,8 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     }
 
     /// The name in the file, `COLUMN=CATEGORY` for an indicator, or the number of the column from 1 if it has no name.
-    public let name: String
-    public let kind: Kind
+    package let name: String
+    package let kind: Kind
     /// Whether the day comes first in dates such as `1/2/2024`; nil if the column has no such dates.
     package private(set) var isDayFirst: Bool?
     /// True if the numbers stand for dates or times.
@@ -32,13 +31,13 @@ public struct DenseColumn: Codable, Sendable, Equatable {
         self.firstYear = firstYear
     }
 
-    public init(name: String, kind: Kind = .numeric) {
+    package init(name: String, kind: Kind = .numeric) {
         self.name = name
         self.kind = kind
     }
 
     /// The indicator of a category of a text column.
-    public init(column: String, category: String) {
+    package init(column: String, category: String) {
         self.init(name: "\(column)=\(category)", kind: .indicator(column: column, category: category))
     }
 

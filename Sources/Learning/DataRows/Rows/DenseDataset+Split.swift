@@ -9,7 +9,7 @@ extension DenseDataset {
     ///
     /// Throws if the training set or the test set would be empty.
     /// - Precondition: the share is above 0 and below 1.
-    public func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
+    package func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
         train: DenseDataset, test: DenseDataset
     ) {
         let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
@@ -23,7 +23,7 @@ extension DenseDataset {
     ///
     /// Throws if there are fewer than k rows.
     /// - Precondition: k is at least 2.
-    public func split(holdingOutEvery k: Int) throws(InputError) -> (train: DenseDataset, test: DenseDataset) {
+    package func split(holdingOutEvery k: Int) throws(InputError) -> (train: DenseDataset, test: DenseDataset) {
         try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
         let held = rowCount / k
         return (

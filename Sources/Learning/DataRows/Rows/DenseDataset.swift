@@ -5,8 +5,7 @@ internal import Kernels
 public import Platform
 
 /// A pointer to the values of dense rows. The values do not change while they are in use.
-@_documentation(visibility: internal)
-@frozen @unsafe public enum DenseNumbers: @unchecked Sendable {
+@usableFromInline @frozen @unsafe package enum DenseNumbers: @unchecked Sendable {
     // Sendable: no thread writes to the memory.
 
     case floats(UnsafePointer<Float>)
@@ -17,18 +16,17 @@ public import Platform
 /// Plain pointers to the rows of a dense data set, for hot loops; valid while the data set is alive.
 ///
 /// Row r has the values `r * columnCount ..< (r + 1) * columnCount`.
-@_documentation(visibility: internal)
-@frozen @unsafe public struct DenseRows: @unchecked Sendable {
+@usableFromInline @frozen @unsafe package struct DenseRows: @unchecked Sendable {
     // Sendable: the pages behind the pointers are never written once the data set is built.
 
     /// `rowCount * columnCount` values, each finite, or NaN if it is missing.
-    public let values: DenseNumbers
+    @usableFromInline package let values: DenseNumbers
     /// One label per row: raw as in the file, or an index into the data set's `classNames`.
-    public let labels: UnsafePointer<Float>
-    public let rowCount: Int
-    public let columnCount: Int
+    @usableFromInline package let labels: UnsafePointer<Float>
+    @usableFromInline package let rowCount: Int
+    @usableFromInline package let columnCount: Int
 
-    @inlinable public init(
+    @inlinable package init(
         values: DenseNumbers, labels: UnsafePointer<Float>, rowCount: Int, columnCount: Int
     ) {
         unsafe self.values = unsafe values
@@ -40,7 +38,7 @@ public import Platform
 
 extension DenseRows {
     /// A single value, for code outside hot loops.
-    public func value(_ row: Int, _ column: Int) -> Float {
+    package func value(_ row: Int, _ column: Int) -> Float {
         switch unsafe values {
         case .floats(let floats): unsafe floats[row * columnCount + column]
         case .bytes(let bytes, let divisor): unsafe Float(bytes[row * columnCount + column]) / divisor
@@ -54,20 +52,20 @@ extension DenseRows {
 /// 1. If the file's format is more precise than 32-bit floats, values and labels take 8 bytes until `Standardisation`
 /// or `narrowed` is applied. A column with many categories is stored as one number per row, not as its one-hot
 /// indicators.
-public final class DenseDataset: Sendable {
+package final class DenseDataset: Sendable {
     /// The source of the rows: a path or `standard input`, with the name of the array if the file has several.
-    public let name: String
+    package let name: String
     /// The number of rows: at least 1, and below 2^32.
-    public let rowCount: Int
+    package let rowCount: Int
     /// The columns of the matrix, without the label.
-    public let columns: [DenseColumn]
+    package let columns: [DenseColumn]
     /// The column, array or file with the labels; nil if the data have none.
-    public let labelName: String?
+    package let labelName: String?
     /// The classes that the labels 0, 1, … stand for; nil if the labels are numbers as in the file.
-    public let classNames: [String]?
+    package let classNames: [String]?
 
     /// The names of all columns of the file, in order; nil unless the data are a table.
-    public let fileColumns: [String]?
+    package let fileColumns: [String]?
     /// The groups of the rows, if `DenseReader.Options.groups` has asked for them.
     package let groups: RowGroups?
 
@@ -101,7 +99,7 @@ public final class DenseDataset: Sendable {
     /// Creates a data set from rows in code. NaN is a missing value.
     ///
     /// - Precondition: every row has as many values as there are columns.
-    public convenience init(
+    package convenience init(
         name: String = "memory", columns: [DenseColumn], classNames: [String]? = nil,
         rows: [(label: Float, values: [Float])]
     ) throws(InputError) {
@@ -141,15 +139,15 @@ public final class DenseDataset: Sendable {
     /// The number of values that are stored for a row.
     package var storedWidth: Int { packing?.fields.count ?? columnCount }
 
-    public var columnCount: Int { columns.count }
+    package var columnCount: Int { columns.count }
 
     /// Whether the values are stored in at most 32 bits. For CSV and for arrays of 64-bit numbers, this is true only
     /// after a `Standardisation` or `narrowed`.
-    public var isNarrow: Bool { if case .doubles = values { false } else { true } }
+    package var isNarrow: Bool { if case .doubles = values { false } else { true } }
 
     /// The same rows with each value rounded to the nearest 32-bit float. This loses precision in a column whose values
     /// are large and close together. `Standardisation` avoids that loss by centring before it rounds.
-    public func narrowed() throws(InputError) -> DenseDataset {
+    package func narrowed() throws(InputError) -> DenseDataset {
         isNarrow ? self : with(values: try values.narrowed(), packing: packing)
     }
 
@@ -157,7 +155,7 @@ public final class DenseDataset: Sendable {
     ///
     /// If a table has many categories, this creates the full matrix, which takes 4 bytes for each row and column.
     /// - Precondition: `isNarrow`.
-    public var rows: DenseRows {
+    package var rows: DenseRows {
         let numbers: DenseNumbers
         let values = packing == nil || !isNarrow ? values : wholeMatrix
         switch values {
@@ -185,7 +183,7 @@ public final class DenseDataset: Sendable {
     /// The mean of norm(x)^2 over the rows x.
     ///
     /// - Precondition: `isNarrow`.
-    public var meanRowNormSquared: Double {
+    package var meanRowNormSquared: Double {
         let count = rowCount * columnCount
         defer { withExtendedLifetime(self) {} }
         if let packed = unsafe packedRows {
@@ -218,22 +216,22 @@ public final class DenseDataset: Sendable {
     private static let squaresPerBlock = 1 << 18
 
     /// Bytes of all arrays.
-    public var byteCount: Int { values.byteCount + labels.byteCount }
+    package var byteCount: Int { values.byteCount + labels.byteCount }
 
     /// The label of a row. For tests and reports; hot loops use `rows`.
-    public func label(ofRow row: Int) -> Float {
+    package func label(ofRow row: Int) -> Float {
         precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         return unsafe labels.buffer.pointer[row]
     }
 
     /// The label of a row exactly as in the file, or its index if labels are classes. For tests and reports.
-    public func exactLabel(ofRow row: Int) -> Label {
+    package func exactLabel(ofRow row: Int) -> Label {
         precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         return labels[row]
     }
 
     /// The values of a row. For tests and reports; hot loops use `rows`.
-    public func values(ofRow row: Int) -> [Double] {
+    package func values(ofRow row: Int) -> [Double] {
         precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         guard let packing else { return (0..<columnCount).map { values[row * columnCount + $0] } }
         var all = [Double](repeating: 0, count: columnCount)
@@ -246,13 +244,13 @@ public final class DenseDataset: Sendable {
     }
 
     /// Counts the labels in one pass; nil if the data have none.
-    public func labelSummary() -> LabelSummary? {
+    package func labelSummary() -> LabelSummary? {
         if labelName == nil { return nil }
         return LabelSummary(of: labels)
     }
 
     /// Moves the pages of ranges of rows to memory nodes; does nothing without NUMA.
-    public func place(_ ranges: NodeRanges) {
+    package func place(_ ranges: NodeRanges) {
         values.bind(ranges.mapped { $0 * storedWidth })
         labels.buffer.bind(ranges)
     }

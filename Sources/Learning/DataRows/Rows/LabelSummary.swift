@@ -4,14 +4,13 @@ internal import Platform
 
 /// The labels of a data set: the distinct ones with their counts, or only their range if there are too many to be
 /// classes.
-@_documentation(visibility: internal)
-public enum LabelSummary: Sendable, Equatable {
+package enum LabelSummary: Sendable, Equatable {
     /// A distinct label and the number of rows that have it.
-    public struct Count: Sendable, Equatable {
-        public let label: Label
-        public let rows: Int
+    package struct Count: Sendable, Equatable {
+        package let label: Label
+        package let rows: Int
 
-        public init(label: Label, rows: Int) {
+        package init(label: Label, rows: Int) {
             self.label = label
             self.rows = rows
         }
@@ -23,7 +22,7 @@ public enum LabelSummary: Sendable, Equatable {
     case real(minimum: Label, maximum: Label, mean: Double)
 
     /// The largest number of distinct labels that can be classes. With more, the labels count as real numbers.
-    public static let limit = 1_000
+    package static let limit = 1_000
 }
 
 extension LabelSummary {
@@ -118,5 +117,5 @@ extension LabelSummary {
 
 extension SparseDataset {
     /// Counts the labels in one pass.
-    public func labelSummary() -> LabelSummary { labels.summary }
+    package func labelSummary() -> LabelSummary { labels.summary }
 }

@@ -81,8 +81,7 @@ package import Platform
 }
 
 /// Plain pointers to packed rows, for hot loops; valid while the data set is alive.
-@_documentation(visibility: internal)
-@unsafe public struct PackedRows: BitwiseCopyable, @unchecked Sendable {
+@usableFromInline @unsafe package struct PackedRows: BitwiseCopyable, @unchecked Sendable {
     // Sendable: the pages behind the pointers are never written once the data set is built.
 
     fileprivate let values: UnsafePointer<Float>

@@ -4,7 +4,7 @@ public import Platform
 
 extension SparseDataset {
     /// Moves the pages of ranges of rows to memory nodes; does nothing without NUMA.
-    public func place(_ ranges: NodeRanges) {
+    package func place(_ ranges: NodeRanges) {
         let spans = ranges.mapped { unsafe rows.rowOffsets[$0] }
         nonzeros.rowOffsets.bind(ranges)
         nonzeros.indices.bind(spans)
@@ -20,7 +20,7 @@ extension SparseDataset {
     }
 
     /// The memory nodes that hold the nonzeros of some rows, according to the kernel; empty without NUMA.
-    public func nodes(ofRows range: Range<Int>) -> [Int] {
+    package func nodes(ofRows range: Range<Int>) -> [Int] {
         let span = unsafe rows.rowOffsets[range.lowerBound]..<rows.rowOffsets[range.upperBound]
         return Set(nonzeros.indices.nodes(ofPagesIn: span) + nonzeros.values.nodes(ofPagesIn: span)).sorted()
     }

@@ -7,20 +7,20 @@ public import Platform
 /// Plain pointers to the compressed sparse rows of a data set, for hot loops; valid while the data set is alive.
 ///
 /// Row r has the nonzeros `rowOffsets[r] ..< rowOffsets[r + 1]` of `indices` and `values`.
-@frozen @unsafe public struct CSRRows: @unchecked Sendable {
+@usableFromInline @frozen @unsafe package struct CSRRows: @unchecked Sendable {
     // Sendable: the pages behind the pointers are never written once the data set is built.
 
     /// `rowCount + 1` positions, ascending, the first 0.
-    public let rowOffsets: UnsafePointer<Int>
+    @usableFromInline package let rowOffsets: UnsafePointer<Int>
     /// 0-based feature of each nonzero, ascending and distinct within a row, below the data set's `featureCount`.
-    public let indices: UnsafePointer<UInt32>
+    @usableFromInline package let indices: UnsafePointer<UInt32>
     /// Value of each nonzero, finite.
-    public let values: UnsafePointer<Float>
+    @usableFromInline package let values: UnsafePointer<Float>
     /// One label per row: raw as in the file, or -1 and +1 after `SparseDataset.binary`.
-    public let labels: UnsafePointer<Float>
-    public let rowCount: Int
+    @usableFromInline package let labels: UnsafePointer<Float>
+    @usableFromInline package let rowCount: Int
 
-    @inlinable public init(
+    @inlinable package init(
         rowOffsets: UnsafePointer<Int>, indices: UnsafePointer<UInt32>, values: UnsafePointer<Float>,
         labels: UnsafePointer<Float>, rowCount: Int
     ) {
@@ -36,22 +36,22 @@ public import Platform
 ///
 /// Immutable; views with other labels share the pages of the nonzeros. Takes `8 * nonzeroCount + 12 * rowCount + 8`
 /// bytes, and up to `10 * rowCount` more if 32-bit floats do not hold the labels.
-public final class SparseDataset: Sendable {
+package final class SparseDataset: Sendable {
     /// The source of the rows: a path or `standard input`.
-    public let name: String
+    package let name: String
     /// The number of rows, below 2^32.
-    public let rowCount: Int
+    package let rowCount: Int
     /// The number of features: one more than the largest index, or more if the caller asked for it.
-    public let featureCount: Int
+    package let featureCount: Int
     /// The number of stored values in all rows, including zeros that the file gives explicitly.
-    public let nonzeroCount: Int
+    package let nonzeroCount: Int
     /// The labels in the file that -1 and +1 stand for; nil unless `binary` has mapped them.
-    public let classes: BinaryClasses?
+    package let classes: BinaryClasses?
     /// The labels in the file that 0, 1, … stand for; nil unless `classified` has mapped them.
-    public let classLabels: [Label]?
+    package let classLabels: [Label]?
 
     /// Whether the file counts its features from 0; if not, from 1.
-    public let countsFromZero: Bool
+    package let countsFromZero: Bool
 
     package let nonzeros: NonzeroPages
     package let labels: LabelPages
@@ -77,7 +77,7 @@ public final class SparseDataset: Sendable {
     /// Creates a data set from rows in code. Each has a label and pairs of a feature, from 0, and its value.
     ///
     /// - Precondition: the features of a row are ascending and distinct, and below `featureCount` if that is given.
-    public convenience init(
+    package convenience init(
         name: String = "memory", featureCount: Int? = nil, rows: [(label: Float, features: [(UInt32, Float)])]
     ) throws(InputError) {
         let nonzeroCount = rows.reduce(0) { $0 + $1.features.count }
@@ -115,7 +115,7 @@ public final class SparseDataset: Sendable {
     }
 
     /// Plain pointers for hot loops; keep the data set alive while they are in use (`withExtendedLifetime`).
-    public var rows: CSRRows {
+    package var rows: CSRRows {
         unsafe CSRRows(
             rowOffsets: nonzeros.rowOffsets.pointer, indices: nonzeros.indices.pointer,
             values: nonzeros.values.pointer, labels: labels.buffer.pointer, rowCount: rowCount)
@@ -131,22 +131,22 @@ public final class SparseDataset: Sendable {
     package var blockRows: Int { max(1, Blocks.usualLength / (1 + nonzeroCount / max(1, rowCount))) }
 
     /// Bytes of all arrays.
-    public var byteCount: Int { nonzeroCount * 8 + rowCount * 8 + 8 + labels.byteCount }
+    package var byteCount: Int { nonzeroCount * 8 + rowCount * 8 + 8 + labels.byteCount }
 
     /// The label of a row. For tests and reports; hot loops use `rows`.
-    public func label(ofRow row: Int) -> Float {
+    package func label(ofRow row: Int) -> Float {
         precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         return unsafe labels.buffer.pointer[row]
     }
 
     /// The label of a row as the file has it, or -1 or +1 after `binary`.
-    public func exactLabel(ofRow row: Int) -> Label {
+    package func exactLabel(ofRow row: Int) -> Label {
         precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         return labels[row]
     }
 
     /// The 0-based features and values of a row. For tests and reports; hot loops use `rows`.
-    public func features(ofRow row: Int) -> [(index: UInt32, value: Float)] {
+    package func features(ofRow row: Int) -> [(index: UInt32, value: Float)] {
         precondition(row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         let rows = unsafe rows
         return unsafe (rows.rowOffsets[row]..<rows.rowOffsets[row + 1]).map {

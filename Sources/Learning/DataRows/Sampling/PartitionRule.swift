@@ -4,10 +4,10 @@ public import Platform
 
 /// A `Partitioning`, and whether it may give the workers very different numbers of rows.
 public struct PartitionRule: Sendable, Equatable, CustomStringConvertible {
-    public let base: Partitioning
+    package let base: Partitioning
     /// Whether the partitions may differ in size. If true, `dirichlet` keeps the sizes that it has drawn, and `column`
     /// gives each value its own worker.
-    public let hasUnequalSizes: Bool
+    package let hasUnequalSizes: Bool
 
     /// `hasUnequalSizes` applies only to `dirichlet` and `column`.
     public init(_ base: Partitioning, hasUnequalSizes: Bool = false) {
@@ -38,7 +38,7 @@ public struct PartitionRule: Sendable, Equatable, CustomStringConvertible {
     private static let forms = "iid, consecutive, sorted, dirichlet:ALPHA[,sizes=unequal], column:NAME or by:COLUMN"
 
     /// The column of `by:COLUMN`; nil for all other forms.
-    public var groupColumn: String? { if hasUnequalSizes, case .column(let name) = base { name } else { nil } }
+    package var groupColumn: String? { if hasUnequalSizes, case .column(let name) = base { name } else { nil } }
 
     public var description: String {
         groupColumn.map { "by:\($0)" } ?? base.description + (hasUnequalSizes ? ",sizes=unequal" : "")

@@ -21,7 +21,7 @@ public enum RowOrder: String, CaseIterable, Codable, Sendable {
     case sequential
 
     /// The number of rows in a block of `blocks` and `shuffleOnce`, if each worker has enough rows.
-    public static let blockRows = 64
+    package static let blockRows = 64
 
     /// The number of consecutive rows that stay together in this order, if each worker has enough rows.
     package var rowsPerBlock: Int { self == .blocks || self == .shuffleOnce ? Self.blockRows : 1 }
@@ -48,23 +48,22 @@ public enum OrderVariant: String, CaseIterable, Sendable {
     case importance
 
     /// The `RowOrder` on which this variation is based.
-    public var base: RowOrder { self == .flipFlop ? .shuffled : .withReplacement }
+    package var base: RowOrder { self == .flipFlop ? .shuffled : .withReplacement }
 }
 
 /// The rows of one worker: up to 64 chunks spread evenly over the data. Each worker thus sees all parts of a sorted
 /// file. The chunks are still long enough to be placed on the worker's NUMA node.
 ///
 /// The partitions of all workers are disjoint and together contain all rows. Their sizes differ by at most one block.
-@_documentation(visibility: internal)
-public struct Partition: Sendable, Equatable {
+package struct Partition: Sendable, Equatable {
     /// The number of chunks for each worker, if there are enough rows.
     private static let chunksPerWorker = 64
 
     /// Ranges of rows, ascending and disjoint.
-    public let chunks: [Range<Int>]
+    package let chunks: [Range<Int>]
 
     /// The rows of worker `rank` of `workers`. Cuts are only at multiples of `blockLength` rows.
-    public init(rowCount: Int, blockLength: Int, rank: Int, workers: Int) {
+    package init(rowCount: Int, blockLength: Int, rank: Int, workers: Int) {
         precondition(rank >= 0 && rank < workers, "rank \(rank) of \(workers)")
         let blockCount = (rowCount + blockLength - 1) / blockLength
         let rounds = max(1, min(Self.chunksPerWorker, blockCount / (4 * workers)))
@@ -87,34 +86,33 @@ public struct Partition: Sendable, Equatable {
     }
 
     /// The number of rows in all chunks.
-    public var rowCount: Int { chunks.reduce(0) { $0 + $1.count } }
+    package var rowCount: Int { chunks.reduce(0) { $0 + $1.count } }
 }
 
 /// The order in which one worker visits its rows in each epoch: blocks of consecutive rows, given by their first rows.
 ///
 /// The order of an epoch depends only on (seed, rank, epoch).
-@_documentation(visibility: internal)
-@safe public final class RowSchedule: @unchecked Sendable {
+@usableFromInline @safe package final class RowSchedule: @unchecked Sendable {
     // Sendable: one thread prepares and reads the schedule. Code that passes it to another thread orders the accesses.
 
     /// The rows to visit. With replacement, only their number matters.
-    public let partition: Partition
+    package let partition: Partition
     /// The weight of this worker's mean gradient. With these weights, the mean over the workers is the mean over all
     /// rows. The weight is the worker's share of the rows times N, or 1 if all workers draw from all rows.
-    public let weight: Double
-    public let order: RowOrder
+    package let weight: Double
+    package let order: RowOrder
     /// The number of consecutive rows in a block; the last block may be shorter. It is 1 for `shuffleOnce`, because the
     /// rows that it visits in turn are not adjacent in memory.
-    public let blockLength: Int
+    package let blockLength: Int
     /// The number of rows in the data, below 2^32.
-    public let rowCount: Int
+    package let rowCount: Int
     /// The number of blocks in an epoch.
-    public let blockCount: Int
+    package let blockCount: Int
     /// The block, and the row in it, at which the epoch begins.
     ///
     /// It is chosen at random, so that every row is equally likely to come k-th in the epoch, even if it is in a short
     /// block. If `blockLength` is 1, no random start is needed, except with `shuffleOnce`.
-    public private(set) var beginning = (block: 0, row: 0)
+    package private(set) var beginning = (block: 0, row: 0)
     /// With `shuffled`: whether odd epochs reverse the epoch before them. Set it before the first epoch.
     package var reversesOddEpochs = false
     /// With `shuffleOnce`: whether that order only decides which rows a worker owns. Each epoch then shuffles these, as
@@ -130,7 +128,7 @@ public struct Partition: Sendable, Equatable {
     private let rank: Int
 
     /// The schedule of worker `rank` of `workers` for data with `rowCount` rows.
-    public convenience init(
+    package convenience init(
         _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64
     ) throws(InputError) {
         try self.init(
@@ -190,12 +188,12 @@ public struct Partition: Sendable, Equatable {
     }
 
     /// The first row of each block, in the order of the epoch that was prepared last.
-    @inlinable public var starts: UnsafePointer<UInt32> { unsafe UnsafePointer(startPointer) }
+    @inlinable package var starts: UnsafePointer<UInt32> { unsafe UnsafePointer(startPointer) }
 
     @usableFromInline let startPointer: UnsafeMutablePointer<UInt32>
 
     /// Determines the order of an epoch.
-    public func prepare(epoch: Int) {
+    package func prepare(epoch: Int) {
         var stream = RandomStream(seed: seed, for: .rowOrder, rank: UInt32(rank), step: UInt64(epoch))
         if let (rows, blocks) = shuffled {
             prepare(epoch: epoch, rows, by: blocks)
@@ -262,7 +260,7 @@ public struct Partition: Sendable, Equatable {
     package var ownRows: [Int] { partition.chunks.joined().map { shuffled?.rows[$0] ?? $0 } }
 
     /// The number of rows in some blocks of the prepared order.
-    public func rowCount(inBlocks blocks: Range<Int>) -> Int {
+    package func rowCount(inBlocks blocks: Range<Int>) -> Int {
         var count = 0
         for i in blocks { unsafe count += min(blockLength, rowCount - Int(starts[i])) }
         return count

@@ -47,7 +47,7 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Whether the partitions depend on labels or on a column.
-    public var looksAtValues: Bool { self != .iid && self != .consecutive }
+    package var looksAtValues: Bool { self != .iid && self != .consecutive }
 
     public var description: String {
         switch self {
@@ -61,7 +61,6 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
 }
 
 /// The rows of each worker. They are disjoint and together contain all rows.
-@_documentation(visibility: internal)
 public final class RowPartitions: Sendable {
     /// Row indices, grouped by worker and ascending within each group.
     private let rows: [UInt32]
@@ -159,7 +158,7 @@ public final class RowPartitions: Sendable {
     public func rows(of worker: Int) -> ArraySlice<UInt32> { rows[starts[worker]..<starts[worker + 1]] }
 
     /// The weight of a worker's mean gradient. With these weights, the mean over the workers is the mean over all rows.
-    public func weight(of worker: Int) -> Double { weighsByRows ? relativeSize(of: worker) : 1 }
+    package func weight(of worker: Int) -> Double { weighsByRows ? relativeSize(of: worker) : 1 }
 
     /// The number of a worker's rows, divided by the mean over the workers.
     package func relativeSize(of worker: Int) -> Double {
@@ -167,7 +166,7 @@ public final class RowPartitions: Sendable {
     }
 
     /// The number of rows of each worker.
-    public var counts: [Int] { zip(starts, starts.dropFirst()).map { $1 - $0 } }
+    package var counts: [Int] { zip(starts, starts.dropFirst()).map { $1 - $0 } }
 
     /// The approximate memory for creating the partitions, in bytes.
     public static func memoryBytes(rowCount: Int) -> Int { 28 * rowCount }

@@ -8,7 +8,7 @@ extension SparseDataset {
     /// A copy with the rows in a random order, which depends only on `seed` and on the order of the file.
     ///
     /// Returns the data set itself if its rows already have that order. The copy takes as much memory as the data set.
-    public func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> SparseDataset {
+    package func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> SparseDataset {
         let order = RowPermutation(count: rowCount, seed: seed)
         return order == permutation ? self : try moved(to: order, team: team)
     }
@@ -97,7 +97,7 @@ extension RatingsDataset {
     /// A copy with the ratings in a random order, which depends only on `seed` and on the order of the file.
     ///
     /// Returns the data set itself if its ratings already have that order.
-    public func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> RatingsDataset {
+    package func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> RatingsDataset {
         let order = RowPermutation(count: rowCount, seed: seed)
         return order == permutation ? self : try moved(to: order, team: team)
     }

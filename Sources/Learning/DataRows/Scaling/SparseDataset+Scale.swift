@@ -10,7 +10,7 @@ extension SparseDataset {
     /// A warning for the user if one feature is far larger than the others; nil if none is.
     ///
     /// Large values require a small step size. The weights of all other features then hardly change.
-    public func scaleWarning() throws(InputError) -> String? {
+    package func scaleWarning() throws(InputError) -> String? {
         try largeFeatureWarning().map { "\($0), or add \(Setting.standardise) by-kind" }
     }
 

@@ -5,7 +5,6 @@ internal import Platform
 
 extension StalenessSummary {
     /// The probability distribution that was fitted to the measured staleness tau.
-    @_documentation(visibility: internal)
     public struct Fit: Codable, Sendable, Equatable {
         /// The distribution as `delayed-sgd:law=` takes it, such as `poisson:7.02`; nil if none fits.
         public var law: String?
@@ -26,7 +25,7 @@ extension StalenessSummary {
             public let standardError: Double?
         }
 
-        public init(law: String?, distance: Double) {
+        package init(law: String?, distance: Double) {
             self.law = law
             self.distance = distance
         }

@@ -21,13 +21,13 @@ extension StalenessSummary {
     /// the model, the summary also says which workers delayed which.
     ///
     /// Throws an error with the line, what was found and what was expected.
-    public init(readingLog path: String) throws(InputError) {
+    init(readingLog path: String) throws(InputError) {
         var notes: [String] = []
         try self.init(readingLog: path, notes: &notes)
     }
 
     /// Reads a log as `init(readingLog:)` does, and adds notes for the user, a sentence each.
-    public init(readingLog path: String, notes: inout [String]) throws(InputError) {
+    package init(readingLog path: String, notes: inout [String]) throws(InputError) {
         let expected = "a line \(Self.form) for each update"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
         let text = try DelayText.text(of: bytes, name: name, expected: expected)
@@ -35,7 +35,7 @@ extension StalenessSummary {
     }
 
     /// Reads a log from text in memory. Errors call it `name`.
-    public init(log text: String, name: String = "log") throws(InputError) {
+    package init(log text: String, name: String = "log") throws(InputError) {
         var notes: [String] = []
         try self.init(log: Array(text.utf8)[...], name: name, notes: &notes)
     }

@@ -5,7 +5,7 @@ public import Platform
 import Synchronization
 
 /// Two workers take turns to change a counter, so that each change has to fetch its cache line from the other CPU.
-@_spi(Bench) public enum CacheLineProbe {
+package enum CacheLineProbe {
     /// With this many round trips in a batch, reading the clock adds about 1 percent.
     private static let roundTrips: UInt64 = 48
 
@@ -59,7 +59,7 @@ import Synchronization
     }
 
     /// The time between the first and the last worker of `placement`; nil unless they are pinned to different CPUs.
-    public static func seconds(across placement: Placement) throws(InputError) -> Double? {
+    package static func seconds(across placement: Placement) throws(InputError) -> Double? {
         guard let pair = try pair(across: placement) else { return nil }
         return try seconds(among: pair)[0][1]
     }

@@ -57,7 +57,7 @@ extension Algorithm {
 
     /// The algorithms that support `--compute-trace` on any data. The other algorithms refuse the option on sparse
     /// rows, where their steps are too short to be timed individually.
-    public static var namesThatTimeAnyRows: [String] {
+    package static var namesThatTimeAnyRows: [String] {
         builtIn.filter { type in
             let facts = type.facts
             return facts.options.contains(.computeTrace) && facts.evaluates != .window

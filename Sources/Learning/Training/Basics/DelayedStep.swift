@@ -6,9 +6,8 @@ public import Platform
 /// A factor on the step size gamma that depends on the staleness tau: the setting `step` of asynchronous algorithms.
 ///
 /// tau is only known when an update is applied, so the factor is applied then.
-@_documentation(visibility: internal)
-public struct DelayedStep: Sendable {
-    public static let setting = SettingFacts(
+package struct DelayedStep: Sendable {
+    static let setting = SettingFacts(
         "step", default: "constant",
         "scales the step size by the staleness tau. `delay-adaptive` multiplies it by N / max(N, tau), `inverse` by 1 / (1 + tau), and `table:FILE` reads lines of tau,factor"
     )
@@ -34,7 +33,7 @@ public struct DelayedStep: Sendable {
     ///
     /// A table has a line for each tau at which the factor changes, in ascending order from 0. The factor of a line
     /// applies up to the next line.
-    public init(_ settings: inout NamedSettings, workers: Int) throws(InputError) {
+    init(_ settings: inout NamedSettings, workers: Int) throws(InputError) {
         let text = settings.take("step") ?? "constant"
         switch text {
         case "constant": law = .constant
@@ -52,7 +51,7 @@ public struct DelayedStep: Sendable {
     }
 
     /// The step size at staleness `tau`.
-    @inline(__always) public func size(_ gamma: Float, tau: UInt64) -> Float {
+    @inline(__always) func size(_ gamma: Float, tau: UInt64) -> Float {
         switch law {
         case .constant: gamma
         case .adaptive(let workers): gamma * (workers / max(workers, Float(tau)))

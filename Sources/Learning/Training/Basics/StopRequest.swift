@@ -4,7 +4,6 @@
 internal import Synchronization
 
 /// A flag that can be set, but never cleared.
-@_documentation(visibility: internal)
 public final class StopRequest: Sendable {
     private let flag = Atomic<Bool>(false)
 
@@ -16,5 +15,5 @@ public final class StopRequest: Sendable {
     public func request() { flag.store(true, ordering: .releasing) }
 
     /// Whether the run was asked to end.
-    public var isRequested: Bool { flag.load(ordering: .acquiring) }
+    package var isRequested: Bool { flag.load(ordering: .acquiring) }
 }

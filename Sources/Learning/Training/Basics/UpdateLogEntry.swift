@@ -2,7 +2,6 @@
 
 /// One update of the model in a window: which worker made it, at which version its gradient was computed, and how many
 /// updates came before it.
-@_documentation(visibility: internal)
 public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
     public let worker: Int
     /// The index of the window, if the model is split over several.

@@ -8,7 +8,6 @@ public import Platform
 /// the next one follows.
 ///
 /// The rows depend only on the order, the seed, the rank and N.
-@_documentation(visibility: internal)
 @safe public final class RowSampler: @unchecked Sendable {
     // Sendable: only the worker's thread uses it during a run, and only the coordinator between runs.
 
@@ -86,7 +85,7 @@ public import Platform
     }
 
     /// The weight of this worker's mean gradient in the mean over the workers: N times its share of the rows, about 1.
-    public var weight: Double { schedule.weight * weightOfFile / weightOfModel }
+    package var weight: Double { schedule.weight * weightOfFile / weightOfModel }
     /// The weight of this process's workers if each process reads its own file. It is proportional to the file's rows
     /// per worker.
     var weightOfFile = 1.0

@@ -3,7 +3,7 @@
 
 internal import DataRows
 internal import Kernels
-@_spi(Bench) internal import Measurement
+internal import Measurement
 internal import Platform
 internal import SwitchModel
 

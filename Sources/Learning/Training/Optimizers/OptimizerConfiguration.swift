@@ -8,7 +8,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     public static let sgd = OptimizerConfiguration(MomentumSGD.plain)
 
     /// The setting that replaces the run's weight decay. An optimizer that lists it gets its value in `OptimizerSetup`.
-    public static let weightDecaySetting = SettingFacts(
+    static let weightDecaySetting = SettingFacts(
         "weight-decay", default: nil, "by default `\(Setting.weightDecay)`, and 0 in an outer step")
 
     private let kind: OptimizerKind

@@ -9,8 +9,8 @@ public import Platform
 internal import Synchronization
 
 /// A linear model on sparse rows. Its gradients contain all coordinates, most of them zero.
-public final class LinearProblem: MinibatchProblem {
-    public let objective: LinearObjective
+package final class LinearProblem: MinibatchProblem {
+    package let objective: LinearObjective
     let train: SparseDataset
     let test: SparseDataset?
     let steepestRow = SteepestRow()
@@ -18,25 +18,25 @@ public final class LinearProblem: MinibatchProblem {
     private let sampledCurvature = Locked<Double??>(nil)
 
     /// The labels must suit the objective: -1 and +1 for classification.
-    public init(objective: LinearObjective, train: SparseDataset, test: SparseDataset? = nil) {
+    package init(objective: LinearObjective, train: SparseDataset, test: SparseDataset? = nil) {
         self.objective = objective
         self.train = train
         self.test = test
     }
 
-    public var parameterCount: Int { objective.parameterCount(features: train.featureCount) }
-    public var rowCount: Int { train.rowCount }
-    public var startsAtZero: Bool { true }
-    public var dataChecksum: UInt64 { train.checksum }
-    public var hasSparseGradients: Bool { objective.l2 == 0 }
-    public var hasHessian: Bool { objective.loss != .hinge }
+    package var parameterCount: Int { objective.parameterCount(features: train.featureCount) }
+    package var rowCount: Int { train.rowCount }
+    package var startsAtZero: Bool { true }
+    package var dataChecksum: UInt64 { train.checksum }
+    package var hasSparseGradients: Bool { objective.l2 == 0 }
+    package var hasHessian: Bool { objective.loss != .hinge }
 
     /// 1 / (c mean norm(x)^2 + l2), where c bounds the second derivative of the loss: 1/4 for the logistic loss, and 1
     /// for the others. This is at most 1/L, since L of the mean loss is at most c times the mean squared norm of a row.
-    public var automaticStepSize: Double { 1 / objective.curvature(meanRowNormSquared: meanRowNormSquared) }
+    package var automaticStepSize: Double { 1 / objective.curvature(meanRowNormSquared: meanRowNormSquared) }
 
     /// 1 / (4 (mean norm(x)^2 + l2)): a quarter of the step size that would fit an average row exactly.
-    public var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
+    package var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
 
     private var meanRowNormSquared: Double {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
@@ -68,11 +68,11 @@ public final class LinearProblem: MinibatchProblem {
         return penalty
     }
 
-    public func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+    package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         try LinearGradients(self, batchSize: batchSize)
     }
 
-    public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+    package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         func evaluator(_ data: SparseDataset) throws(InputError) -> LinearEvaluator {
             try LinearEvaluator(data: data, objective: objective, features: train.featureCount)
         }
@@ -107,17 +107,17 @@ public final class LinearProblem: MinibatchProblem {
             ))
     }
 
-    public func place(_ ranges: NodeRanges) { train.place(ranges) }
+    package func place(_ ranges: NodeRanges) { train.place(ranges) }
 
-    public var shuffledBytes: Int? { train.byteCount }
+    package var shuffledBytes: Int? { train.byteCount }
 
-    public func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
+    package func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
         LinearProblem(objective: objective, train: try train.shuffled(seed: seed, team: team), test: test)
     }
 
-    public func values(ofColumn column: String?) throws(InputError) -> [Float] { try train.values(ofColumn: column) }
+    package func values(ofColumn column: String?) throws(InputError) -> [Float] { try train.values(ofColumn: column) }
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         func size(_ data: SparseDataset) -> ProblemSummary.Rows {
             ProblemSummary.Rows(
                 name: data.name, rows: data.rowCount, features: data.featureCount, nonzeros: data.nonzeroCount)

@@ -7,7 +7,7 @@ internal import Platform
 internal import SwitchModel
 
 /// The faster paths and extra features of a problem. A run asks for these instead of testing the problem's type.
-@_documentation(visibility: internal) public struct ProblemCapabilities: Sendable {
+public struct ProblemCapabilities: Sendable {
     /// The problem, if workers can update its model in place in shared memory.
     var inPlace: (any InPlaceProblem)?
     /// A linear model with one output on sparse rows, whose steps work coordinate by coordinate.
@@ -49,7 +49,7 @@ internal import SwitchModel
 }
 
 extension LinearProblem {
-    public var capabilities: ProblemCapabilities {
+    package var capabilities: ProblemCapabilities {
         let rows = LinearRows(self, sparse: train, outputs: 1, loss: objective.loss)
         var capabilities = ProblemCapabilities(
             inPlace: self, linear: self, sparseRows: self, listedRows: self, linearRows: rows,
@@ -75,7 +75,7 @@ extension LinearProblem {
 }
 
 extension SoftmaxProblem {
-    public var capabilities: ProblemCapabilities {
+    package var capabilities: ProblemCapabilities {
         let last = Float(objective.classes - 1)
         var capabilities = ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self,
@@ -95,7 +95,7 @@ extension SoftmaxProblem {
 }
 
 extension DenseProblem {
-    public var capabilities: ProblemCapabilities {
+    package var capabilities: ProblemCapabilities {
         let isSoftmax = network.loss == .softmax
         let last = isSoftmax ? Float(network.outputs - 1) : 0
         let linearRows: LinearRows? =
@@ -124,7 +124,7 @@ extension DenseProblem {
 }
 
 extension RatingsProblem {
-    public var capabilities: ProblemCapabilities {
+    package var capabilities: ProblemCapabilities {
         ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self, steepestRow: { [self] in steepestRating },
             releaseRows: { [self] in train.release(rows: $0) },

@@ -9,15 +9,15 @@ public import Platform
 internal import Synchronization
 
 /// Multiclass softmax regression on sparse rows. Its gradients contain all coordinates, most of them zero.
-public final class SoftmaxProblem: MinibatchProblem {
-    public let objective: SoftmaxObjective
+package final class SoftmaxProblem: MinibatchProblem {
+    package let objective: SoftmaxObjective
     let train: SparseDataset
     let test: SparseDataset?
     private let sampledCurvature = Locked<Double??>(nil)
     let penalty: SparsePenalty?
 
     /// Labels must be class indices: see `SparseDataset.classified`. `test` must have the same classes as `train`.
-    public init(
+    package init(
         l2: Double = 0, intercept: Bool = true, train: SparseDataset, test: SparseDataset? = nil
     ) throws(InputError) {
         guard let labels = train.classLabels, test == nil || test?.classLabels == labels else {
@@ -31,31 +31,31 @@ public final class SoftmaxProblem: MinibatchProblem {
         penalty = l2 > 0 ? try SparsePenalty(train) : nil
     }
 
-    public var parameterCount: Int { objective.parameterCount(features: train.featureCount) }
-    public var parameterShapes: [[Int]] {
+    package var parameterCount: Int { objective.parameterCount(features: train.featureCount) }
+    package var parameterShapes: [[Int]] {
         [[train.featureCount, objective.classes]] + (objective.intercept ? [[objective.classes]] : [])
     }
-    public var rowCount: Int { train.rowCount }
-    public var startsAtZero: Bool { true }
-    public var dataChecksum: UInt64 { train.checksum }
-    public var hasSparseGradients: Bool { objective.l2 == 0 }
+    package var rowCount: Int { train.rowCount }
+    package var startsAtZero: Bool { true }
+    package var dataChecksum: UInt64 { train.checksum }
+    package var hasSparseGradients: Bool { objective.l2 == 0 }
 
     /// 1 / (mean norm(x)^2 / 2 + l2), at most 1/L.
-    public var automaticStepSize: Double { 1 / objective.curvature(meanRowNormSquared: meanRowNormSquared) }
+    package var automaticStepSize: Double { 1 / objective.curvature(meanRowNormSquared: meanRowNormSquared) }
 
     /// As for other losses on sparse rows: 1 / (4 (mean norm(x)^2 + l2)).
-    public var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
+    package var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
 
     private var meanRowNormSquared: Double {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
     }
 
-    public func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+    package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let (l2, weights) = (Float(objective.l2), train.featureCount * objective.classes)
         return try unsafe RowGradients(of: self) { unsafe addScaled(into: $1, $0, scale: l2, count: weights) }
     }
 
-    public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+    package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         func evaluator(_ data: SparseDataset) throws(InputError) -> SoftmaxEvaluator {
             try SoftmaxEvaluator(data: data, objective: objective, features: train.featureCount, team: team)
         }
@@ -71,25 +71,25 @@ public final class SoftmaxProblem: MinibatchProblem {
             penalty: { objective.penalty(at: $0, features: features) })
     }
 
-    public func place(_ ranges: NodeRanges) { train.place(ranges) }
+    package func place(_ ranges: NodeRanges) { train.place(ranges) }
 
-    public var shuffledBytes: Int? { train.byteCount }
+    package var shuffledBytes: Int? { train.byteCount }
 
-    public func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
+    package func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
         try SoftmaxProblem(
             l2: objective.l2, intercept: objective.intercept, train: train.shuffled(seed: seed, team: team), test: test)
     }
 
-    public func values(ofColumn column: String?) throws(InputError) -> [Float] { try train.values(ofColumn: column) }
+    package func values(ofColumn column: String?) throws(InputError) -> [Float] { try train.values(ofColumn: column) }
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         ProblemSummary(
             objective: "softmax", l2: objective.l2, intercept: objective.intercept, train: train.recordSummary,
             test: test?.recordSummary)
     }
 
     /// The model with these parameters.
-    public func model(_ parameters: [Float]) -> SoftmaxModel {
+    package func model(_ parameters: [Float]) -> SoftmaxModel {
         SoftmaxModel(
             labels: train.classLabels ?? [], features: train.featureCount, intercept: objective.intercept,
             parameters: parameters)

@@ -10,7 +10,7 @@ public struct ExchangeShape: Sendable {
     /// The AllReduce that the run has chosen for its modelled network; nil if it had no such choice.
     var chosenCollective: String?
     /// A choice that the algorithm made by itself, and the reason for it. It is printed below tables.
-    public var note: String?
+    var note: String?
     /// The codec that compresses the messages; nil for plain floats.
     public var codec: String?
     /// How the codec is applied. Setting it also sets `codec`.
@@ -23,27 +23,27 @@ public struct ExchangeShape: Sendable {
     /// The computation of a worker in one step, in minibatch gradients.
     var minibatches = 1.0
     /// The communication pattern; nil if the switch model has none for this exchange.
-    public var pattern: Pattern?
+    var pattern: Pattern?
     /// The number of ordered pairs of ranks that exchange messages, if `pattern` does not determine it.
-    public var pairs: Int?
+    var pairs: Int?
     /// The bytes of one worker's vector as it is sent.
     public var bytes = 0
     /// Whether messages can be shorter than `bytes`.
-    public var varies = false
+    var varies = false
     /// Whether workers do not wait for each other. A step is then one worker's update.
-    public var isAsynchronous = false
+    package var isAsynchronous = false
     /// The traffic between the workers and each server of an asynchronous algorithm. The switch model predicts the time
     /// from it.
-    public var servers: ServerLoads?
+    var servers: ServerLoads?
     /// Whether a worker always averages its model with neighbours' models of the same iteration.
-    public var isInStep = false
+    var isInStep = false
     /// Whether gradients can be dropped: see `RankWorker.recordDropped`.
-    public var mayDrop = false
+    var mayDrop = false
     /// The messages that all ranks send and receive in a step, from which the switch model predicts the time. Nil if it
     /// cannot.
     ///
     /// `worker` supplies the sizes of variable-length messages from an actual run. It is nil if no run has taken place.
-    public var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
+    var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
 
     /// The largest number of messages in flight at the same time. Only set if that is less than `pairs`.
     var mostUnderWay: Int?
@@ -74,15 +74,15 @@ public struct ExchangeShape: Sendable {
     }
 
     /// The time that a modelled clock charges for encoding and decoding.
-    public struct CodingPrice: Sendable {
+    package struct CodingPrice: Sendable {
         /// Seconds for encoding or decoding a megabyte of floats once.
-        public let secondsPerMegabyte: Double
+        let secondsPerMegabyte: Double
         /// The slowdown factor of each worker.
-        public let factors: [Double]
+        let factors: [Double]
     }
 
     /// An exchange of uncompressed vectors of `elements` floats that follows `pattern`.
-    public static func plain(
+    static func plain(
         _ name: String, _ pattern: Pattern?, elements: Int, workers: Int
     ) -> ExchangeShape {
         var shape = ExchangeShape(name: name, pattern: pattern, bytes: 4 * elements)

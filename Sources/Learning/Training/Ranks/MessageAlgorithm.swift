@@ -133,7 +133,6 @@ extension MessageAlgorithm {
 }
 
 /// A chunk of the model, with a window of its own.
-@_documentation(visibility: internal)
 public struct ModelChunk: Sendable, Equatable {
     public let server: Int
     /// The parameters in the chunk.
@@ -146,11 +145,10 @@ public struct ModelChunk: Sendable, Equatable {
 }
 
 /// An extra window for an algorithm's own use.
-@_documentation(visibility: internal)
 public struct OwnWindow: Sendable {
     public let name: WindowName
     /// The rank that owns the window.
-    public let owner: Int
+    let owner: Int
     /// The number of floats.
     public let count: Int
 

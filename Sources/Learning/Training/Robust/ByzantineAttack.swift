@@ -35,7 +35,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    public let liars: Int
+    let liars: Int
     public let kind: Kind
     /// `COUNT:ATTACK` or `COUNT:ATTACK:NUMBER`.
     public let description: String

@@ -8,35 +8,34 @@ internal import Messaging
 public import Platform
 
 /// Predicted properties of a run's steps, such as their time and the bytes that they send.
-@_documentation(visibility: internal)
-public struct StepForecast: Sendable {
+package struct StepForecast: Sendable {
     /// The number of minibatch gradients per step. It is N for synchronous workers, and the gradients per update for
     /// asynchronous ones.
-    public var gradients = 1
+    package var gradients = 1
     /// How many of these gradients the step averages.
-    public var gradientsTaken = 1
+    package var gradientsTaken = 1
     /// Steps from one exchange to the next.
-    public var period = 1
+    package var period = 1
     /// Seconds per step in a long run, including stragglers. Nil if this cannot be predicted, and under the native
     /// clock.
-    public var seconds: Double?
+    package var seconds: Double?
     /// Bytes that all ranks together send in a step; nil if `seconds` is nil.
-    public var bytes: Double?
+    package var bytes: Double?
     /// The codec for gradients, as the command line names it.
-    public var codec: String?
+    package var codec: String?
     /// An upper bound on tau, if the algorithm guarantees one.
-    public var largestStaleness: Int?
+    package var largestStaleness: Int?
     /// The mixing matrix W, if the algorithm averages models with one.
-    public var mixing: Mixing?
+    package var mixing: Mixing?
     /// The number of steps until a worker's update has reached all models. Only set if the algorithm has no mixing
     /// matrix W from which this number follows.
-    public var stepsUntilMixed: Int?
+    package var stepsUntilMixed: Int?
 
     /// The number of ranks beyond the workers.
     package var servers = 0
 
     /// The forecast for a single worker, which sends nothing.
-    public init() {}
+    package init() {}
 }
 
 extension TrainingRun {
@@ -46,7 +45,7 @@ extension TrainingRun {
     /// with a computation time. It treats all chunks as equally long, although they can differ by one float. It
     /// estimates the sizes of variable-length messages from normally distributed numbers. Throws the errors that the
     /// run would throw.
-    public static func forecast(
+    package static func forecast(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> StepForecast {
         let plan = try RunPlan.checked(problem, workers: workers, options)
@@ -72,7 +71,7 @@ extension TrainingRun {
 
     /// The rows of each of N workers, if each worker has its own part of the data. Throws if `options.partitioning`
     /// does not suit the data.
-    public static func workerRows(
+    package static func workerRows(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> [[Range<Int>]] {
         let plan = RunPlan(problem: problem, workers: workers, options: options)

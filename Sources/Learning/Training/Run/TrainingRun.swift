@@ -20,7 +20,7 @@ public struct TrainingResult: Sendable {
     /// They do not include a straggler's busy loop.
     public let computeTrace: [[Double]]
     /// The first messages and computations of the ranks, up to `TrainingOptions.keptEvents`.
-    public let timeline: Timeline?
+    package let timeline: Timeline?
     /// The final state of the optimizer, if it was requested.
     package internal(set) var optimizerState: OptimizerState? = nil
     /// The length of the run (see `TrainingOptions.stepsPerRow`), if it had the step size that a pilot has found.
@@ -84,7 +84,7 @@ public final class TrainingRun {
 
     /// The number of threads that the ranks of a run need. Nil for algorithms in shared memory, for replays and under
     /// the virtual clock.
-    public static func rankCount(
+    package static func rankCount(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> Int? {
         try RunPlan.checked(problem, workers: workers, options).rankThreads()

@@ -1,24 +1,23 @@
 // Describes the 16-bit formats into which `HalfFloats` encodes vectors.
 
 /// A 16-bit floating-point format.
-@_documentation(visibility: internal)
-public enum HalfFormat: Sendable {
+package enum HalfFormat: Sendable {
     /// IEEE binary16: 5 bits of exponent, 10 of fraction.
     case fp16
     /// bfloat16, the upper half of a float32: 8 bits of exponent, 7 of fraction.
     case bf16
 
     /// The largest finite number.
-    public var largest: Float { self == .fp16 ? 65_504 : Float(bitPattern: 0x7F7F_0000) }
-    public var fractionBits: Int { self == .fp16 ? 10 : 7 }
+    package var largest: Float { self == .fp16 ? 65_504 : Float(bitPattern: 0x7F7F_0000) }
+    package var fractionBits: Int { self == .fp16 ? 10 : 7 }
     /// The smallest positive number.
-    public var smallest: Double { self == .fp16 ? 0x1p-24 : 0x1p-133 }
+    package var smallest: Double { self == .fp16 ? 0x1p-24 : 0x1p-133 }
     /// The largest exponent that `HalfFloats.encode` returns. The format's largest number times 2^largestExponent still
     /// fits in a float32.
-    public var largestExponent: Int { self == .fp16 ? 112 : 0 }
+    package var largestExponent: Int { self == .fp16 ? 112 : 0 }
 
     /// The smallest exponent for which x / 2^exponent fits in float16. Always 0 for bfloat16.
-    public func exponent(forMagnitude x: Float) -> Int {
+    package func exponent(forMagnitude x: Float) -> Int {
         self == .fp16 && x > largest
             ? min(largestExponent, Int(x.exponent) - 15 + (x.significand * 0x1p15 > largest ? 1 : 0)) : 0
     }

@@ -21,15 +21,13 @@ package func laneSum(_ v: SIMD8<Float>) -> Float {
 }
 
 /// The index of the first element that is a NaN or an infinity; `count` if there is none.
-@_documentation(visibility: internal)
-public func firstNonFinite(_ vector: UnsafePointer<Float>, count: Int) -> Int {
+package func firstNonFinite(_ vector: UnsafePointer<Float>, count: Int) -> Int {
     for i in 0..<count where unsafe !vector[i].isFinite { return i }
     return count
 }
 
 /// The largest magnitude of finite floats; 0 if `count` is 0.
-@_documentation(visibility: internal)
-public func largestMagnitude(_ vector: UnsafePointer<Float>, count: Int) -> Float {
+package func largestMagnitude(_ vector: UnsafePointer<Float>, count: Int) -> Float {
     // Compares bit patterns: they are ordered like the magnitudes, and the compiler vectorises a maximum of integers.
     var largest: UInt32 = 0
     for i in 0..<count { unsafe largest = max(largest, vector[i].bitPattern & 0x7FFF_FFFF) }

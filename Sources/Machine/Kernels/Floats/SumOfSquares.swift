@@ -6,8 +6,7 @@ internal import CPlatformShims
 /// if one of the floats is not.
 ///
 /// Uses sixteen partial sums in a fixed order, which is the same on every machine.
-@_documentation(visibility: internal)
-public func sumOfSquares(_ x: UnsafePointer<Float>, count: Int) -> Double {
+package func sumOfSquares(_ x: UnsafePointer<Float>, count: Int) -> Double {
     let bytes = unsafe UnsafeRawPointer(x)
     var (even, odd) = (SIMD8<Double>(), SIMD8<Double>())
     var i = 0

@@ -8,7 +8,7 @@ internal import CPlatformShims
 public import Synchronization
 
 /// The number of floats in a cache line. `LineMerge` merges whole cache lines.
-public let lineFloats = 16
+package let lineFloats = 16
 
 /// The factors, called shares, by which a replica's changes are multiplied before they are added to the common copy of
 /// N replicas. Each coordinate has its own share.
@@ -20,8 +20,7 @@ public let lineFloats = 16
 ///
 /// The code uses the approximation 1/N + (1 - 1/N) / (1 + y + y^2 / 2) with y = N z / 2. It has the same value and
 /// slope at 0, and the same limit. A y below 2^-8 counts as 0, so that the changes are then added exactly.
-@_documentation(visibility: internal)
-@safe public struct MergeShares {
+@safe package struct MergeShares {
     /// The curvature h of each coordinate, as the upper 16 bits of a float.
     private(set) var curvatures: UnsafePointer<UInt16>
     private let least: Float
@@ -49,7 +48,7 @@ public let lineFloats = 16
     package static func stored(curvature: Float) -> UInt16 { UInt16(curvature.bitPattern >> 16) }
 
     /// The shares of the coordinates from `first` on.
-    @inline(__always) public func from(_ first: Int) -> MergeShares {
+    @inline(__always) package func from(_ first: Int) -> MergeShares {
         var shares = self
         unsafe shares.curvatures += first
         return shares
@@ -107,8 +106,7 @@ package struct MeasuredCurvature: Sendable {
 }
 
 /// Merges `count` floats of a replica that no other thread uses meanwhile.
-@_documentation(visibility: internal)
-public func mergeChanges(
+package func mergeChanges(
     into total: UnsafeMutablePointer<Float>, from own: UnsafeMutablePointer<Float>,
     since base: UnsafeMutablePointer<Float>, count: Int, shares: MergeShares
 ) {
@@ -156,8 +154,7 @@ private func mergeEight(
 /// To lose fewer updates, the function skips the store if the merged value equals the loaded one. A concurrent change
 /// is then merged next time. The two values differ only if another replica has changed the coordinate, or if the share
 /// is below 1.
-@_documentation(visibility: internal)
-public func mergeSharedChanges(
+package func mergeSharedChanges(
     into total: UnsafeMutablePointer<Float>, from own: ParameterPointer, since base: UnsafeMutablePointer<Float>,
     count: Int, shares: MergeShares
 ) {
@@ -183,20 +180,17 @@ package func copyShared(
 }
 
 /// One byte for each cache line of a replica. It is not 0 if the line has changed since the last merge.
-@_documentation(visibility: internal)
-public typealias LineMarks = UnsafeMutablePointer<Atomic<UInt8>>
+@usableFromInline package typealias LineMarks = UnsafeMutablePointer<Atomic<UInt8>>
 
 /// Marks the cache lines of some coordinates. The release pairs with the acquire in `LineMerge.merge`, so that the
 /// merge sees what was written to these lines before.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int) {
+package func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int) {
     for k in 0..<count { unsafe marks[Int(indices[k] &>> 4)].store(1, ordering: .releasing) }
 }
 
 /// Merges a replica into a common copy line by line, skipping the cache lines that neither side has changed.
-@_documentation(visibility: internal)
-@safe public struct LineMerge {
+@safe package struct LineMerge {
     let total: UnsafeMutablePointer<Float>
     let own: ParameterPointer
     let base: UnsafeMutablePointer<Float>
@@ -207,7 +201,7 @@ public func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ co
     let isShared: Bool
     let shares: MergeShares
 
-    public init(
+    package init(
         into total: UnsafeMutablePointer<Float>, from own: ParameterPointer, since base: UnsafeMutablePointer<Float>,
         marks: LineMarks, stamps: UnsafeMutablePointer<UInt32>, isShared: Bool, shares: MergeShares
     ) {
@@ -224,7 +218,7 @@ public func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ co
     /// Returns the number of merged lines.
     ///
     /// The ends of `lines` are multiples of 8. Marked lines are stamped with `version`.
-    public func merge(_ lines: Range<Int>, seen: UInt32, version: UInt32) -> Int {
+    package func merge(_ lines: Range<Int>, seen: UInt32, version: UInt32) -> Int {
         var count = 0
         var first = lines.lowerBound
         while first < lines.upperBound {

@@ -3,16 +3,14 @@
 public import CPlatformShims
 
 /// One round of AES encryption of the block `state` (FIPS 197): ShiftRows, SubBytes, MixColumns, then xor with `key`.
-@_documentation(visibility: internal)
 @inline(__always) @inlinable
-public func aesRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UInt64> {
+package func aesRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UInt64> {
     relaxed_has_aes_round() != 0 ? relaxed_aes_round(state, key) : portableAESRound(state, key)
 }
 
 /// Computes the same as `aesRound` without the instruction. Processors that lack it need this function, and tests
 /// compare the two.
-@_documentation(visibility: internal)
-public func portableAESRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UInt64> {
+@usableFromInline package func portableAESRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UInt64> {
     let bytes = unsafe unsafeBitCast(state, to: SIMD16<UInt8>.self)
     var result = SIMD16<UInt8>()
     for column in 0..<4 {

@@ -12,8 +12,7 @@ internal import CPlatformShims
 /// counter. Over 2^24 blocks, the output of two rounds passes tests of uniformity, serial correlation and independence:
 /// in fields of 8 and 16 bits, within a block and between blocks up to 256 apart. The third round is a safety margin.
 /// Do not use the bits for cryptography.
-@_documentation(visibility: internal)
-@frozen public struct DrawBits: Sendable {
+@usableFromInline @frozen package struct DrawBits: Sendable {
     @usableFromInline let base: SIMD2<UInt64>
     @usableFromInline let key: SIMD2<UInt64>
     /// The difference between the counters of successive blocks.
@@ -29,7 +28,7 @@ internal import CPlatformShims
     ///   - step: the iteration.
     ///   - purpose: a number below 2^20 that separates several uses with the same seed, rank and step.
     ///   - consumer: what the bits are for.
-    public init(
+    package init(
         seed: UInt64, rank: UInt32, step: UInt64, purpose: UInt32 = 0, for consumer: RandomConsumer = .codec
     ) {
         precondition(purpose < 1 << 20, "purpose \(purpose)")
@@ -53,17 +52,17 @@ internal import CPlatformShims
     }
 
     /// The block with the given index.
-    @inline(__always) @inlinable public func block(_ index: UInt64) -> SIMD4<UInt32> {
+    @inline(__always) @inlinable package func block(_ index: UInt64) -> SIMD4<UInt32> {
         unsafe unsafeBitCast(Self.scramble(counter(index), key), to: SIMD4<UInt32>.self)
     }
 
     /// A reader of successive blocks that starts at `index`. It is a little cheaper than a call of `block` for each.
-    @inline(__always) @inlinable public func cursor(at index: UInt64) -> Cursor {
+    @inline(__always) @inlinable package func cursor(at index: UInt64) -> Cursor {
         Cursor(counter: counter(index), key: key)
     }
 
     /// Reads successive blocks.
-    @frozen public struct Cursor {
+    @usableFromInline @frozen package struct Cursor {
         @usableFromInline var counter: SIMD2<UInt64>
         @usableFromInline let key: SIMD2<UInt64>
 
@@ -73,7 +72,7 @@ internal import CPlatformShims
         }
 
         /// The next two blocks.
-        @inline(__always) @inlinable public mutating func next() -> SIMD8<UInt32> {
+        @inline(__always) @inlinable package mutating func next() -> SIMD8<UInt32> {
             let first = DrawBits.scramble(counter, key)
             let second = DrawBits.scramble(counter &+ DrawBits.increment, key)
             counter &+= SIMD2(2, 2) &* DrawBits.increment

@@ -43,7 +43,7 @@ public enum RandomConsumer: UInt64, CaseIterable, Sendable {
     ///
     /// Every step of the computation is a bijection. So different consumers with the same seed get different keys, and
     /// so do different seeds with the same consumer.
-    @inlinable public func key(seed: UInt64) -> SIMD2<UInt32> {
+    @inlinable package func key(seed: UInt64) -> SIMD2<UInt32> {
         let z = Self.scrambled(Self.scrambled(seed) &+ rawValue &* 0x9E37_79B9_7F4A_7C15)
         return SIMD2(UInt32(truncatingIfNeeded: z), UInt32(truncatingIfNeeded: z &>> 32))
     }

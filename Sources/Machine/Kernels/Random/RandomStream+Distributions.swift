@@ -26,7 +26,7 @@ extension RandomStream {
     /// would mostly be rounded to 0.
     ///
     /// Uses the method of Marsaglia and Tsang (2000) for shape + 1, times U^(1/shape).
-    public mutating func nextLogGamma(shape: Double) -> Double {
+    package mutating func nextLogGamma(shape: Double) -> Double {
         let d = shape + 1 - 1.0 / 3
         let c = 1 / (9 * d).squareRoot()
         while true {

@@ -61,15 +61,14 @@
     }
 
     /// A uniform float in [0, 1): a multiple of 2^-24.
-    @inlinable public mutating func nextUnitFloat() -> Float { Float(next() &>> 40) * 0x1p-24 }
+    @inlinable package mutating func nextUnitFloat() -> Float { Float(next() &>> 40) * 0x1p-24 }
 
     /// A uniform double in [0, 1): a multiple of 2^-53.
-    @inlinable public mutating func nextUnitDouble() -> Double { Double(next() &>> 11) * 0x1p-53 }
+    @inlinable package mutating func nextUnitDouble() -> Double { Double(next() &>> 11) * 0x1p-53 }
 }
 
 /// The Philox4x32-10 bijection, applied to the counter with the given key.
-@_documentation(visibility: internal)
-@inlinable @inline(__always) public func philox4x32(counter: SIMD4<UInt32>, key: SIMD2<UInt32>) -> SIMD4<UInt32> {
+@inlinable @inline(__always) package func philox4x32(counter: SIMD4<UInt32>, key: SIMD2<UInt32>) -> SIMD4<UInt32> {
     // Scalars, because each round would otherwise move the words in and out of a vector.
     var (x, y, z, w) = (counter.x, counter.y, counter.z, counter.w)
     var (first, second) = (key.x, key.y)

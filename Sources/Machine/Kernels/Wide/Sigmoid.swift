@@ -9,9 +9,8 @@
 /// Each row needs this result between reading and writing the model, so latency matters. The polynomial is therefore
 /// evaluated with Estrin's scheme, and n is rounded by adding 1.5 * 2^23, which leaves the integer in the low bits.
 /// That avoids a conversion, which would also trap on NaN.
-@_documentation(visibility: internal)
 @inlinable @inline(__always)
-public func sigmoid(_ x: Float) -> Float {
+package func sigmoid(_ x: Float) -> Float {
     // A NaN fails both comparisons, so it passes through unchanged.
     let above = -79.5 > x ? -79.5 : x
     let clamped = 79.5 < above ? 79.5 : above

@@ -8,7 +8,7 @@ import Glibc
 /// If the file system allows it, the new file has no name until `commit()`, so a crash leaves nothing behind. A
 /// replaced file keeps its permissions. If the target is a symbolic link, the file that it points to is replaced.
 /// Standard output (`-` or `/dev/stdout`), other devices and pipes cannot be replaced, so they are written directly.
-public struct AtomicFile: ~Copyable {
+package struct AtomicFile: ~Copyable {
     private let path: String
     private let target: String
     private let replacesTarget: Bool
@@ -22,7 +22,7 @@ public struct AtomicFile: ~Copyable {
     /// Opens the temporary file. `option` is the option that named `path`, for error messages.
     ///
     /// Throws `InputError` like `check`, and `FileWriteError` if the system refuses to create the file.
-    public init(replacing path: String, option: String? = nil) throws {
+    package init(replacing path: String, option: String? = nil) throws {
         try self.init(replacing: path, option: option, copying: [])
     }
 
@@ -51,7 +51,7 @@ public struct AtomicFile: ~Copyable {
     }
 
     /// Appends all of `bytes`. There is no buffer, so a few large pieces are faster than many small ones.
-    public mutating func write(_ bytes: RawSpan) throws(FileWriteError) {
+    package mutating func write(_ bytes: RawSpan) throws(FileWriteError) {
         var rest = bytes
         while !rest.isEmpty {
             let written = unsafe rest.withUnsafeBytes { unsafe Glibc.write(descriptor, $0.baseAddress, $0.count) }
@@ -77,12 +77,12 @@ public struct AtomicFile: ~Copyable {
     }
 
     /// Appends `text` as UTF-8.
-    public mutating func write(_ text: String) throws(FileWriteError) {
+    package mutating func write(_ text: String) throws(FileWriteError) {
         try unsafe write(text.utf8Span.span.bytes)
     }
 
     /// Writes the content to disk and replaces the target with the new file.
-    public consuming func commit() throws(FileWriteError) {
+    package consuming func commit() throws(FileWriteError) {
         try seal()
         if let temporary, unsafe rename(temporary, target) != 0 {
             throw FileWriteError(path: path, reason: Self.reason(errno))
@@ -111,7 +111,7 @@ public struct AtomicFile: ~Copyable {
     }
 
     /// Writes `text` as the whole content of `path`.
-    public static func write(_ text: String, to path: String, option: String? = nil) throws {
+    package static func write(_ text: String, to path: String, option: String? = nil) throws {
         var file = try AtomicFile(replacing: path, option: option)
         try file.write(text)
         try file.commit()
@@ -122,7 +122,7 @@ public struct AtomicFile: ~Copyable {
     ///
     /// Throws `InputError` if the folder does not exist, the path is a folder or a dangling link, or permission is
     /// missing.
-    public static func check(_ path: String, option: String? = nil) throws(InputError) {
+    package static func check(_ path: String, option: String? = nil) throws(InputError) {
         _ = try Destination(of: path, option: option)
     }
 

@@ -2,17 +2,16 @@
 
 /// A write that the system refused half-way. Unlike `InputError`, it means a failed run (exit code 1), not a wrong
 /// argument.
-@_documentation(visibility: internal)
-public struct FileWriteError: Error, Sendable, Equatable, CustomStringConvertible {
+package struct FileWriteError: Error, Sendable, Equatable, CustomStringConvertible {
     /// The file as the user named it.
-    public let path: String
+    let path: String
     /// The system's reason, such as "No space left on device".
-    public let reason: String
+    let reason: String
 
-    public init(path: String, reason: String) {
+    package init(path: String, reason: String) {
         self.path = path
         self.reason = reason
     }
 
-    public var description: String { "\(path): could not be written: \(reason)" }
+    package var description: String { "\(path): could not be written: \(reason)" }
 }

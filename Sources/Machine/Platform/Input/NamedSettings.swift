@@ -77,7 +77,7 @@ public struct NamedSettings: Sendable {
     }
 
     /// Takes a number that is positive and finite as a float32; nil if the setting is absent.
-    public mutating func positiveFloat(_ key: String) throws(InputError) -> Float? {
+    package mutating func positiveFloat(_ key: String) throws(InputError) -> Float? {
         guard let text = take(key) else { return nil }
         guard let value = Float(text), value > 0, value.isFinite else {
             throw InputError(
@@ -98,7 +98,7 @@ public struct NamedSettings: Sendable {
     }
 
     /// Takes a setting if its value is `word`, and returns whether it was.
-    public mutating func word(_ key: String, _ word: String) -> Bool {
+    package mutating func word(_ key: String, _ word: String) -> Bool {
         keys.insert(key)
         guard values[key]?.text == word else { return false }
         values[key] = nil
@@ -107,7 +107,7 @@ public struct NamedSettings: Sendable {
 
     /// Takes a setting whose value is one case of `Choice`. If it is absent, returns `standard`, or else the first
     /// case.
-    public mutating func choice<Choice: RawRepresentable & CaseIterable>(
+    package mutating func choice<Choice: RawRepresentable & CaseIterable>(
         _ key: String, _: Choice.Type = Choice.self, default standard: Choice? = nil
     ) throws(InputError) -> Choice where Choice.RawValue == String {
         guard let text = take(key) else {
@@ -124,7 +124,7 @@ public struct NamedSettings: Sendable {
     }
 
     /// Throws if a setting was not taken.
-    public func finish() throws(InputError) {
+    package func finish() throws(InputError) {
         guard let key = values.keys.min() else { return }
         let own = keys.isEmpty ? "no settings" : "the settings \(keys.sorted().joined(separator: ", "))"
         let nearest = keys.sorted().nearest(to: key).map { "; did you mean \($0)?" } ?? ""

@@ -2,7 +2,7 @@
 
 extension Sequence where Element: StringProtocol {
     /// The name most similar to `text`; nil if every name differs in more than a third of its letters.
-    public func nearest(to text: some StringProtocol) -> Element? {
+    package func nearest(to text: some StringProtocol) -> Element? {
         let letters = Array(text.lowercased())
         var best: (name: Element, distance: Int)?
         for name in self {

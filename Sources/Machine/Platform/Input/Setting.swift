@@ -15,7 +15,7 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
 
     /// Replaces each setting in `text`, such as `--step-size`, by its `spelling`. Text in double quotes comes from the
     /// user and stays unchanged.
-    public static func respell(_ text: String, as spelling: (Setting) -> String) -> String {
+    static func respell(_ text: String, as spelling: (Setting) -> String) -> String {
         var result = ""
         var rest = text.unicodeScalars[...]
         var isQuoted = false

@@ -2,10 +2,10 @@
 
 /// One setting of a codec or an algorithm, as the lists of settings show it.
 public struct SettingFacts: Sendable {
-    public let key: String
+    package let key: String
     /// The default, as the user would write it. Nil if there is no fixed default, or if the setting is an alternative
     /// to another one.
-    public let standard: String?
+    package let standard: String?
     /// The accepted values and what they mean.
     public let summary: String
 

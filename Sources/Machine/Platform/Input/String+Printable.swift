@@ -4,7 +4,7 @@ extension String {
     /// The text with every control character, line break, invisible character and mark of writing direction escaped as
     /// `\x1b` or `\u{202e}`. The result is a single line that cannot move the cursor, change colours or reorder
     /// letters.
-    public var printable: String {
+    package var printable: String {
         if unicodeScalars.allSatisfy(\.isPrintable) { return self }
         var text = ""
         for scalar in unicodeScalars {

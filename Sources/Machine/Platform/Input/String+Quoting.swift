@@ -3,7 +3,7 @@
 
 extension String {
     /// The text with each occurrence of `scalar` replaced.
-    public func replacing(scalar: Unicode.Scalar, with replacement: String) -> String {
+    package func replacing(scalar: Unicode.Scalar, with replacement: String) -> String {
         unicodeScalars.split(separator: scalar, omittingEmptySubsequences: false).map { String($0) }
             .joined(separator: replacement)
     }
@@ -16,7 +16,7 @@ extension String {
 
     /// The text, escaped for spreadsheets. A spreadsheet would evaluate a text such as `=1+1` even in quotes, so such a
     /// text gets a leading apostrophe.
-    public var withoutFormula: String { isFormulaAfterApostrophes ? "'" + self : self }
+    package var withoutFormula: String { isFormulaAfterApostrophes ? "'" + self : self }
 
     /// The inverse of `withoutFormula`.
     package var restoringFormula: String {

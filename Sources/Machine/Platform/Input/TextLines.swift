@@ -3,15 +3,14 @@
 internal import Glibc
 
 /// The lines of a small text file.
-@_documentation(visibility: internal)
 public struct TextLines: Sendable {
     /// The maximum length of a file.
-    public static let maximumBytes = 1 << 28
+    package static let maximumBytes = 1 << 28
 
     /// The path, or `standard input`, for errors.
     public let name: String
     /// The lines without their line breaks. Empty lines at the end are dropped.
-    public let lines: [Substring]
+    package let lines: [Substring]
 
     /// Reads the file `path`, or standard input for `-`. The text is in UTF-8, with or without a byte order mark.
     ///
@@ -55,7 +54,7 @@ public struct TextLines: Sendable {
     ///
     /// Throws if the file does not exist, does not fit into memory, or does not begin with `magic`. Also throws after
     /// `limit` bytes, because a device may never end.
-    public static func contents(
+    package static func contents(
         of path: String, expected: String, atMost limit: Int, beginning magic: some Collection<UInt8> = []
     ) throws(InputError) -> (name: String, bytes: [UInt8]) {
         let name = if path == "-" { "standard input" } else if path.isEmpty { "\"\"" } else { path }
@@ -122,7 +121,7 @@ public struct TextLines: Sendable {
     }
 
     /// Text from a file in quotes, for errors. Long text is cut off.
-    public static func shown(_ text: some StringProtocol) -> String {
+    package static func shown(_ text: some StringProtocol) -> String {
         let head = text.prefix(60)
         return "\"\(head)\(head.endIndex < text.endIndex ? "…" : "")\""
     }

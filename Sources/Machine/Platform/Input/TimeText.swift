@@ -1,10 +1,9 @@
 // Parses durations as people write them, such as `50us`.
 
 /// A duration such as `50us`, `2ms`, `1.5s` or `3min`. A plain number such as `1.5` means seconds.
-@_documentation(visibility: internal)
-public enum TimeText {
+package enum TimeText {
     /// The accepted forms, for help and errors.
-    public static let forms = "a time such as 50us, 2ms or 1.5s, or a number of seconds"
+    package static let forms = "a time such as 50us, 2ms or 1.5s, or a number of seconds"
 
     /// The units, with seconds = number * multiplier / divisor. The first matching suffix wins, so `ms` must come
     /// before `s`.
@@ -16,7 +15,7 @@ public enum TimeText {
     /// The number of seconds in `text`, finite and not negative.
     ///
     /// Throws `InputError` for anything else; `place` is the name of the option.
-    public static func seconds(parsing text: String, at place: String) throws(InputError) -> Double {
+    package static func seconds(parsing text: String, at place: String) throws(InputError) -> Double {
         for unit in units where text.hasSuffix(unit.name) {
             let number = text.dropLast(unit.name.count).reversed().drop { $0 == " " }.reversed()
             // Checks the characters first: `Double` also accepts "nan", "inf" and hexadecimal digits.

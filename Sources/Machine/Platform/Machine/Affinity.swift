@@ -4,16 +4,15 @@ internal import CPlatformShims
 internal import Glibc
 
 /// The CPUs on which the calling thread may run.
-@_documentation(visibility: internal)
-public enum Affinity {
+package enum Affinity {
     /// The number of 64-bit words in a CPU mask. They are enough for 8192 CPUs, the most that Linux supports.
     private static let words = 128
 
     /// The number of CPUs on which this process may run, as of the first use of this property.
-    public static let processCPUCount = max(1, ofCallingThread().count)
+    package static let processCPUCount = max(1, ofCallingThread().count)
 
     /// The CPUs the calling thread may run on, ascending.
-    public static func ofCallingThread() -> [Int] {
+    package static func ofCallingThread() -> [Int] {
         var mask = [UInt64](repeating: 0, count: words)
         guard unsafe relaxed_get_affinity(&mask, words * 8) == 0 else { return [] }
         return mask.indices.filter { mask[$0] != 0 }.flatMap { index in
@@ -22,7 +21,7 @@ public enum Affinity {
     }
 
     /// The CPU and the memory node on which the calling thread runs now.
-    public static func whereCallingThreadRuns() -> (cpu: Int, node: Int)? {
+    static func whereCallingThreadRuns() -> (cpu: Int, node: Int)? {
         var cpu: UInt32 = 0
         var node: UInt32 = 0
         guard unsafe relaxed_getcpu(&cpu, &node) == 0 else { return nil }

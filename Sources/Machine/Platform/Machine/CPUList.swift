@@ -2,15 +2,14 @@
 // ("00000000,0000010f").
 
 /// Lists of CPU or memory node numbers as text.
-@_documentation(visibility: internal)
-public enum CPUList {
+package enum CPUList {
     /// The largest accepted number. A list may have at most `largest + 1` entries. The largest CPU number of Linux is
     /// 8191.
     static let largest = 65_535
 
     /// The numbers of a list such as `0-3,8`, in the given order and with repetitions. `place` names the text in
     /// errors.
-    public static func parse(_ text: String, at place: String) throws(InputError) -> [Int] {
+    package static func parse(_ text: String, at place: String) throws(InputError) -> [Int] {
         func refuse() -> InputError {
             let shown = text.utf8.count <= 200 ? text : text.prefix(100) + "…"
             return InputError(at: place, found: "\"\(shown)\"", expected: "CPU numbers and ranges such as 0-3,8")
@@ -30,7 +29,7 @@ public enum CPUList {
     }
 
     /// Numbers as a list in the given order, with consecutive ones as ranges: [0, 1, 2, 3, 8] gives `0-3,8`.
-    public static func format(_ numbers: some Collection<Int>) -> String {
+    package static func format(_ numbers: some Collection<Int>) -> String {
         var ranges: [ClosedRange<Int>] = []
         for number in numbers {
             if let last = ranges.last, last.upperBound + 1 == number {

@@ -4,8 +4,7 @@ internal import Glibc
 
 /// The reading of the monotonic clock in nanoseconds. Its zero is arbitrary. The difference of two readings is a
 /// duration, even if different threads took them.
-@_documentation(visibility: internal)
-public func monotonicNanoseconds() -> UInt64 {
+@usableFromInline package func monotonicNanoseconds() -> UInt64 {
     var now = timespec()
     unsafe clock_gettime(CLOCK_MONOTONIC, &now)
     return UInt64(now.tv_sec) &* 1_000_000_000 &+ UInt64(now.tv_nsec)
@@ -13,8 +12,7 @@ public func monotonicNanoseconds() -> UInt64 {
 
 /// The reading that the monotonic clock will have in `seconds` seconds. Negative durations count as 0. Returns
 /// `UInt64.max` if the time is too far away.
-@_documentation(visibility: internal)
-public func monotonicNanoseconds(in seconds: Double) -> UInt64 {
+package func monotonicNanoseconds(in seconds: Double) -> UInt64 {
     let nanoseconds = seconds * 1e9
     guard nanoseconds < 0x1p63 else { return .max }
     return monotonicNanoseconds() &+ (nanoseconds > 0 ? UInt64(nanoseconds) : 0)

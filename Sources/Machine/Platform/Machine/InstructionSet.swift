@@ -5,8 +5,7 @@ internal import CPlatformShims
 internal import Glibc
 
 /// The instruction set of kernels that are compiled more than once. All versions give bit-identical results.
-@_documentation(visibility: internal)
-public enum InstructionSet: Sendable, CaseIterable {
+package enum InstructionSet: Sendable, CaseIterable {
     /// The instructions for which every target with hot loops is compiled.
     case baseline
     /// AVX-512 with VBMI2 and VAES: Intel from Ice Lake, AMD from Zen 4.
@@ -14,7 +13,7 @@ public enum InstructionSet: Sendable, CaseIterable {
 
     /// The widest instruction set of this processor, or `baseline` if the environment variable RELAXED_INSTRUCTIONS is
     /// `baseline`.
-    public static let best: InstructionSet = avx512.isAvailable && !isKeptToBaseline ? .avx512 : .baseline
+    package static let best: InstructionSet = avx512.isAvailable && !isKeptToBaseline ? .avx512 : .baseline
 
     /// Like `best`, for matrix products. Their wide kernels use neither VBMI2 nor VAES, so Skylake and Cascade Lake run
     /// them, too. `Tests/Checks/Processors/matrix-instructions` checks that in the compiled code.
@@ -28,7 +27,7 @@ public enum InstructionSet: Sendable, CaseIterable {
     package var isAvailableForMatrices: Bool { self == .baseline || relaxed_has_x86_64_v4() != 0 }
 
     /// Whether this processor supports it.
-    public var isAvailable: Bool {
+    package var isAvailable: Bool {
         switch self {
         case .baseline: true
         case .avx512: relaxed_has_avx512() != 0

@@ -3,12 +3,12 @@
 /// How the kernel manages frequencies and pages. A setting that it does not show is nil.
 public struct KernelSettings: Codable, Sendable, Equatable {
     /// The frequency governor of the first CPU, such as `performance`.
-    public let governor: String?
-    public let turbo: Bool?
+    package let governor: String?
+    package let turbo: Bool?
     /// Whether the kernel interrupts threads to find pages that it should move to another node.
-    public let numaBalancing: Bool?
+    package let numaBalancing: Bool?
     /// The mode of transparent huge pages: `always`, `madvise` or `never`.
-    public let hugePages: String?
+    package let hugePages: String?
 
     package init(_ files: MachineFiles = MachineFiles(root: "/")) {
         let cpus = "/sys/devices/system/cpu"

@@ -4,13 +4,12 @@ internal import CNUMA
 internal import Glibc
 
 /// The kernel's memory policies, through libnuma.
-@_documentation(visibility: internal)
-public enum NUMA {
+package enum NUMA {
     /// Whether this process can place memory on nodes.
     ///
     /// Asking libnuma is not enough. Docker's default seccomp filter forbids the system calls, but some versions of
     /// libnuma still report that NUMA is available. They then print an error for every failed call.
-    public static let isAvailable = numa_available() >= 0 && startingPolicy != nil
+    package static let isAvailable = numa_available() >= 0 && startingPolicy != nil
 
     /// Whether this program may choose the nodes. If the process was started with a memory policy (`numactl --membind`
     /// or `--interleave`), that policy applies instead.

@@ -4,11 +4,10 @@
 internal import CPlatformShims
 
 /// The check for the instruction set of the targets with hot loops (see `Package.swift`).
-@_documentation(visibility: internal)
-public enum ProcessorCheck {
+package enum ProcessorCheck {
     /// Throws if the processor lacks instructions that the targets with hot loops need. On x86-64 they need x86-64-v3
     /// and AES (Intel from 2013, AMD from 2015). On arm64 they need Armv8.2-A and AES.
-    public static func run() throws(InputError) {
+    package static func run() throws(InputError) {
         guard relaxed_has_compiled_instructions() != 0 else {
             #if arch(arm64)
                 throw InputError(

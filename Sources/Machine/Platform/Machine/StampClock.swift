@@ -6,23 +6,22 @@ public import CPlatformShims
 ///
 /// It is the time-stamp counter if the processor guarantees a constant rate and the kernel still lists the counter as a
 /// clock. Otherwise it is the monotonic clock, whose ticks are nanoseconds.
-@_documentation(visibility: internal)
-@frozen public struct StampClock: Sendable {
-    public enum Source: String, Codable, Sendable {
+@usableFromInline @frozen package struct StampClock: Sendable {
+    package enum Source: String, Codable, Sendable {
         case timeStampCounter = "time-stamp counter"
         case monotonic = "monotonic clock"
     }
 
     /// The best clock of this machine.
-    public static let best = StampClock(isTrusted(kernelClocks: kernelClocks) ? .timeStampCounter : .monotonic)
+    package static let best = StampClock(isTrusted(kernelClocks: kernelClocks) ? .timeStampCounter : .monotonic)
 
     @usableFromInline let isCounter: Bool
     private let start: (stamp: UInt64, nanoseconds: UInt64)
 
-    public var source: Source { isCounter ? .timeStampCounter : .monotonic }
+    package var source: Source { isCounter ? .timeStampCounter : .monotonic }
 
     /// A clock of the given kind. `timeStampCounter` requires a processor whose counter has a constant rate.
-    public init(_ source: Source) {
+    package init(_ source: Source) {
         precondition(source == .monotonic || relaxed_has_invariant_counter() != 0, "no invariant counter here")
         let isCounter = source == .timeStampCounter
         self.isCounter = isCounter
@@ -31,22 +30,22 @@ public import CPlatformShims
     }
 
     /// The time now, in ticks, after all earlier instructions have been executed.
-    @inlinable @inline(__always) public func now() -> UInt64 { now(after: 0) }
+    @inlinable @inline(__always) package func now() -> UInt64 { now(after: 0) }
 
     /// The time now, in ticks, after all earlier instructions have been executed and `value` has been computed.
-    @inlinable @inline(__always) public func now(after value: Float) -> UInt64 {
+    @inlinable @inline(__always) package func now(after value: Float) -> UInt64 {
         isCounter ? relaxed_counter_after(value) : monotonicNanoseconds()
     }
 
     /// The time now, in ticks. This is cheaper than `now()`, but the processor may reorder the reading with some
     /// neighbouring instructions.
-    @inlinable @inline(__always) public func aboutNow() -> UInt64 {
+    @inlinable @inline(__always) package func aboutNow() -> UInt64 {
         isCounter ? relaxed_counter() : monotonicNanoseconds()
     }
 
     /// The number of ticks per second, accurate to about 0.1%. Measured from the creation of the clock, over at least a
     /// millisecond.
-    public var ticksPerSecond: Double {
+    package var ticksPerSecond: Double {
         guard isCounter else { return 1e9 }
         while monotonicNanoseconds() - start.nanoseconds < 1_000_000 {}
         let nanoseconds = monotonicNanoseconds()

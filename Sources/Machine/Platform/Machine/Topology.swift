@@ -5,17 +5,17 @@ import Glibc
 /// Memory nodes, cores, SMT siblings and caches of a machine, and the part of it that this process may use.
 public struct Topology: Sendable, Equatable, Codable {
     /// A NUMA node: CPUs and memory that are near each other. Either may be missing.
-    public struct Node: Sendable, Equatable, Codable {
+    package struct Node: Sendable, Equatable, Codable {
         /// The kernel's number; numbers may have gaps.
-        public let node: Int
+        package let node: Int
         /// Its online CPUs, ascending.
-        public let cpus: [Int]
+        package let cpus: [Int]
         /// The distances to all nodes, in the order of `Topology.nodes`. 10 is local.
-        public let distances: [Int]
+        package let distances: [Int]
         /// The size of its memory; 0 if it has none or the size is unknown.
-        public let bytes: Int
+        package let bytes: Int
 
-        public init(node: Int, cpus: [Int], distances: [Int], bytes: Int) {
+        package init(node: Int, cpus: [Int], distances: [Int], bytes: Int) {
             self.node = node
             self.cpus = cpus
             self.distances = distances
@@ -24,16 +24,16 @@ public struct Topology: Sendable, Equatable, Codable {
     }
 
     /// A physical core.
-    public struct Core: Sendable, Equatable, Codable {
+    package struct Core: Sendable, Equatable, Codable {
         /// The kernel's number of the package; -1 if unknown.
-        public let package: Int
+        package let package: Int
         /// The kernel's number of the core. Not unique: every package or die starts again from 0.
-        public let core: Int
-        public let node: Int
+        package let core: Int
+        package let node: Int
         /// Its online CPUs (SMT siblings), ascending.
-        public let cpus: [Int]
+        package let cpus: [Int]
 
-        public init(package: Int, core: Int, node: Int, cpus: [Int]) {
+        package init(package: Int, core: Int, node: Int, cpus: [Int]) {
             self.package = package
             self.core = core
             self.node = node
@@ -42,16 +42,16 @@ public struct Topology: Sendable, Equatable, Codable {
     }
 
     /// A cache, shared by the CPUs of a core or of many.
-    public struct Cache: Sendable, Equatable, Codable {
-        public let level: Int
+    package struct Cache: Sendable, Equatable, Codable {
+        package let level: Int
         /// `Data`, `Instruction` or `Unified`.
-        public let type: String
+        package let type: String
         /// Its size in bytes; 0 if unknown.
-        public let bytes: Int
+        package let bytes: Int
         /// The online CPUs that share it, ascending.
-        public let cpus: [Int]
+        package let cpus: [Int]
 
-        public init(level: Int, type: String, bytes: Int, cpus: [Int]) {
+        package init(level: Int, type: String, bytes: Int, cpus: [Int]) {
             self.level = level
             self.type = type
             self.bytes = bytes
@@ -60,38 +60,38 @@ public struct Topology: Sendable, Equatable, Codable {
     }
 
     /// The memory nodes, ordered by number.
-    public let nodes: [Node]
+    package let nodes: [Node]
     /// The cores, ordered by node, then package, then core number, then CPU.
-    public let cores: [Core]
+    package let cores: [Core]
     /// The caches, ordered by level, then type, then CPU.
-    public let caches: [Cache]
-    public let onlineCPUs: [Int]
+    package let caches: [Cache]
+    package let onlineCPUs: [Int]
     /// CPUs that the machine has but that are offline.
-    public let offlineCPUs: [Int]
+    package let offlineCPUs: [Int]
     /// On a machine with fast and slow cores: the online CPUs of each kind, the fastest kind first. Otherwise nil.
-    public let cpusBySpeed: [[Int]]?
+    package let cpusBySpeed: [[Int]]?
     /// The CPUs on which this process may run: online, in its affinity and in its control group. Ascending, never
     /// empty.
-    public let usableCPUs: [Int]
+    package let usableCPUs: [Int]
     /// The nodes whose memory this process may use, ascending.
-    public let memoryNodes: [Int]
+    package let memoryNodes: [Int]
     /// The affinity of the process; nil if unknown.
-    public let affinityCPUs: [Int]?
+    package let affinityCPUs: [Int]?
     /// The CPUs that its control group allows; nil if there is no limit.
-    public let cgroupCPUs: [Int]?
+    package let cgroupCPUs: [Int]?
     /// The memory nodes that its control group allows; nil if there is no limit.
-    public let cgroupMemoryNodes: [Int]?
+    package let cgroupMemoryNodes: [Int]?
     /// The CPU time that its control group allows, in CPUs; nil if there is no quota.
-    public let cpuQuota: Double?
+    package let cpuQuota: Double?
     /// The number of CPUs that Slurm has granted. Slurm does not always enforce it.
     var grantedCPUs: Int?
     /// The CPUs that the kernel has isolated. They are not encoded.
     var isolatedCPUs: Set<Int> = []
     /// Whether memory can be placed on nodes. For a topology read from copied files, this is true if it has more than
     /// one node.
-    public let numaAvailable: Bool
+    package let numaAvailable: Bool
     /// Warnings for the user, one line each.
-    public let notices: [String]
+    package let notices: [String]
     /// The number of threads of other programs on each CPU when the topology was read. CPUs without any are left out.
     /// Empty if the topology was read from copies of another machine's files. It is not encoded.
     package var busyCPUs: [Int: Int] = [:]
@@ -104,7 +104,7 @@ public struct Topology: Sendable, Equatable, Codable {
     }
 
     /// The machine this process runs on, within the calling thread's affinity.
-    public static func ofThisMachine() throws(InputError) -> Topology {
+    package static func ofThisMachine() throws(InputError) -> Topology {
         var topology = try ignoringLoad()
         topology.busyCPUs = BusyCPUs.now()
         return topology
@@ -197,14 +197,14 @@ public struct Topology: Sendable, Equatable, Codable {
     }
 
     /// The number of physical cores of which this process may use at least one CPU.
-    public var usableCoreCount: Int {
+    package var usableCoreCount: Int {
         let usable = Set(usableCPUs)
         return cores.count { core in core.cpus.contains { usable.contains($0) } }
     }
 
     /// The default number of workers: one per usable core. It is capped by the control group's CPU quota, rounded up,
     /// and by `SLURM_CPUS_PER_TASK`.
-    public var defaultWorkerCount: Int {
+    package var defaultWorkerCount: Int {
         let most = min(usableCoreCount, max(1, grantedCPUs ?? .max))
         guard let cpuQuota, cpuQuota < Double(most) else { return most }
         return max(1, Int(cpuQuota.rounded(.up)))

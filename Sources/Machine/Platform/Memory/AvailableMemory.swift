@@ -8,8 +8,7 @@
 ///
 /// - Parameter machineRoot: the folder that has `proc` and the control groups: `/` for this machine, or a folder with
 ///   copies of another machine's files.
-@_documentation(visibility: internal)
-public func availableMemoryBytes(machineRoot: String = "/") -> Int? {
+package func availableMemoryBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
     var free: [Int] = []
     if let available = files.kilobytes("/proc/meminfo", "MemAvailable") { free.append(available) }
@@ -25,20 +24,17 @@ public func availableMemoryBytes(machineRoot: String = "/") -> Int? {
 
 /// The number of bytes that this process can still map, whether it touches them or not; nil if no limit such as
 /// `ulimit -v`, `ulimit -d` or strict overcommit accounting applies.
-@_documentation(visibility: internal)
-public func availableAddressBytes(machineRoot: String = "/") -> Int? {
+package func availableAddressBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
     let limits = [files.headroom("Max address space", held: "VmSize"), files.headroom("Max data size", held: "VmData")]
     return (limits + [files.uncommittedBytes]).compactMap(\.self).min()
 }
 
 /// Bytes of memory that this process holds now; 0 if unknown.
-@_documentation(visibility: internal)
-public func residentMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmRSS") ?? 0 }
+package func residentMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmRSS") ?? 0 }
 
 /// The most bytes of memory that this process has held at once; 0 if unknown.
-@_documentation(visibility: internal)
-public func peakMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmHWM") ?? 0 }
+package func peakMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmHWM") ?? 0 }
 
 extension MachineFiles {
     /// The soft limit `name` of `/proc/self/limits`, minus the field `held` of `/proc/self/status`. Nil for `unlimited`.

@@ -1,17 +1,16 @@
 // Estimates the memory that a run will take.
 
 /// The sum of the memory that the parts of a run report before they allocate it.
-@_documentation(visibility: internal)
-public struct MemoryEstimate: Sendable {
+package struct MemoryEstimate: Sendable {
     /// The bytes still to be allocated; `Int.max` if the sum overflows.
-    public private(set) var bytes = 0
+    package private(set) var bytes = 0
 
     /// The memory that no part reports: code that is not yet loaded, small arrays, and the text of the output.
     static let unreportedBytes = 16 << 20
     /// Smaller requests skip the check of free memory, which takes longer than a short run.
     static let smallBytes = 4 << 20
 
-    public init() {}
+    package init() {}
 
     package init(_ bytes: Int, times: Int = 1) { add(bytes, times: times) }
 
@@ -25,14 +24,14 @@ public struct MemoryEstimate: Sendable {
     }
 
     /// Adds `more` bytes, `times` times.
-    public mutating func add(_ more: Int, times: Int = 1) {
+    package mutating func add(_ more: Int, times: Int = 1) {
         let (sum, overflow) = bytes.addingReportingOverflow(more.multiplied(by: times))
         bytes = overflow ? .max : sum
     }
 
     /// The expected peak memory of the process: the estimate plus the memory in use now. If an earlier peak was higher,
     /// for example while reading the data, it returns that peak.
-    public var peakBytes: Int { max(totalBytes, peakMemoryBytes()) }
+    package var peakBytes: Int { max(totalBytes, peakMemoryBytes()) }
 
     /// The memory of the process once the estimate has been allocated.
     private var totalBytes: Int {
@@ -47,7 +46,7 @@ public struct MemoryEstimate: Sendable {
     /// - Parameters:
     ///   - place: the option or file that requires the memory.
     ///   - what: what needs the memory, such as `a model of 5 parameters`.
-    public func requireFit(at place: String, _ what: String) throws(InputError) {
+    package func requireFit(at place: String, _ what: String) throws(InputError) {
         guard bytes > Self.smallBytes, let available = availableMemoryBytes(), bytes > available - Self.unreportedBytes
         else { return }
         throw Self.refusal(at: place, "\(what), which takes about", bytes, free: available)

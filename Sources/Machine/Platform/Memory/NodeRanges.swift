@@ -2,22 +2,21 @@
 // to two memory mappings, and a process may have only 65,530 mappings.
 
 /// Ranges of elements and the memory nodes on which they should lie.
-@_documentation(visibility: internal)
 public struct NodeRanges: Sendable, Equatable {
     /// Consecutive elements, which lie on one node or are interleaved page by page over several.
-    public struct Piece: Sendable, Equatable {
-        public let range: Range<Int>
+    package struct Piece: Sendable, Equatable {
+        package let range: Range<Int>
         /// The memory nodes, ascending.
-        public let nodes: [Int]
+        package let nodes: [Int]
 
-        public init(range: Range<Int>, nodes: [Int]) {
+        package init(range: Range<Int>, nodes: [Int]) {
             self.range = range
             self.nodes = nodes
         }
     }
 
     /// The pieces, which are ascending and disjoint.
-    public let pieces: [Piece]
+    package let pieces: [Piece]
 
     /// Interleaves all of `range` page by page over `nodes`, in one piece of any length.
     public init(_ range: Range<Int>, over nodes: [Int]) {
@@ -54,7 +53,7 @@ public struct NodeRanges: Sendable, Equatable {
 
     /// Translates the pieces to another array whose data belongs to these elements. `position` maps an element's index
     /// to the index at which its data starts in the other array. `position` must be non-decreasing.
-    public func mapped(_ position: (Int) -> Int) -> NodeRanges {
+    package func mapped(_ position: (Int) -> Int) -> NodeRanges {
         NodeRanges(
             pieces: pieces.compactMap { piece in
                 let range = position(piece.range.lowerBound)..<position(piece.range.upperBound)

@@ -10,12 +10,12 @@ extension PageBuffer {
     /// Pages that are only partly in `range` are included. The node is a preference: if it is full, the kernel takes
     /// another. Does nothing without NUMA, or if the process was started with a memory policy, which this would
     /// override.
-    public func bind(_ range: Range<Int>, toNode node: Int) { bind(NodeRanges(range, over: [node])) }
+    package func bind(_ range: Range<Int>, toNode node: Int) { bind(NodeRanges(range, over: [node])) }
 
     /// Puts the pages of each piece on its nodes. If a piece has several nodes, its pages are interleaved over them.
     ///
     /// Otherwise like `bind(_:toNode:)`. A page that two pieces share is placed like the later piece.
-    public func bind(_ ranges: NodeRanges) {
+    package func bind(_ ranges: NodeRanges) {
         guard NUMA.mayChooseNodes else { return }
         let known = 0...NUMA.lastNode
         let pieces = ranges.pieces.map { (pages: pageRange(of: $0.range), nodes: $0.nodes.filter(known.contains)) }
@@ -95,7 +95,7 @@ extension PageBuffer {
 
     /// The memory nodes on which the touched pages of `range` lie, ascending, as the kernel reports; empty without
     /// NUMA.
-    public func nodes(ofPagesIn range: Range<Int>) -> [Int] { pageCounts(in: range).keys.sorted() }
+    package func nodes(ofPagesIn range: Range<Int>) -> [Int] { pageCounts(in: range).keys.sorted() }
 
     /// The number of touched pages of `range` on each memory node, as the kernel reports; empty without NUMA.
     package func pageCounts(in range: Range<Int>) -> [Int: Int] {

@@ -9,13 +9,12 @@ internal import Glibc
 ///
 /// The elements are 0 at first, and a page takes memory only once it has been touched. Do not use this for small
 /// arrays: a buffer takes at least one page (4096 bytes on x86-64) and a system call.
-@_documentation(visibility: internal)
-@safe public struct PageBuffer<Element: BitwiseCopyable>: ~Copyable, @unchecked Sendable {
+@usableFromInline @safe package struct PageBuffer<Element: BitwiseCopyable>: ~Copyable, @unchecked Sendable {
     // Sendable: `pointer` and `count` change only under exclusive access (`mutating`). The elements are raw memory, and
     // the code that shares them between threads orders the accesses.
 
     /// The number of elements.
-    public private(set) var count: Int
+    package private(set) var count: Int
     @usableFromInline var base: UnsafeMutablePointer<Element>
     private var mappedBytes: Int
     /// The bytes that `MemoryCount` has counted for this buffer.
@@ -23,22 +22,22 @@ internal import Glibc
     private let hugePages: Bool
 
     /// The bytes that the buffer takes once all of it has been written to: whole pages.
-    public var byteCount: Int { mappedBytes }
+    package var byteCount: Int { mappedBytes }
 
     /// The bytes that a buffer of `count` elements takes once all of it has been written to.
-    public static func byteCount(of count: Int) -> Int {
+    package static func byteCount(of count: Int) -> Int {
         Page.roundUp(max(1, count.multipliedReportingOverflow(by: MemoryLayout<Element>.stride).partialValue)) ?? .max
     }
 
     /// A pointer to the first element, which begins a page. It is valid until the next `resize` or the end of the
     /// buffer's life.
-    @inlinable public var pointer: UnsafeMutablePointer<Element> { unsafe base }
+    @inlinable package var pointer: UnsafeMutablePointer<Element> { unsafe base }
 
     /// A buffer of `count` elements, all zero. `hugePages` requests 2 MiB pages whenever the buffer is at least that
     /// large.
     ///
     /// Throws if the kernel refuses the memory.
-    public init(count: Int, hugePages: Bool = false) throws(InputError) {
+    @usableFromInline package init(count: Int, hugePages: Bool = false) throws(InputError) {
         try self.init(count: count, hugePages: hugePages, touching: count)
     }
 
@@ -69,7 +68,7 @@ internal import Glibc
     /// Changes the number of elements, in place or by moving pages, never by copying. New elements are zero.
     ///
     /// Shrinking returns whole pages to the kernel. Pointers into the buffer become invalid.
-    public mutating func resize(to newCount: Int) throws(InputError) {
+    package mutating func resize(to newCount: Int) throws(InputError) {
         let bytes = try Self.pageBytes(of: newCount)
         let more = (newCount == 0 ? 0 : bytes) - countedBytes
         guard MemoryCount.take(more) else { throw Self.refusal(bytes, ENOMEM) }

@@ -5,18 +5,18 @@ public struct Placement: Sendable, Equatable, Encodable {
     /// Where one worker runs. If the worker is not pinned, everything except `rank` and `replica` is nil.
     public struct Worker: Sendable, Equatable, Codable {
         public let rank: Int
-        public let cpu: Int?
+        package let cpu: Int?
         /// The kernel's number of the core. A core of another package may have the same number.
-        public let core: Int?
+        package let core: Int?
         public let package: Int?
-        public let node: Int?
+        package let node: Int?
         /// The number of the CPU's last-level cache, counted from 0. Nil also if the kernel lists no caches.
-        public let cache: Int?
+        package let cache: Int?
         /// The node from which the worker gets its memory: its own node if that has usable memory, or else the nearest
         /// one that does.
-        public let memoryNode: Int?
+        package let memoryNode: Int?
         /// Which node-local copy of the model the worker uses, in 0..<`replicaCount`.
-        public let replica: Int
+        package let replica: Int
 
         package init(
             rank: Int, cpu: Int?, core: Int?, package: Int?, node: Int?, memoryNode: Int?, replica: Int,
@@ -35,17 +35,17 @@ public struct Placement: Sendable, Equatable, Encodable {
 
     /// The policy that chose the CPUs. Some rules, such as `spread`, have no `PlacementPolicy`. For them this is an
     /// explicit list of the chosen CPUs.
-    public let policy: PlacementPolicy
+    package let policy: PlacementPolicy
     /// The rule that chose the CPUs. Records store its name.
     package let rule: PlacementRule
     /// The workers by rank.
     public let workers: [Worker]
     /// The memory node of each replica, ascending; empty if workers are not pinned. There is then only replica 0.
-    public let replicaNodes: [Int]
+    package let replicaNodes: [Int]
     /// The largest number of workers that share one CPU; 1 if each has its own.
-    public let oversubscription: Int
+    package let oversubscription: Int
     /// Warnings for the user about this placement, one line each.
-    public let notices: [String]
+    package let notices: [String]
     /// The size of each last-level cache that has a usable CPU, or 0 if its size is unknown. Empty for
     /// `unpinned(workers:)`.
     package let lastCacheBytes: [Int]
@@ -182,7 +182,7 @@ public struct Placement: Sendable, Equatable, Encodable {
     }
 
     /// A placement of `workers` threads that are not pinned: the kernel may run them on any CPU.
-    public static func unpinned(workers: Int) -> Placement {
+    package static func unpinned(workers: Int) -> Placement {
         Placement(unpinned: workers)
     }
 

@@ -1,20 +1,19 @@
 // Asks the kernel where the workers of a placement really run. Each worker's thread makes the query itself.
 
 /// Where a running worker and its memory are, as the kernel reports.
-@_documentation(visibility: internal)
-public struct PlacementEvidence: Sendable, Equatable, Codable {
-    public let rank: Int
+package struct PlacementEvidence: Sendable, Equatable, Codable {
+    package let rank: Int
     /// The CPU on which the worker ran when it asked.
-    public let cpu: Int?
+    package let cpu: Int?
     /// The CPUs on which the worker may run, ascending.
-    public let affinity: [Int]
+    package let affinity: [Int]
     /// The node of a page that the worker touched; nil if unknown.
-    public let pageNode: Int?
+    package let pageNode: Int?
 
     /// Starts a team for `placement` on this machine, and returns each worker's evidence, by rank.
     ///
     /// Throws if the kernel refuses to pin a worker, start a thread or allocate a page.
-    public static func gather(for placement: Placement) throws(InputError) -> [PlacementEvidence] {
+    package static func gather(for placement: Placement) throws(InputError) -> [PlacementEvidence] {
         let team = try WorkerTeam(placement: placement)
         let gathered = Locked<[Result<PlacementEvidence, InputError>?]>(
             Array(repeating: nil, count: placement.workers.count))

@@ -42,7 +42,7 @@ public enum PlacementPolicy: Sendable, Equatable, CustomStringConvertible {
 
 extension PlacementPolicy {
     /// The default number of workers: one per CPU of an explicit list, otherwise `Topology.defaultWorkerCount`.
-    public func defaultWorkerCount(on topology: Topology) -> Int {
+    package func defaultWorkerCount(on topology: Topology) -> Int {
         if case .explicit(let cpus) = self { return cpus.count }
         return topology.defaultWorkerCount
     }

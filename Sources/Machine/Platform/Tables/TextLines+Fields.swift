@@ -4,9 +4,9 @@ extension TextLines {
     /// A line of a table and its fields.
     public struct Row: Sendable, Equatable {
         /// The index of the line, counted from 0. `place` takes it to name the line in errors.
-        public let line: Int
+        package let line: Int
         /// The fields without surrounding quotes and blanks. A decimal comma is replaced by a point.
-        public let fields: [String]
+        package let fields: [String]
     }
 
     /// The rows of a table. It skips empty lines, lines with only separators or a `#` comment, and the titles and
@@ -42,7 +42,7 @@ extension TextLines {
     }
 
     /// The fields of a line, split as in `rows`.
-    public func fields(of line: Substring) -> [String] {
+    package func fields(of line: Substring) -> [String] {
         let line = TableLine(bytes: ArraySlice(line.utf8)).withoutComment
         func withPoints(separator: UInt8) -> [String] {
             line.fields(separator: separator).map {
@@ -96,7 +96,7 @@ extension TextLines {
 extension Int {
     /// Parses an integer that is written as `3` or `3.0`. Some programs write a column of integers as decimals if it
     /// has missing values.
-    public init?(whole text: String) {
+    package init?(whole text: String) {
         if let number = Int(text) {
             self = number
         } else if let number = Double(text), let whole = Int(exactly: number) {

@@ -25,8 +25,7 @@ package enum Spinning: UInt8, Sendable, BitwiseCopyable {
 
 /// The state of one wait. The waiting thread calls `pause` or `pauseBriefly` between two checks of its condition. The
 /// first calls spin, and later ones yield the CPU or sleep.
-@_documentation(visibility: internal)
-public struct Backoff: Sendable {
+package struct Backoff: Sendable {
     /// The number of processor pauses of a brief spin. Together they take a few microseconds.
     package static let spinRounds = 128
     private static let yieldRounds = 8
@@ -42,7 +41,7 @@ public struct Backoff: Sendable {
 
     /// A wait among `threads` threads. If they outnumber the CPUs, it does not spin, because the awaited thread may
     /// need this CPU.
-    public init(threads: Int = 2) { self.init(threads <= Affinity.processCPUCount ? .briefly : .never) }
+    package init(threads: Int = 2) { self.init(threads <= Affinity.processCPUCount ? .briefly : .never) }
 
     package init(_ spinning: Spinning) {
         round = spinning == .never ? Self.spinRounds : 0
@@ -51,7 +50,7 @@ public struct Backoff: Sendable {
 
     /// Pauses the processor once or, after spinning, yields the CPU. Returns false at once when it is time to sleep on
     /// a futex instead.
-    public mutating func pauseBriefly() -> Bool {
+    package mutating func pauseBriefly() -> Bool {
         if round < Self.spinRounds {
             relaxed_pause()
         } else if yieldsLeft > 0 {
@@ -81,7 +80,7 @@ public struct Backoff: Sendable {
 
     /// Waits like `pauseBriefly`, and sleeps when that returns false: at first for 50 microseconds, later for up to a
     /// millisecond. Use this for waits that have no futex to sleep on.
-    public mutating func pause() {
+    package mutating func pause() {
         if pauseBriefly() { return }
         let sleeps = round - (Self.spinRounds + Self.yieldRounds)
         if sleeps < 20 { round += 1 }

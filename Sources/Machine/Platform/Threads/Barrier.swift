@@ -9,8 +9,7 @@ internal import Synchronization
 /// Threads meet in groups of eight. The last thread of each group continues to a group of the next level, and releases
 /// its own group when it returns. So at most eight threads use a cache line, and a wait takes time in proportion
 /// to log N.
-@_documentation(visibility: internal)
-@safe public struct Barrier: ~Copyable, @unchecked Sendable {
+@safe package struct Barrier: ~Copyable, @unchecked Sendable {
     // Sendable: the pointer never changes, and the groups change only atomically.
 
     private struct Group: ~Copyable {
@@ -25,7 +24,7 @@ internal import Synchronization
         let completed = Futex(0)
     }
 
-    public let count: Int
+    package let count: Int
     private let spinning: Spinning
     private let groupSize: Int
     /// The groups, level by level, from the lowest.
@@ -35,7 +34,7 @@ internal import Synchronization
     private let calls = PaddedCounter()
 
     /// A barrier for `count` threads, at least 1.
-    public init(count: Int) {
+    package init(count: Int) {
         let spinning = Spinning(threads: count)
         // If threads share cores, they form a single group, because each level would cost another context switch.
         self.init(count: count, groupSize: spinning == .never ? count : 8, spinning)
@@ -69,7 +68,7 @@ internal import Synchronization
     }
 
     /// Waits until all `count` threads have called this method.
-    public func wait() {
+    package func wait() {
         // Relaxed: the number only chooses a group. Each round uses each number once, because no thread can start the
         // next round before all have arrived.
         wait(rank: groupCount == 1 ? 0 : Int(calls.value.wrappingAdd(1, ordering: .relaxed).oldValue % UInt64(count)))

@@ -17,8 +17,7 @@ public import Synchronization
 ///
 /// If the threads outnumber the CPUs, most of them are descheduled at any time. The lock then uses no tickets, and any
 /// running thread may take it.
-@_documentation(visibility: internal)
-@safe public struct FairLock: ~Copyable, @unchecked Sendable {
+@usableFromInline @safe package struct FairLock: ~Copyable, @unchecked Sendable {
     // Sendable: the pointers never change. Only the holder of the lock accesses `held`, and all other memory behind the
     // pointers is accessed atomically.
 
@@ -43,7 +42,7 @@ public import Synchronization
     private static var sleepNanoseconds: Int64 { 10_000_000 }
 
     /// The size of `held` in bytes.
-    public static var heldByteCount: Int { 48 }
+    package static var heldByteCount: Int { 48 }
 
     /// A lock for `threads` threads that take it again and again, and one more that takes it occasionally.
     ///
@@ -104,7 +103,7 @@ public import Synchronization
     private var sleeperCount: UnsafeMutablePointer<PaddedCounter> { unsafe counters + 2 }
 
     /// Memory for the thread that holds the lock, initially zero. It shares a cache line with the current ticket.
-    public var held: UnsafeMutableRawPointer { unsafe UnsafeMutableRawPointer(counters) + 16 }
+    package var held: UnsafeMutableRawPointer { unsafe UnsafeMutableRawPointer(counters) + 16 }
 
     /// The number of tickets that are waiting to be served.
     package var waiting: UInt64 {
@@ -157,7 +156,7 @@ public import Synchronization
     // MARK: Taking the lock
 
     /// Takes the lock. Acquires what the last holder wrote: pairs with the releases in `unlock`.
-    @inlinable @inline(__always) public func lock() {
+    @inlinable @inline(__always) package func lock() {
         if usesTickets { lockWithTicket() } else { unfairLock.lock() }
     }
 
@@ -314,7 +313,7 @@ public import Synchronization
     // MARK: Releasing the lock
 
     /// Releases the lock and what the holder wrote: pairs with every acquire in `lock`.
-    @inlinable @inline(__always) public func unlock() {
+    @inlinable @inline(__always) package func unlock() {
         if usesTickets { unlockWithTicket() } else { unfairLock.unlock() }
     }
 

@@ -8,14 +8,13 @@ public import Synchronization
 ///
 /// The kernel puts a thread to sleep only if the word still holds the value that the thread expects, so no change is
 /// missed.
-@_documentation(visibility: internal)
-@safe public struct Futex: ~Copyable, @unchecked Sendable {
+@usableFromInline @safe package struct Futex: ~Copyable, @unchecked Sendable {
     // Sendable: the pointer never changes, and the word behind it is only accessed atomically.
 
     /// The word, valid as long as the futex exists.
-    public let word: UnsafeMutablePointer<Atomic<UInt32>>
+    @usableFromInline package let word: UnsafeMutablePointer<Atomic<UInt32>>
 
-    public init(_ value: UInt32 = 0) {
+    package init(_ value: UInt32 = 0) {
         let memory = UnsafeMutableRawPointer.allocate(byteCount: 128, alignment: 128)
         unsafe word = memory.bindMemory(to: Atomic<UInt32>.self, capacity: 1)
         unsafe word.initialize(to: Atomic(value))
@@ -27,18 +26,18 @@ public import Synchronization
     }
 
     /// Sleeps while the word holds `value`. May return early for no reason, so the caller must check the word again.
-    public func wait(while value: UInt32) {
+    package func wait(while value: UInt32) {
         unsafe Futex.wait(on: word, while: value)
     }
 
     /// Wakes all threads that sleep on the word.
-    public func wakeAll() {
+    package func wakeAll() {
         unsafe Futex.wake(Int(Int32.max), on: word)
     }
 
     /// Sleeps while `word` holds `value`, for at most `nanoseconds`. Returns false after a timeout and true otherwise.
     @unsafe @discardableResult
-    public static func wait(
+    package static func wait(
         on word: UnsafeMutablePointer<Atomic<UInt32>>, while value: UInt32, nanoseconds: Int64? = nil
     ) -> Bool {
         unsafe relaxed_futex_wait(UnsafeRawPointer(word), value, nanoseconds ?? -1) != ETIMEDOUT
@@ -46,7 +45,7 @@ public import Synchronization
 
     /// Wakes up to `count` threads that sleep on `word`.
     @unsafe
-    public static func wake(_ count: Int, on word: UnsafeMutablePointer<Atomic<UInt32>>) {
+    package static func wake(_ count: Int, on word: UnsafeMutablePointer<Atomic<UInt32>>) {
         unsafe relaxed_futex_wake(UnsafeRawPointer(word), Int32(clamping: count))
     }
 }

@@ -6,16 +6,15 @@ public import Synchronization
 /// atomic instruction each.
 ///
 /// It is not fair and not recursive.
-@_documentation(visibility: internal)
-public struct FutexLock: ~Copyable, Sendable {
+@usableFromInline package struct FutexLock: ~Copyable, Sendable {
     // The word is 0 if the lock is free, 1 if it is taken, and 2 if it is taken and other threads may sleep.
     @usableFromInline let futex = Futex(0)
 
-    public init() {}
+    package init() {}
 
     /// Runs `body` while holding the lock.
     @inlinable
-    public func withLock<Result: ~Copyable, Failure: Error>(
+    package func withLock<Result: ~Copyable, Failure: Error>(
         _ body: () throws(Failure) -> Result
     ) throws(Failure) -> Result {
         lock()
@@ -25,7 +24,7 @@ public struct FutexLock: ~Copyable, Sendable {
 
     /// Takes the lock. Acquires what the last holder wrote: pairs with the release in `unlock`.
     @inlinable
-    public func lock() {
+    package func lock() {
         let taken = unsafe futex.word.pointee.compareExchange(expected: 0, desired: 1, ordering: .acquiring).exchanged
         if !taken { lockContended() }
     }
@@ -39,7 +38,7 @@ public struct FutexLock: ~Copyable, Sendable {
 
     /// Releases the lock and what the holder wrote: pairs with every acquire in `lock`.
     @inlinable
-    public func unlock() {
+    package func unlock() {
         let before = unsafe futex.word.pointee.exchange(0, ordering: .releasing)
         if before == 2 { wakeOne() }
     }

@@ -9,28 +9,26 @@ internal import Glibc
 /// Setting it takes one store and reading it one load. It uses the word in which Linux keeps the address of a thread's
 /// restartable sequence. The kernel clears that word when it interrupts the thread outside the sequence. Here the
 /// thread is always outside, because the sequence contains no code.
-@_documentation(visibility: internal)
-@frozen @safe public struct InterruptionMark {
+@usableFromInline @frozen @safe package struct InterruptionMark {
     @usableFromInline let word: UnsafeMutableRawPointer
 
     /// The calling thread's mark, which no other thread may use; nil if the kernel or the C library (glibc before 2.35)
     /// does not support it.
-    public init?() {
+    package init?() {
         guard let word = unsafe relaxed_sequence_word() else { return nil }
         unsafe self.word = unsafe word
     }
 
-    @inlinable @inline(__always) public func set() { unsafe relaxed_set_sequence(word) }
+    @inlinable @inline(__always) package func set() { unsafe relaxed_set_sequence(word) }
 
     /// 0 if the thread has been taken off its core since `set`, and otherwise a fixed non-zero value. So several
     /// readings can be combined with a bitwise AND.
-    @inlinable @inline(__always) public var bits: UInt64 { unsafe relaxed_sequence(word) }
+    @inlinable @inline(__always) package var bits: UInt64 { unsafe relaxed_sequence(word) }
 }
 
 /// How often the calling thread has left its core so far, because it waited or because the operating system interrupted
 /// it.
-@_documentation(visibility: internal)
-public func threadContextSwitches() -> UInt64 {
+package func threadContextSwitches() -> UInt64 {
     let usage = threadUsage()
     return UInt64(usage.ru_nvcsw) &+ UInt64(usage.ru_nivcsw)
 }
@@ -39,8 +37,7 @@ public func threadContextSwitches() -> UInt64 {
 package func threadSleeps() -> UInt64 { UInt64(threadUsage().ru_nvcsw) }
 
 /// How often the operating system has preempted the calling thread so far.
-@_documentation(visibility: internal)
-public func threadInterruptions() -> UInt64 { UInt64(threadUsage().ru_nivcsw) }
+package func threadInterruptions() -> UInt64 { UInt64(threadUsage().ru_nivcsw) }
 
 private func threadUsage() -> rusage {
     var usage = rusage()

@@ -4,13 +4,12 @@
 ///
 /// ThreadSanitizer sees this lock, but not `Synchronization.Mutex`: the atomics of `Mutex` are in the standard library,
 /// which is not instrumented.
-@_documentation(visibility: internal)
-@safe public struct Locked<Value: Sendable>: ~Copyable, @unchecked Sendable {
+@usableFromInline @safe package struct Locked<Value: Sendable>: ~Copyable, @unchecked Sendable {
     // Sendable: the storage is only accessed between `lock` and `unlock`.
     @usableFromInline let lock = FutexLock()
     @usableFromInline let storage: UnsafeMutablePointer<Value>
 
-    public init(_ value: Value) {
+    package init(_ value: Value) {
         unsafe storage = .allocate(capacity: 1)
         unsafe storage.initialize(to: value)
     }
@@ -22,7 +21,7 @@
 
     /// Runs `body` on the value while holding the lock.
     @inlinable
-    public func withLock<Result: ~Copyable, Failure: Error>(
+    package func withLock<Result: ~Copyable, Failure: Error>(
         _ body: (inout Value) throws(Failure) -> Result
     ) throws(Failure) -> Result {
         lock.lock()

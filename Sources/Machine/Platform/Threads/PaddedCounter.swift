@@ -4,10 +4,9 @@ public import Synchronization
 
 /// An atomic counter that has 128 bytes to itself. One cache line is not enough: processors prefetch adjacent lines in
 /// pairs.
-@_documentation(visibility: internal)
-public struct PaddedCounter: ~Copyable, Sendable {
-    public let value = Atomic<UInt64>(0)
+package struct PaddedCounter: ~Copyable, Sendable {
+    package let value = Atomic<UInt64>(0)
     private let padding = InlineArray<15, UInt64>(repeating: 0)
 
-    public init() {}
+    package init() {}
 }

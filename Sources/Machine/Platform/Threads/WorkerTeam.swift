@@ -11,7 +11,7 @@ internal import Synchronization
 /// for them.
 public final class WorkerTeam: Sendable {
     /// The CPU and the memory node of each worker. Worker `rank` is described by `placement.workers[rank]`.
-    public let placement: Placement
+    package let placement: Placement
     /// The number of workers.
     public var count: Int { placement.workers.count }
 
@@ -20,7 +20,7 @@ public final class WorkerTeam: Sendable {
 
     /// The approximate number of bytes that a worker thread uses while it runs, in addition to its start-up memory.
     /// This was measured, and covers stack pages and the C library's per-thread data.
-    public static let threadBytes = 16 << 10
+    package static let threadBytes = 16 << 10
 
     /// Starts one thread per worker of `placement`, pins it to its CPU and checks that the kernel has done so. Where
     /// NUMA is available, the thread gets its memory from its memory node.
@@ -120,7 +120,7 @@ public final class WorkerTeam: Sendable {
 
     /// The CPU to which each worker is still pinned, by rank; nil if it is not pinned. Linux removes the pinning
     /// permanently if the CPU goes offline. Has the same restrictions as `run`.
-    public func pinnedCPUs() -> [Int?] {
+    package func pinnedCPUs() -> [Int?] {
         let cpus = Locked(placement.workers.map(\.cpu))
         if placement.workers.allSatisfy({ $0.cpu == nil }) { return cpus.withLock { $0 } }
         // Only a worker that has lost its pinning takes the lock. If every worker reported its CPU, all of them would
@@ -134,19 +134,19 @@ public final class WorkerTeam: Sendable {
 
     /// Starts `body(rank)` on every worker and returns at once. Call `awaitEnd` afterwards. Has the same restrictions
     /// as `run`.
-    public func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) {
+    package func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) {
         threads.isEmpty ? body(0) : state.begin(body)
     }
 
     /// Waits for the body that `start` has started. Returns true when all workers have finished it, or false as soon as
     /// one of them has called `callBack`. Calls `whileWaiting` about every `seconds` seconds.
-    public func awaitEnd(whileWaiting: () -> Void = {}, every seconds: Double = 1e6) -> Bool {
+    package func awaitEnd(whileWaiting: () -> Void = {}, every seconds: Double = 1e6) -> Bool {
         precondition(seconds > 0, "whileWaiting every \(seconds) seconds")
         return state.waitUntilDone(calling: whileWaiting, everyNanoseconds: UInt64(min(seconds, 1e6) * 1e9) + 1)
     }
 
     /// Makes the current or next call of `awaitEnd` return. A worker calls this from a body.
-    public func callBack() { state.callBack() }
+    package func callBack() { state.callBack() }
 }
 
 /// The argument of a new thread.

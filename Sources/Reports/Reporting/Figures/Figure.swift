@@ -4,11 +4,10 @@ import Platform
 import Writers
 
 /// A figure with axes, and curves or a matrix.
-@_documentation(visibility: internal)
-public struct Figure: Sendable {
+package struct Figure: Sendable {
     /// An axis, labelled with its unit.
-    public struct Axis: Sendable {
-        public enum Scale: Sendable {
+    package struct Axis: Sendable {
+        package enum Scale: Sendable {
             case linear, logarithmic
             /// log(1 + x), which can show 0.
             case logarithmicFromZero
@@ -20,10 +19,10 @@ public struct Figure: Sendable {
             }
         }
 
-        public let label: String
-        public let scale: Scale
+        package let label: String
+        package let scale: Scale
         /// The first value of the axis; nil to let gnuplot choose.
-        public internal(set) var least: Double?
+        package internal(set) var least: Double?
         /// The last value of a vertical axis; nil to let gnuplot choose.
         var most: Double?
         /// The distance between the labels of a vertical axis, or their ratio if it is logarithmic; nil to let gnuplot
@@ -34,7 +33,7 @@ public struct Figure: Sendable {
         /// The label of each of `tics`; if empty, the labels are the numbers.
         var ticNames: [String] = []
 
-        public init(_ label: String, _ scale: Scale = .linear, least: Double? = nil) {
+        package init(_ label: String, _ scale: Scale = .linear, least: Double? = nil) {
             self.label = label
             self.scale = scale
             self.least = least
@@ -49,15 +48,15 @@ public struct Figure: Sendable {
     }
 
     /// A point. `low` and `high` are the ends of its error range, or nil if it has none.
-    public struct Point: Sendable, Equatable {
-        public let x: Double
-        public let y: Double
-        public let low: Double?
-        public let high: Double?
+    package struct Point: Sendable, Equatable {
+        package let x: Double
+        package let y: Double
+        package let low: Double?
+        package let high: Double?
         /// Whether `y` was estimated from a sample of the rows.
         var isSampled = false
 
-        public init(_ x: Double, _ y: Double, low: Double? = nil, high: Double? = nil) {
+        package init(_ x: Double, _ y: Double, low: Double? = nil, high: Double? = nil) {
             self.x = x
             self.y = y
             self.low = low
@@ -70,16 +69,16 @@ public struct Figure: Sendable {
         }
     }
 
-    public struct Curve: Sendable {
-        public enum Style: Sendable { case line, steps, points }
+    package struct Curve: Sendable {
+        package enum Style: Sendable { case line, steps, points }
 
-        public internal(set) var label: String
-        public let points: [Point]
-        public let style: Style
+        package internal(set) var label: String
+        package let points: [Point]
+        let style: Style
         /// The index of the curve's colour. Related curves have the same colour.
-        public internal(set) var color: Int
+        package internal(set) var color: Int
         /// Whether the curve is a reference for others, such as a limit or a prediction.
-        public let isDashed: Bool
+        package let isDashed: Bool
         /// Whether the curve is the prediction for the curve before it.
         var isPrediction = false
         /// The dash pattern, which distinguishes curves of the same colour; 0 for a solid line.
@@ -117,7 +116,7 @@ public struct Figure: Sendable {
         /// The values of x at which the curve's runs reached the figure's target.
         var reachedAt: [Double] = []
 
-        public init(_ label: String, _ points: [Point], style: Style = .line, color: Int, isDashed: Bool = false) {
+        package init(_ label: String, _ points: [Point], style: Style = .line, color: Int, isDashed: Bool = false) {
             self.label = label
             self.points = points
             self.style = style
@@ -130,30 +129,30 @@ public struct Figure: Sendable {
     }
 
     /// A vertical line with a label.
-    public struct Mark: Sendable {
-        public let x: Double
-        public let label: String
+    package struct Mark: Sendable {
+        let x: Double
+        let label: String
 
-        public init(_ x: Double, _ label: String) {
+        package init(_ x: Double, _ label: String) {
             self.x = x
             self.label = label
         }
     }
 
-    public enum Content: Sendable {
+    package enum Content: Sendable {
         case curves([Curve], marks: [Mark] = [])
         /// Row i is drawn at y = i, and column j at x = j.
         case matrix([[Double]])
     }
 
     /// The name that selects the figure on the command line, such as `loss-seconds`.
-    public internal(set) var name: String
-    public internal(set) var title: String
+    package internal(set) var name: String
+    var title: String
     /// One sentence on how to read the figure.
-    public let caption: String
-    public internal(set) var x: Axis
-    public internal(set) var y: Axis
-    public internal(set) var content: Content
+    package let caption: String
+    package internal(set) var x: Axis
+    package internal(set) var y: Axis
+    package internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
     /// The heading above the drawing when it is saved as a file; nil for none.
@@ -172,7 +171,7 @@ public struct Figure: Sendable {
     /// The number of panels per row when the figure is saved as a file; nil to derive it from the number of panels.
     var panelColumns: Int?
 
-    public init(_ name: String, title: String, caption: String, x: Axis, y: Axis, _ content: Content) {
+    package init(_ name: String, title: String, caption: String, x: Axis, y: Axis, _ content: Content) {
         self.name = name
         self.title = title
         self.caption = caption
@@ -182,7 +181,7 @@ public struct Figure: Sendable {
     }
 
     /// Whether there is nothing to draw. A point can be drawn if it is finite, and above 0 on logarithmic axes.
-    public var isEmpty: Bool {
+    var isEmpty: Bool {
         switch content {
         case .curves(let curves, _): !curves.contains { $0.points.contains(where: isDrawn) }
         case .matrix(let rows): rows.allSatisfy { $0.isEmpty }
@@ -216,7 +215,7 @@ extension Figure {
     /// The figure's numbers as CSV. The columns are those of `table`. Default: `series,x,y,low,high`, or
     /// `row,column,value` for a matrix. If some points come from a sample of the rows, a last column `sampled` marks
     /// them.
-    public var csv: String {
+    package var csv: String {
         if let table { return table }
         switch content {
         case .curves(let curves, _):

@@ -1,8 +1,7 @@
 // Defines the colours of figures. Colour-blind readers can distinguish them (Okabe, Ito 2008).
 
 /// The background of a figure or page.
-@_documentation(visibility: internal)
-public enum FigureTheme: String, CaseIterable, Sendable {
+package enum FigureTheme: String, CaseIterable, Sendable {
     case light, dark
 }
 

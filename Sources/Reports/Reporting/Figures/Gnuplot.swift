@@ -4,10 +4,9 @@ import Platform
 import Writers
 
 /// Draws figures with the program gnuplot.
-@_documentation(visibility: internal)
-public enum Gnuplot {
+package enum Gnuplot {
     /// The file formats of drawings.
-    public enum Format: String, CaseIterable, Sendable {
+    package enum Format: String, CaseIterable, Sendable {
         case svg, pdf, png
 
         /// The text with which every complete drawing in this format ends.
@@ -24,7 +23,7 @@ public enum Gnuplot {
     ///
     /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk
     /// is full.
-    public static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
+    package static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
         if DotChart(whole, width: 600) != nil { return try draw(whole, as: format, theme: theme, size: .usual) }
         let figure = whole.withoutCaption
         let palette = FigurePalette.of(theme)

@@ -5,15 +5,14 @@ internal import Platform
 import Writers
 
 /// A communication graph: its ranks, and the weighted edges of each round.
-@_documentation(visibility: internal)
-public struct GraphDrawing: Sendable {
+package struct GraphDrawing: Sendable {
     /// An edge of one round. In the receiver's average, the sender's model has the weight `weight`.
-    public struct Edge: Sendable {
-        public let from: Int
-        public let to: Int
-        public let weight: Double
+    package struct Edge: Sendable {
+        let from: Int
+        let to: Int
+        let weight: Double
 
-        public init(from: Int, to: Int, weight: Double) {
+        init(from: Int, to: Int, weight: Double) {
             self.from = from
             self.to = to
             self.weight = weight
@@ -28,11 +27,11 @@ public struct GraphDrawing: Sendable {
     var gridColumns: Int?
 
     /// The largest number of ranks that `text` draws.
-    public static let mostAsText = 40
+    static let mostAsText = 40
 
     /// `own[round][rank]` is the weight of a rank's own model in its average, and `rounds[round]` has the edges of a
     /// round.
-    public init(ranks: Int, own: [[Double]], rounds: [[Edge]]) {
+    init(ranks: Int, own: [[Double]], rounds: [[Edge]]) {
         self.ranks = ranks
         self.own = own
         self.rounds = rounds
@@ -41,7 +40,7 @@ public struct GraphDrawing: Sendable {
     /// The mixing matrix of each round, with a row per receiver and a column per sender. Larger weights are darker.
     ///
     /// Rounds are side by side, as many as fit into `width`. Empty for more than `mostAsText` ranks.
-    public func text(width: Int?) -> String {
+    package func text(width: Int?) -> String {
         guard ranks <= Self.mostAsText else { return "" }
         let shades: [(Double, Character)] = [(0.75, "█"), (0.5, "▓"), (0.25, "▒"), (0, "░")]
         func shade(_ weight: Double) -> Character { shades.first { weight > $0.0 }?.1 ?? "·" }
@@ -70,7 +69,7 @@ public struct GraphDrawing: Sendable {
 
     /// A standalone SVG document with a circle or a grid of ranks for each round. Edges with larger weights are
     /// thicker, and one-way edges have an arrow.
-    public func svg(title: String) -> String {
+    package func svg(title: String) -> String {
         let size = 320.0
         let radius = 125.0
         let top = 50.0

@@ -11,7 +11,7 @@ extension Timeline {
     /// 1.5 of the book). Ranks from `workers` on are servers, which stand above the switch.
     ///
     /// The timeline must have kept its messages. Throws if there are more than 64 machines.
-    public func machinesSVG(title: String, workers: Int) throws(InputError) -> String {
+    package func machinesSVG(title: String, workers: Int) throws(InputError) -> String {
         guard ranks <= Self.mostMachines else {
             throw InputError(at: "the figure", found: "\(ranks) machines", expected: "at most \(Self.mostMachines)")
         }

@@ -6,8 +6,8 @@ internal import Platform
 
 /// A record and its environment as one JSON object, which has the keys of both.
 public struct HeadedRecord<Body: Encodable>: Encodable {
-    public let environment: RunEnvironment
-    public let body: Body
+    let environment: RunEnvironment
+    let body: Body
 
     /// `body` must encode as an object that has no key in common with `environment` and `ProcessTimes`.
     public init(environment: RunEnvironment, body: Body) {
@@ -26,17 +26,16 @@ public struct HeadedRecord<Body: Encodable>: Encodable {
 extension HeadedRecord: Sendable where Body: Sendable {}
 
 /// The time that this process has taken from its start until `init`.
-@_documentation(visibility: internal)
-public struct ProcessTimes: Encodable, Sendable {
+package struct ProcessTimes: Encodable, Sendable {
     /// Real time, with an error of up to 10 ms, because the kernel stores the start time in ticks. Nil if the kernel
     /// does not report it.
-    public let processSeconds: Double?
+    let processSeconds: Double?
     /// Processor time of all threads, in user and kernel mode.
-    public let processorSeconds: Double
+    let processorSeconds: Double
     /// The real time of each stage of the command that this thread runs. Nil if the command has no stages.
     let stageSeconds: [String: Double]?
 
-    public init() {
+    init() {
         processSeconds = Self.secondsSinceStart()
         var usage = rusage()
         unsafe getrusage(RUSAGE_SELF.rawValue, &usage)

@@ -11,7 +11,7 @@ public enum JSONOutput {
     /// one is complete.
     ///
     /// Throws `InputError` like `check`, and `FileWriteError` if writing fails.
-    public static func write(_ value: some Encodable, to path: String, option: String = "\(Setting.json)") throws {
+    package static func write(_ value: some Encodable, to path: String, option: String = "\(Setting.json)") throws {
         try AtomicFile.write(text(of: value), to: path, option: option)
     }
 

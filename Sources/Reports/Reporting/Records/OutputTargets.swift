@@ -4,14 +4,13 @@ internal import Glibc
 public import Platform
 
 /// The output files that the options of one command name.
-@_documentation(visibility: internal)
-public enum OutputTargets {
+package enum OutputTargets {
     /// Throws if two outputs would overwrite each other or mix, or if an output would overwrite one of `inputs`.
     ///
     /// Compares the files, not the spelling of their paths. As an output, `-` is the file or pipe that standard output
     /// leads to. In `inputs`, it is standard input. Several outputs may go to a device such as `/dev/null`, but only
     /// one to `-`. Options whose path is nil are ignored. The files are neither opened nor changed.
-    public static func requireDistinct(
+    package static func requireDistinct(
         _ outputs: [(option: String, path: String?)], from inputs: [String?] = []
     ) throws(InputError) {
         var owners: [Target: String] = [:]
@@ -37,7 +36,7 @@ public enum OutputTargets {
     }
 
     /// Whether output to `path` goes to standard output. The command must then print nothing else there.
-    public static func isStandardOutput(_ path: String?) -> Bool {
+    package static func isStandardOutput(_ path: String?) -> Bool {
         path.flatMap { Target(of: $0) } == .standardOutput
     }
 }

@@ -5,14 +5,13 @@ public import Platform
 import Writers
 
 /// Writes a file with only the staleness data, as CSV or as the JSON object that run records contain.
-@_documentation(visibility: internal)
-public enum StalenessFile {
+package enum StalenessFile {
     private static let option = "\(Setting.stalenessOut)"
 
     /// Throws if `path` ends neither in `.csv` nor in `.json`.
-    public static func check(_ path: String) throws(InputError) { _ = try isCSV(path) }
+    package static func check(_ path: String) throws(InputError) { _ = try isCSV(path) }
 
-    public static func write(_ staleness: StalenessSummary, to path: String) throws {
+    package static func write(_ staleness: StalenessSummary, to path: String) throws {
         if try isCSV(path) {
             try AtomicFile.write(csv(staleness), to: path, option: option)
         } else {
@@ -63,7 +62,7 @@ public enum StalenessFile {
     /// | `delayedBy` | the delayed worker | the delaying worker | its updates that the delayed one's updates missed |
     /// | `overTime` | updates of the model until the end of the period | mean tau | updates |
     /// | `lockWait` | the shortest wait in seconds; the longest is twice that | mean tau | updates |
-    public static func csv(_ staleness: StalenessSummary) -> String {
+    package static func csv(_ staleness: StalenessSummary) -> String {
         CSVRow.text(columns) + rows(of: staleness).map(CSVRow.text).joined()
     }
 

@@ -5,8 +5,7 @@ public import Platform
 package import SwitchModel
 
 /// All figures of some records.
-@_documentation(visibility: internal)
-public struct ReportFigures: Sendable {
+package struct ReportFigures: Sendable {
     let records: [StoredRecord]
     private(set) var groups: [RunGroup]
     /// The loss at which figures draw a horizontal line. Default: the target of the runs.
@@ -17,7 +16,7 @@ public struct ReportFigures: Sendable {
 
     /// Throws if the runs differ in their training rows, test rows or objective, because their losses cannot be
     /// compared.
-    public init(_ records: [StoredRecord]) throws(InputError) {
+    package init(_ records: [StoredRecord]) throws(InputError) {
         self.records = records
         let runs = records.flatMap { record in record.runs.map { (run: $0, path: record.path) } }
         for (run, path) in runs {
@@ -49,7 +48,7 @@ public struct ReportFigures: Sendable {
     }
 
     /// All figures that have something to draw.
-    public var all: [Figure] {
+    package var all: [Figure] {
         staleness + ProgressMeasure.allCases.flatMap(progress) + sweeps + training + ratios + benches + latencies
             + networkFigures
     }
@@ -74,7 +73,7 @@ public struct ReportFigures: Sendable {
     }
 
     /// The figure with this name. If there is none, the error lists all names.
-    public func figure(named name: String, at option: String) throws(InputError) -> Figure {
+    package func figure(named name: String, at option: String) throws(InputError) -> Figure {
         let all = all
         if let found = all.first(where: { $0.name == name }) { return found }
         let transposed = results.lazy.flatMap { heatMaps(of: $0, isTransposed: true) }

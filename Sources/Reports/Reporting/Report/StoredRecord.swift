@@ -6,15 +6,14 @@ package import Platform
 import Writers
 
 /// A record that `relaxed train`, `staleness`, `bench` or `simulate` wrote with `--json`.
-@_documentation(visibility: internal)
-public struct StoredRecord: Decodable, Sendable {
-    public struct Times: Decodable, Sendable {
+package struct StoredRecord: Decodable, Sendable {
+    package struct Times: Decodable, Sendable {
         let p50Seconds: Double
         let p999Seconds, maximumSeconds: Double?
     }
 
     /// One line of a benchmark's table.
-    public struct BenchRow: Decodable, Sendable {
+    package struct BenchRow: Decodable, Sendable {
         /// The name of the collective. A row without it has `codec` or `mailbox`.
         let algorithm: String?
         let codec: String?
@@ -53,7 +52,7 @@ public struct StoredRecord: Decodable, Sendable {
     }
 
     /// One message of a simulation, in seconds.
-    public struct Event: Decodable, Sendable {
+    package struct Event: Decodable, Sendable {
         let from: Int
         let to: Int
         let megabytes: Double
@@ -98,7 +97,7 @@ public struct StoredRecord: Decodable, Sendable {
     }
 
     /// The path of the file.
-    public private(set) var path = ""
+    private(set) var path = ""
     let content: Content
     package var runs: [RunRecord]
     /// The JSON of a survey, which its page embeds; empty for other records.
@@ -120,7 +119,7 @@ public struct StoredRecord: Decodable, Sendable {
 
     private enum CodingKeys: CodingKey { case schema, settings, runs, rows }
 
-    public init(from decoder: any Decoder) throws {
+    package init(from decoder: any Decoder) throws {
         let container = try decoder.container(keyedBy: CodingKeys.self)
         let schema = try container.decode(Int.self, forKey: .schema)
         guard schema == Self.schema else {

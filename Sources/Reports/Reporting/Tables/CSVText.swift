@@ -5,14 +5,13 @@ import Measurement
 import Platform
 
 /// Comma-separated values with one line per record.
-@_documentation(visibility: internal)
-public enum CSVText {
+package enum CSVText {
     /// Returns a header line, then one line for each record in `rows`.
     ///
     /// Columns have the names of the JSON keys, in alphabetical order. The key of a nested value is written with a dot,
     /// as in `settings.workers`. Lists are left out. Missing values, null, NaN and infinity become empty fields. Texts
     /// are in quotes.
-    public static func text(of rows: [some Encodable]) throws -> String {
+    package static func text(of rows: [some Encodable]) throws -> String {
         let lines = try rows.map { row in
             var cells: [String: any CSVValue] = [:]
             let json = try JSONOutput.text(of: row)

@@ -3,12 +3,11 @@
 public import Measurement
 
 /// A table with one line per run.
-@_documentation(visibility: internal)
-public typealias ComparisonTable = RowTable<RunRecord>
+package typealias ComparisonTable = RowTable<RunRecord>
 
 extension RowTable where Row == RunRecord {
     /// Which columns the table has.
-    public enum Kind: Sendable {
+    package enum Kind: Sendable {
         /// Speed, loss and staleness, which every algorithm has.
         case shared
         /// Communication: collective, codec, bytes and time per iteration. Runs without an exchange show `-`.
@@ -20,7 +19,7 @@ extension RowTable where Row == RunRecord {
     ///
     /// A short table has only the most important columns. If it is wider than 80 characters, it is split into blocks of
     /// columns.
-    public init(_ kind: Kind, first: RunRecord, names: [String] = [], isShort: Bool = false) {
+    package init(_ kind: Kind, first: RunRecord, names: [String] = [], isShort: Bool = false) {
         self.init(kind, first: first, names: names, collectives: [], isShort: isShort)
     }
 

@@ -3,13 +3,12 @@
 public import Measurement
 
 /// A table with one line per evaluation of a run. Each line can be printed while the run continues.
-@_documentation(visibility: internal)
-public typealias EvaluationTable = RowTable<TrainingPoint>
+package typealias EvaluationTable = RowTable<TrainingPoint>
 
 extension RowTable where Row == TrainingPoint {
     /// Chooses the columns that apply to `start`, the evaluation of the initial model. The column of updates is made
     /// wide enough for `updates`, the expected total. A short table has at most 80 characters per line.
-    public init(
+    package init(
         _ start: TrainingPoint, hasTest: Bool, hasTrainLoss: Bool, hasGradientNorm: Bool, updates: Double,
         isShort: Bool = false
     ) {

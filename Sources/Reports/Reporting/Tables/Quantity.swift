@@ -5,17 +5,16 @@ import Glibc
 import Writers
 
 /// Formats numbers for tables and progress lines. Values that are not finite become `nan`, `inf` or `-inf`.
-@_documentation(visibility: internal)
-public enum Quantity {
+package enum Quantity {
     /// `value` with `digits` significant digits, trailing zeros included. All digits before the point are kept. The
     /// notation is scientific below 1e-4 and from 1e7 on.
-    public static func number(_ value: Double, digits: Int = 4) -> String {
+    package static func number(_ value: Double, digits: Int = 4) -> String {
         NumberText.number(value, digits: digits)
     }
 
     /// `value` with at most `digits` significant digits, without trailing zeros: `14`, `0.25`. Scientific notation
     /// keeps its zeros.
-    public static func plain(_ value: Double, digits: Int = 6) -> String {
+    package static func plain(_ value: Double, digits: Int = 6) -> String {
         NumberText.plain(value, digits: digits)
     }
 
@@ -26,7 +25,7 @@ public enum Quantity {
     }
 
     /// `value` with `decimals` digits after the point.
-    public static func fixed(_ value: Double, decimals: Int) -> String {
+    package static func fixed(_ value: Double, decimals: Int) -> String {
         NumberText.fixed(value, decimals: decimals)
     }
 
@@ -34,19 +33,19 @@ public enum Quantity {
     ///
     /// `digits` is the number of significant digits of the error. An error of 0 means that the mean is exact, and is
     /// not shown.
-    public static func mean(_ mean: Double, standardError: Double, digits: Int = 2) -> String {
+    package static func mean(_ mean: Double, standardError: Double, digits: Int = 2) -> String {
         guard mean.isFinite, standardError.isFinite, standardError > 0 else { return number(mean) }
         let decimals = min(6, max(0, digits - 1 - Int(floor(log10(standardError)))))
         return "\(fixed(mean, decimals: decimals)) ± \(fixed(standardError, decimals: decimals))"
     }
 
     /// A count or rate with an SI prefix, such as `1.25 M`. The caller appends the unit.
-    public static func count(_ value: Double, digits: Int = 3) -> String {
+    package static func count(_ value: Double, digits: Int = 3) -> String {
         scaled(value, digits: digits, base: 1000, prefixes: ["", " k", " M", " G", " T", " P"])
     }
 
     /// All digits of an integer, in groups of three: `1,250,000`.
-    public static func grouped(_ value: some BinaryInteger) -> String {
+    package static func grouped(_ value: some BinaryInteger) -> String {
         let digits = String(value.magnitude)
         var text = value < 0 ? "-" : ""
         for (index, digit) in digits.enumerated() {
@@ -57,13 +56,13 @@ public enum Quantity {
     }
 
     /// A size in powers of 1024: `512 B`, `1.50 MiB`.
-    public static func bytes(_ value: some BinaryInteger) -> String {
+    package static func bytes(_ value: some BinaryInteger) -> String {
         guard value.magnitude >= 1024 else { return "\(value) B" }
         return scaled(Double(value), digits: 3, base: 1024, prefixes: [" ", " Ki", " Mi", " Gi", " Ti", " Pi"]) + "B"
     }
 
     /// A duration in one or two units: `850 ns`, `340 ms`, `12.5 s`, `3 min 04 s`, `1 h 02 min`, `2 d 05 h`.
-    public static func seconds(_ value: Double) -> String {
+    package static func seconds(_ value: Double) -> String {
         guard value.isFinite else { return NumberText.nonFinite(value) }
         if value < 0 { return "-" + seconds(-value) }
         guard value != 0 else { return "0 s" }
@@ -89,7 +88,7 @@ public enum Quantity {
 
     /// A fraction in percent, such as `12.5%`. A share above 0 is never shown as `0.0%`, and a share below 1 never as
     /// `100.0%`.
-    public static func percent(_ share: Double) -> String {
+    package static func percent(_ share: Double) -> String {
         guard share.isFinite else { return NumberText.nonFinite(share) }
         if share > 0, share < 0.0005 { return "<0.1%" }
         if share < 1, share >= 0.9995 { return ">99.9%" }

@@ -19,16 +19,15 @@ private struct RunKey: Encodable {
 }
 
 /// A row with one evaluation of a run.
-@_documentation(visibility: internal)
-public struct PointRow: Encodable {
+package struct PointRow: Encodable {
     private let key: RunKey
     private let point: TrainingPoint
 
-    public static func all(of records: [RunRecord]) -> [PointRow] {
+    package static func all(of records: [RunRecord]) -> [PointRow] {
         records.flatMap { record in record.points.map { PointRow(key: RunKey(record), point: $0) } }
     }
 
-    public func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         try key.encode(to: encoder)
         try point.encode(to: encoder)
     }
@@ -36,8 +35,7 @@ public struct PointRow: Encodable {
 
 /// A row with the staleness of one worker, or of all workers together. The row for all workers has no rank. It is the
 /// only row that splits the mean staleness by cause.
-@_documentation(visibility: internal)
-public struct StalenessRow: Encodable {
+package struct StalenessRow: Encodable {
     private enum CodingKeys: String, CodingKey {
         case counts, standardErrorUpdates, concurrencyUpdates, concurrencyStandardErrorUpdates
         case interruptionUpdates, interruptionStandardErrorUpdates, unit, unfinished
@@ -50,7 +48,7 @@ public struct StalenessRow: Encodable {
     private let unit: String
     private let unfinished: String?
 
-    public static func all(of records: [RunRecord]) -> [StalenessRow] {
+    package static func all(of records: [RunRecord]) -> [StalenessRow] {
         records.flatMap { record in
             let key = RunKey(record)
             let staleness = record.staleness
@@ -63,7 +61,7 @@ public struct StalenessRow: Encodable {
         }
     }
 
-    public func encode(to encoder: any Encoder) throws {
+    package func encode(to encoder: any Encoder) throws {
         try key.encode(to: encoder)
         try distribution.encode(to: encoder)
         var container = encoder.container(keyedBy: CodingKeys.self)

@@ -5,7 +5,6 @@ public import Measurement
 /// The combined metrics of runs that differ only in their seeds. All tables, pages and files take them from here.
 ///
 /// Interrupted runs do not count. If a seed has diverged, the loss and the other results are not finite.
-@_documentation(visibility: internal)
 public struct RunSummary: Codable, Sendable {
     /// One metric, averaged over all runs. If a value is not finite, the mean is not finite either.
     public struct Figure: Codable, Sendable, Equatable {
@@ -16,7 +15,7 @@ public struct RunSummary: Codable, Sendable {
         public let standardError: Double?
 
         /// Takes one value per run, at least one.
-        public init(_ values: [Double]) {
+        package init(_ values: [Double]) {
             precondition(!values.isEmpty, "the mean needs at least one value")
             let mean = Double.mean(of: values)
             self.mean = mean
@@ -94,7 +93,7 @@ public struct RunSummary: Codable, Sendable {
 
     /// Summarises the records of one algorithm. Interrupted runs are left out. Returns nil if all runs were
     /// interrupted.
-    public init?(of records: [RunRecord]) {
+    package init?(of records: [RunRecord]) {
         if records.allSatisfy({ $0.status == .interrupted }) { return nil }
         self.init(ofAll: records)
     }

@@ -6,8 +6,7 @@ public import Measurement
 ///
 /// With one algorithm it has a line per run, then the mean, its standard error and the standard deviation. With
 /// several algorithms it has a line per algorithm.
-@_documentation(visibility: internal)
-public struct SeedsTable: Sendable {
+package struct SeedsTable: Sendable {
     private let isByAlgorithm: Bool
     private let fields: [RunColumn]
     private var table: RunningTable
@@ -16,7 +15,7 @@ public struct SeedsTable: Sendable {
     /// for a line per run.
     ///
     /// A short table has at most 80 characters per line.
-    public init(first: RunRecord, algorithms: [String]? = nil, isShort: Bool = false) {
+    package init(first: RunRecord, algorithms: [String]? = nil, isShort: Bool = false) {
         isByAlgorithm = algorithms != nil
         // A run of concurrent threads in shared memory may choose to use model replicas. Later seeds may do so even if
         // the first did not, so they need a column for the merge delay.
@@ -44,19 +43,19 @@ public struct SeedsTable: Sendable {
     private static let deviation = "sd"
 
     /// The headers and the rule under them.
-    public var header: String { table.header }
+    package var header: String { table.header }
     /// The columns that did not fit on the terminal, to print after the last line.
-    public var rest: String { table.rest }
+    package var rest: String { table.rest }
 
     /// Formats one run.
-    public mutating func line(_ record: RunRecord) -> String {
+    package mutating func line(_ record: RunRecord) -> String {
         let run = RunSummary(ofAll: [record])
         return table.line(["\(record.settings.seed)"] + cells(run, \.mean) + [run.ending])
     }
 
     /// Formats the summary of an algorithm's runs. A table with a line per algorithm gets one line with means and
     /// standard errors. A table with a line per run gets three: means, standard errors and standard deviations.
-    public mutating func lines(_ summary: RunSummary) -> String {
+    package mutating func lines(_ summary: RunSummary) -> String {
         if isByAlgorithm {
             let cells = fields.map { field in
                 summary.text(of: field, \.mean) + (summary[field]?.standardError.map { " ± " + field.format($0) } ?? "")

@@ -4,14 +4,13 @@ public import Measurement
 internal import Platform
 
 /// A table with one line per worker count. A line describes one run, or several that differ only in their seeds.
-@_documentation(visibility: internal)
-public struct StalenessTable: Sendable {
+package struct StalenessTable: Sendable {
     private var table: RunningTable
     private let marksTurns: Bool
     private let lossText: @Sendable (Double?) -> String
 
     /// `first` is one of the runs, or nil if only staleness is known. `workers` has the worker counts of all runs.
-    public init(first: RunRecord?, workers: [Int]) { self.init(first: first, workers: workers, marksTurns: false) }
+    package init(first: RunRecord?, workers: [Int]) { self.init(first: first, workers: workers, marksTurns: false) }
 
     /// `marksTurns` leaves room for the mark of runs with more workers than cores.
     package init(first: RunRecord?, workers: [Int], marksTurns: Bool) {
@@ -30,10 +29,10 @@ public struct StalenessTable: Sendable {
     }
 
     /// The headers and the rule under them.
-    public var header: String { table.header }
+    package var header: String { table.header }
 
     /// Formats `runs`, which have the same algorithm and the same number of workers.
-    public mutating func line(_ runs: [RunRecord]) -> String {
+    package mutating func line(_ runs: [RunRecord]) -> String {
         let summary = RunSummary(ofAll: runs)
         return line(
             workers: summary.workers, summary.runs.map(\.staleness), updatesPerSecond: summary.updatesPerSecond.mean,
@@ -42,7 +41,7 @@ public struct StalenessTable: Sendable {
 
     /// Formats the staleness of one or several runs. The line has means over the runs, and percentiles over all their
     /// updates.
-    public mutating func line(
+    package mutating func line(
         workers: Int, _ runs: [StalenessSummary], updatesPerSecond: Double? = nil, loss: Double? = nil
     ) -> String {
         line(workers: workers, runs, updatesPerSecond: updatesPerSecond, lossText: lossText(loss))

@@ -3,18 +3,17 @@
 internal import Platform
 
 /// A column of a table, and the function that formats its cell for a row.
-@_documentation(visibility: internal)
-public struct TableField<Row>: Sendable {
-    public let column: TextTable.Column
+package struct TableField<Row>: Sendable {
+    let column: TextTable.Column
     let cell: @Sendable (Row) -> String
 
     /// A column of text.
-    public static func text(_ header: String, width: Int = 0, _ cell: @escaping @Sendable (Row) -> String) -> Self {
+    package static func text(_ header: String, width: Int = 0, _ cell: @escaping @Sendable (Row) -> String) -> Self {
         Self(column: .text(header, width: width), cell: cell)
     }
 
     /// A column of numbers. `unit` is added to the header, as in `time (ms)`.
-    public static func number(
+    package static func number(
         _ header: String, unit: String? = nil, width: Int = 0, _ cell: @escaping @Sendable (Row) -> String
     ) -> Self { Self(column: .number(header, unit: unit, width: width), cell: cell) }
 
@@ -26,13 +25,13 @@ public struct TableField<Row>: Sendable {
 
 extension TextTable {
     /// A table with one line for each of `rows`.
-    public init<Row>(_ rows: some Sequence<Row>, _ fields: [TableField<Row>]) {
+    package init<Row>(_ rows: some Sequence<Row>, _ fields: [TableField<Row>]) {
         self.init(fields.map(\.column))
         for row in rows { append(fields.map { $0.cell(row) }) }
     }
 
     /// Lines such as `rows:    20`, in which the values begin at column `indent`.
-    public static func lines(_ lines: [(name: String, value: String)], indent: Int) -> String {
+    package static func lines(_ lines: [(name: String, value: String)], indent: Int) -> String {
         lines.map { name, value in
             "\(name):" + String(repeating: " ", count: indent - 1 - name.count) + value.printable + "\n"
         }.joined()
@@ -41,7 +40,7 @@ extension TextTable {
 
 extension Quantity {
     /// A number of things, such as `1 worker` or `3 workers`.
-    public static func plural(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+    package static func plural(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
 
     /// The last things of a list, such as `the last feature` or `the last 3 features`.
     package static func last(_ count: Int, _ noun: String) -> String {

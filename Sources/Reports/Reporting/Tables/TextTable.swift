@@ -7,40 +7,39 @@ import Writers
 /// Units belong in the headers.
 ///
 /// Control characters in cells are escaped. A table that is too wide for the terminal is split into blocks of columns.
-@_documentation(visibility: internal)
-public struct TextTable: Sendable {
+package struct TextTable: Sendable {
     /// How the cells of a column are aligned.
-    public enum Alignment: Sendable {
+    package enum Alignment: Sendable {
         case left, right
     }
 
     /// The header and alignment of a column.
-    public struct Column: Sendable {
-        public let header: String
-        public let alignment: Alignment
+    package struct Column: Sendable {
+        package let header: String
+        let alignment: Alignment
         /// The expected width of its cells. `RunningTable` needs it, because it fixes the widths before it has any
         /// cells.
-        public let width: Int
+        let width: Int
 
         /// A column of text.
-        public static func text(_ header: String, width: Int = 0) -> Column {
+        package static func text(_ header: String, width: Int = 0) -> Column {
             Column(header: header, alignment: .left, width: width)
         }
         /// A column of numbers. `unit` is added to the header, as in `time (ms)`.
-        public static func number(_ header: String, unit: String? = nil, width: Int = 0) -> Column {
+        package static func number(_ header: String, unit: String? = nil, width: Int = 0) -> Column {
             Column(header: unit.map { "\(header) (\($0))" } ?? header, alignment: .right, width: width)
         }
     }
 
-    public let columns: [Column]
+    let columns: [Column]
     private var rows: [[String]] = []
 
-    public init(_ columns: [Column]) {
+    package init(_ columns: [Column]) {
         self.columns = columns
     }
 
     /// Appends a row with one cell per column.
-    public mutating func append(_ cells: [String]) {
+    package mutating func append(_ cells: [String]) {
         precondition(cells.count == columns.count, "\(cells.count) cells for \(columns.count) columns")
         rows.append(cells.map(\.printable))
     }
@@ -50,7 +49,7 @@ public struct TextTable: Sendable {
     /// If the table is wider than `width`, it is split into blocks of columns, one below the other. Each block repeats
     /// the leading columns that tell the rows apart. Default: the terminal's width, or no limit if standard output is not
     /// a terminal.
-    public func rendered(width: Int? = Terminal.width) -> String {
+    package func rendered(width: Int? = Terminal.width) -> String {
         let headers = columns.map(\.header)
         let widths = columns.indices.map { column in
             ([headers] + rows).map { $0[column].terminalWidth }.max() ?? 0

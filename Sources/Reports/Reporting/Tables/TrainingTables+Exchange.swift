@@ -69,7 +69,7 @@ extension TrainingTables {
     }
 
     /// The lines below a table of runs: notes on each algorithm, and what seconds mean.
-    public static func notes(below records: [RunRecord]) -> String {
+    package static func notes(below records: [RunRecord]) -> String {
         SeedNotes.lines(on: records) { [$0.exchange?.note, $0.exchange.flatMap(drops), lag(of: $0)] }
             + rounds(among: records) + (records.first?.exchange.map { clock($0, among: records) + "\n" } ?? "")
     }
@@ -104,7 +104,7 @@ extension TrainingTables {
     }
 
     /// A line on how the rows were divided among the workers; nil if the record has no `partition`.
-    public static func partition(of record: RunRecord) -> String? {
+    static func partition(of record: RunRecord) -> String? {
         guard let partition = record.partition, let least = partition.rows.min(), let most = partition.rows.max() else {
             return nil
         }

@@ -22,7 +22,7 @@ public enum TrainingTables {
 
     /// The short form of `summary`, with at most 80 characters per line: a few labelled lines on the result and the
     /// choices, and one line of a table on tau.
-    public static func outline(of record: RunRecord) -> String {
+    package static func outline(of record: RunRecord) -> String {
         let text = RunOutline(record: record).text
         let staleness = record.staleness
         guard staleness.method == .exact || staleness.method == .sampled, staleness.all.count > 0,
@@ -35,7 +35,7 @@ public enum TrainingTables {
 
     /// The lines below a table of several runs. They say how a run ended if it did not complete, and describe the
     /// replicas and merge delay of each algorithm.
-    public static func remarks(on records: [RunRecord]) -> String {
+    package static func remarks(on records: [RunRecord]) -> String {
         var named: Set<String> = []
         let endings = SeedNotes.lines(on: records) { [$0.status == .completed ? nil : ending($0.status)] }
         // Take one run for each combination of algorithm and codec, because remarks can depend on the codec.
@@ -63,7 +63,7 @@ public enum TrainingTables {
     }
 
     /// A table on the communication of runs, which all need `RunRecord.exchange`, and the notes below it.
-    public static func exchangeComparison(of records: [RunRecord]) -> String {
+    package static func exchangeComparison(of records: [RunRecord]) -> String {
         guard let first = records.first else { return "" }
         return ComparisonTable(.exchange, first: first).rendered(records) + notes(below: records)
     }

@@ -7,18 +7,17 @@ import Platform
 ///
 /// The line is rewritten at most ten times a second. It is erased by `clear()` and when the value is destroyed. Call
 /// `clear()` before printing other lines; the next update shows the line again.
-@_documentation(visibility: internal)
-public struct ProgressLine: ~Copyable {
+package struct ProgressLine: ~Copyable {
     /// The content of the line. Parts that are nil are not shown.
-    public struct State: Sendable {
+    package struct State: Sendable {
         /// What is running, such as an algorithm's name.
-        public var label: String
+        package var label: String
         /// The fraction done, from 0 to 1. The remaining time is estimated from it.
-        public var fraction: Double
-        public var loss: Double?
-        public var updatesPerSecond: Double?
+        package var fraction: Double
+        package var loss: Double?
+        var updatesPerSecond: Double?
 
-        public init(label: String, fraction: Double, loss: Double? = nil, updatesPerSecond: Double? = nil) {
+        package init(label: String, fraction: Double, loss: Double? = nil, updatesPerSecond: Double? = nil) {
             self.label = label
             self.fraction = fraction
             self.loss = loss
@@ -28,7 +27,7 @@ public struct ProgressLine: ~Copyable {
 
     /// Whether the line is shown. It is hidden if `isQuiet` is true, if standard error is not a terminal, or if `TERM`
     /// is missing or `dumb`.
-    public let isShown: Bool
+    package let isShown: Bool
     private let descriptor: Int32
     private let start: Double
     private var lastShown = -Double.infinity
@@ -37,7 +36,7 @@ public struct ProgressLine: ~Copyable {
     /// has moved it down.
     private var preview: [Substring] = []
 
-    public init(isQuiet: Bool) {
+    package init(isQuiet: Bool) {
         let isDumb = unsafe getenv("TERM").map { unsafe String(cString: $0) == "dumb" } ?? true
         self.init(
             isShown: !isQuiet && !isDumb && isatty(STDERR_FILENO) == 1, descriptor: STDERR_FILENO, now: Self.now())
@@ -64,7 +63,7 @@ public struct ProgressLine: ~Copyable {
     }
 
     /// Rewrites the line if it is at least 0.1 seconds old. `state` is only evaluated then.
-    public mutating func update(_ state: @autoclosure () -> State) {
+    package mutating func update(_ state: @autoclosure () -> State) {
         update(now: Self.now(), state())
     }
 
@@ -85,7 +84,7 @@ public struct ProgressLine: ~Copyable {
     }
 
     /// Erases the line.
-    public mutating func clear() {
+    package mutating func clear() {
         guard isOnScreen else { return }
         isOnScreen = false
         lastShown = -.infinity

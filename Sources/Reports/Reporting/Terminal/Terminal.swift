@@ -3,11 +3,10 @@
 internal import Glibc
 import Writers
 
-@_documentation(visibility: internal)
-public enum Terminal {
+package enum Terminal {
     /// Columns of the terminal on standard output. Nil if standard output is not a terminal; lines may then have any
     /// length.
-    public static var width: Int? { size(of: STDOUT_FILENO, \.ws_col) }
+    package static var width: Int? { size(of: STDOUT_FILENO, \.ws_col) }
 
     /// Lines of the terminal behind `descriptor`; nil if that is no terminal.
     static func height(of descriptor: Int32) -> Int? { size(of: descriptor, \.ws_row) }
@@ -19,15 +18,15 @@ public enum Terminal {
     }
 
     /// The width of short output: 80 columns, or fewer on a narrow terminal.
-    public static var shortWidth: Int { min(80, width ?? 80) }
+    package static var shortWidth: Int { min(80, width ?? 80) }
     /// The default width of drawings.
-    public static var drawingWidth: Int { min(90, width ?? 90) }
+    static var drawingWidth: Int { min(90, width ?? 90) }
 }
 
 extension String {
     /// The text with lines broken at spaces, so that none is wider than `width`. Continuation lines are indented by two
     /// spaces. Words are never broken.
-    public func wrapped(to width: Int = Terminal.shortWidth) -> String {
+    package func wrapped(to width: Int = Terminal.shortWidth) -> String {
         split(separator: "\n", omittingEmptySubsequences: false).map { line in
             var text = ""
             var column = 0

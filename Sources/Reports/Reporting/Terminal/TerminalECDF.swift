@@ -8,14 +8,13 @@ import Writers
 ///
 /// The x axis is linear if the largest value is below about eight times the median. Otherwise it is logarithmic from 1
 /// on, and its first column stands for 0.
-@_documentation(visibility: internal)
-public struct TerminalECDF: Sendable {
+package struct TerminalECDF: Sendable {
     private let counts: [(value: UInt64, count: UInt64)]
     private let valueHeader: String
     private let isLinear: Bool
 
     /// `counts` may have any order; zero counts are ignored. `valueHeader` is what the values count.
-    public init(_ counts: [(value: UInt64, count: UInt64)], valueHeader: String) {
+    package init(_ counts: [(value: UInt64, count: UInt64)], valueHeader: String) {
         let sorted = counts.filter { $0.count > 0 }.sorted { $0.value < $1.value }
         self.counts = sorted
         isLinear =
@@ -27,7 +26,7 @@ public struct TerminalECDF: Sendable {
 
     /// The plot with a title and an x axis. Default width: the terminal's, but at most 90 columns. Empty without
     /// values.
-    public func rendered(width: Int = Terminal.drawingWidth, height: Int = 8) -> String {
+    package func rendered(width: Int = Terminal.drawingWidth, height: Int = 8) -> String {
         guard let most = counts.last?.value else { return "" }
         let columns = max(8, width - 8)
         let shares = shares(upTo: (0..<columns).map { value(at: $0, of: columns, most) })

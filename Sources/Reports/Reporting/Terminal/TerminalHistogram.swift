@@ -8,8 +8,7 @@ import Writers
 /// If the smallest and the largest value are close enough, each bar stands for one value. Otherwise each stands for a
 /// range. The ranges have equal widths if the largest value is below about eight times the median; otherwise they grow
 /// by a constant factor, usually 2.
-@_documentation(visibility: internal)
-public struct TerminalHistogram: Sendable {
+package struct TerminalHistogram: Sendable {
     /// A closed range of values and how often they occurred.
     struct Bin: Equatable, Sendable {
         let range: ClosedRange<UInt64>
@@ -22,7 +21,7 @@ public struct TerminalHistogram: Sendable {
 
     /// Sorts `counts` into bins. They may have any order, and zero counts are ignored. `valueHeader` names the value
     /// and its unit.
-    public init(
+    package init(
         _ counts: [(value: UInt64, count: UInt64)], valueHeader: String, countHeader: String = "count",
         maximumLines: Int = 20
     ) {
@@ -48,7 +47,7 @@ public struct TerminalHistogram: Sendable {
 
     /// The histogram as a table of value or range, count, share, cumulative share and bar. Default width: the
     /// terminal's, but at most 90 columns.
-    public func rendered(width: Int = Terminal.drawingWidth) -> String {
+    package func rendered(width: Int = Terminal.drawingWidth) -> String {
         guard let largest = bins.map(\.count).max() else { return "\(valueHeader): no values\n" }
         let total = bins.reduce(0.0) { $0 + Double($1.count) }
         var sum = 0.0

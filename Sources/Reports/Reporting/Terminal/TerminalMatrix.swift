@@ -5,22 +5,21 @@
 ///
 /// If there are more workers than fit, each row and each column stands for a block of consecutive workers. A cell then
 /// has the sum over the block's columns, averaged over the updates of the block's rows.
-@_documentation(visibility: internal)
-public struct TerminalMatrix: Sendable {
+package struct TerminalMatrix: Sendable {
     private let counts: [[UInt64]]
     /// The number of updates by each worker.
     private let updates: [UInt64]
 
     /// `counts[i][j]` is the total number of updates by worker j that the updates of worker i have missed. `updates[i]`
     /// is the number of updates by worker i.
-    public init(_ counts: [[UInt64]], updates: [UInt64]) {
+    package init(_ counts: [[UInt64]], updates: [UInt64]) {
         precondition(counts.count == updates.count, "\(counts.count) rows for \(updates.count) workers")
         self.counts = counts
         self.updates = updates
     }
 
     /// The table. Default width: the terminal's, but at most 90 columns.
-    public func rendered(width: Int = Terminal.drawingWidth, maximumRows: Int = 16) -> String {
+    package func rendered(width: Int = Terminal.drawingWidth, maximumRows: Int = 16) -> String {
         let count = counts.count
         guard count > 0 else { return "" }
         // A column needs up to 7 characters, and 2 spaces before them.

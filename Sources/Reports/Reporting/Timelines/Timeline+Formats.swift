@@ -10,13 +10,13 @@ extension Timeline {
     /// Ports and processors that are never busy have no lane. Only the first `maximumRanks` ranks and the last one,
     /// which may be a server, are shown; the last line counts the lanes left out. `name` returns the name of a rank.
     /// Default width: the terminal's, or 110.
-    public func lanes(width: Int = Terminal.width ?? 110, maximumRanks: Int = 24, rank name: (Int) -> String) -> String
+    package func lanes(width: Int = Terminal.width ?? 110, maximumRanks: Int = 24, rank name: (Int) -> String) -> String
     {
         drawnLanes(width: width, maximumRanks: maximumRanks, rank: name)
     }
 
     /// A table of all messages in the order in which they start.
-    public func table() -> String {
+    package func table() -> String {
         var table = TextTable([
             .number("from"), .number("to"), .number("size", unit: "MB"), .number("posted", unit: "s"),
             .number("start", unit: "s"), .number("end", unit: "s"),
@@ -50,7 +50,7 @@ extension Timeline {
     }
 
     /// Writes the same trace to a file, piece by piece.
-    public func writeChromeTrace(to path: String, option: String = "\(Setting.trace)", rank name: (Int) -> String)
+    package func writeChromeTrace(to path: String, option: String = "\(Setting.trace)", rank name: (Int) -> String)
         throws
     {
         var json = try GrowingText(replacing: path, option: option)
@@ -63,7 +63,7 @@ extension Timeline {
     /// `events` has the messages in the order in which they start, with the keys `from`, `to`, `megabytes`, and in
     /// seconds `at` (when it was posted), `start` and `end`. `head` must encode as an object with at least one key.
     /// Throws like `JSONOutput.write`.
-    public func writeJSON(head: some Encodable, to path: String, option: String = "\(Setting.json)") throws {
+    package func writeJSON(head: some Encodable, to path: String, option: String = "\(Setting.json)") throws {
         let opening = try JSONOutput.text(of: head)
         precondition(opening.hasSuffix("\n}\n"), "no object: \(opening)")
         var json = try GrowingText(replacing: path, option: option)

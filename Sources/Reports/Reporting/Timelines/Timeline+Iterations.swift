@@ -5,7 +5,7 @@ public import SwitchModel
 extension Timeline {
     /// The part of the timeline until all workers have finished `count` iterations. A timeline without stages is
     /// returned whole.
-    public func first(iterations count: Int) -> Timeline {
+    package func first(iterations count: Int) -> Timeline {
         let fetches = Dictionary(grouping: stages.filter { $0.kind == .fetch }, by: \.rank).values
         guard fetches.allSatisfy({ $0.count > count }), let end = fetches.map({ $0[count].start }).max() else {
             return self

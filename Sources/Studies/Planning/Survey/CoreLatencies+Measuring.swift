@@ -1,7 +1,7 @@
 // Measures the latencies between cores, for `relaxed machine` and for a survey. The main thread uses this code.
 
 import Benchmarks
-@_spi(Bench) import Measurement
+import Measurement
 package import Platform
 package import Reporting
 

@@ -10,20 +10,20 @@ internal import Theory
 internal import Training
 
 /// A family of runs that differ in tau, T, gamma and seed. They share a quadratic with L = 1.
-public struct DelayExperiment: Sendable {
+package struct DelayExperiment: Sendable {
     /// The number of parameters, d.
-    public var elements = 32
-    public var sigma: Double
+    package var elements = 32
+    package var sigma: Double
     /// The initial error, f(x_0) - f*.
-    public var gap = 1.0
+    package var gap = 1.0
 
-    public init(sigma: Double, elements: Int = 32) {
+    package init(sigma: Double, elements: Int = 32) {
         self.sigma = sigma
         self.elements = elements
     }
 
     /// The step size gamma of equation 4.10, as corrected.
-    public func stepSize(iterations: Int, delay: Int) -> Double {
+    package func stepSize(iterations: Int, delay: Int) -> Double {
         var constants = TheoremConstants(lipschitz: 1, gap: gap)
         (constants.noise, constants.delay) = (sigma, Double(delay))
         return RateTheorem.asynchrony.stepSize(constants, iterations: Double(iterations))
@@ -52,7 +52,7 @@ public struct DelayExperiment: Sendable {
     }
 
     /// (1/T) sum_t norm(f'(x_t))^2 of one run.
-    public func meanSquaredGradientNorm(
+    package func meanSquaredGradientNorm(
         delay: Int, iterations: Int, seed: UInt64, stepSize: Double? = nil
     ) throws -> Double {
         // A multiple of the 128 centres, so that all terms of the noise are equally likely.
@@ -68,7 +68,7 @@ public struct DelayExperiment: Sendable {
     /// 1/500.
     ///
     /// Theory gives 2 sin(pi / (2 (2 tau + 1))) / L.
-    public static func largestStableStep(delay: Int, curvature: Double) throws -> Double {
+    package static func largestStableStep(delay: Int, curvature: Double) throws -> Double {
         // At the limit, one oscillation takes 2 (2 tau + 1) steps.
         let iterations = 40 * (2 * delay + 1) + 40
         let problem = SampledQuadratic(

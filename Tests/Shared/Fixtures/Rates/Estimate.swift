@@ -3,12 +3,12 @@
 internal import Glibc
 
 /// A mean over seeds and its standard error.
-public struct Estimate: Sendable {
-    public let mean: Double
-    public let standardError: Double
+package struct Estimate: Sendable {
+    package let mean: Double
+    package let standardError: Double
 
     /// - Precondition: at least two values.
-    public init(_ values: [Double]) {
+    package init(_ values: [Double]) {
         precondition(values.count >= 2, "an estimate from \(values.count) values")
         let count = Double(values.count)
         let mean = values.reduce(0, +) / count
@@ -23,7 +23,7 @@ public struct Estimate: Sendable {
 /// - Parameters:
 ///   - x: positive values, at least two of them different.
 ///   - runs: for each seed, the positive y of every x. Each seed gives one slope, and the estimate is over the seeds.
-public func logLogSlope(_ x: [Double], runs: [[Double]]) -> Estimate {
+package func logLogSlope(_ x: [Double], runs: [[Double]]) -> Estimate {
     let logs = x.map(log)
     let center = logs.reduce(0, +) / Double(logs.count)
     let spread = logs.reduce(0) { $0 + ($1 - center) * ($1 - center) }

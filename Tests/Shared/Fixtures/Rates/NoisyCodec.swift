@@ -1,16 +1,16 @@
 // Implements a codec whose error is the same for every vector, exactly as Assumption 4 says. One thread at a time may
 // use it.
 
-public import Compression
+package import Compression
 
 /// Q(y) = y + e, where each e_i is +s or -s at random. It is unbiased, and norm(Q(y) - y)^2 = sigma'^2 for every y.
-public final class NoisyCodec: Codec {
-    public let count: Int
+package final class NoisyCodec: Codec {
+    package let count: Int
     private let size: Float
     private var signs: [Float]
 
     /// The configuration of a codec whose error has the norm sigma' = `noise`.
-    public static func configuration(noise: Double) -> CodecConfiguration {
+    package static func configuration(noise: Double) -> CodecConfiguration {
         CodecConfiguration("noise \(noise)") { count in NoisyCodec(count: count, noise: noise) }
     }
 
@@ -20,13 +20,13 @@ public final class NoisyCodec: Codec {
         signs = [Float](repeating: 0, count: count)
     }
 
-    public var name: String { "noise" }
-    public var maximumEncodedBytes: Int { 4 * count }
-    public var hasFixedSize: Bool { true }
-    public var isUnbiased: Bool { true }
-    public var relativeErrorBound: Double? { nil }
+    package var name: String { "noise" }
+    package var maximumEncodedBytes: Int { 4 * count }
+    package var hasFixedSize: Bool { true }
+    package var isUnbiased: Bool { true }
+    package var relativeErrorBound: Double? { nil }
 
-    public func encode(
+    package func encode(
         _ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
         try check(vector, bytes)
@@ -39,12 +39,12 @@ public final class NoisyCodec: Codec {
         return 4 * count
     }
 
-    public func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         for i in vector.indices { vector[i] = 0 }
         try decode(bytes, adding: 1, to: &vector)
     }
 
-    public func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+    package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         for i in vector.indices {
             unsafe vector[i] += scale * bytes.unsafeLoad(fromByteOffset: 4 * i, as: Float.self)

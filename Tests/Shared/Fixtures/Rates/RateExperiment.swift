@@ -1,7 +1,7 @@
 // Measures the mean squared gradient norms of data-parallel SGD on noisy quadratics, with the theorems' step sizes. The
 // coordinator's thread uses it.
 
-public import Compression
+package import Compression
 internal import DataRows
 internal import Kernels
 internal import Measurement
@@ -9,23 +9,23 @@ internal import Messaging
 internal import Platform
 internal import SwitchModel
 internal import Theory
-public import Training
+package import Training
 
 /// A family of runs that differ in algorithm, T, N and seed. They share a quadratic with L = 1 and a codec.
-public struct RateExperiment: Sendable {
+package struct RateExperiment: Sendable {
     /// The number of parameters, d.
-    public var elements = 32
+    package var elements = 32
     /// sigma of one worker's gradient.
-    public var sigma = 4.0
+    package var sigma = 4.0
     /// The initial error, f(x_0) - f*.
-    public var gap = 1.0
+    package var gap = 1.0
     /// The codec of csgd and ec-sgd.
-    public var codec: CodecConfiguration
+    package var codec: CodecConfiguration
     /// sigma' of the theorems: the error of compressing one gradient.
-    public let codecNoise: Double
+    package let codecNoise: Double
 
     /// Measures sigma'^2 = E norm(Q(g) - g)^2 over many draws of the problem's noise g.
-    public init(codec: String, elements: Int = 32, sigma: Double = 4, gap: Double = 1) throws {
+    package init(codec: String, elements: Int = 32, sigma: Double = 4, gap: Double = 1) throws {
         self.elements = elements
         self.sigma = sigma
         self.gap = gap
@@ -56,7 +56,7 @@ public struct RateExperiment: Sendable {
     }
 
     /// The step size gamma of the algorithm's theorem, as corrected, for L = 1.
-    public func stepSize(_ algorithm: Algorithm, iterations: Int, workers: Int) -> Double {
+    package func stepSize(_ algorithm: Algorithm, iterations: Int, workers: Int) -> Double {
         var constants = TheoremConstants(lipschitz: 1, gap: gap)
         constants.noise = sigma
         constants.codecNoise = codecNoise
@@ -67,7 +67,7 @@ public struct RateExperiment: Sendable {
     /// (1/T) sum_t norm(f'(x_t))^2 of one run.
     ///
     /// - Precondition: T N is a multiple of 128, so that all terms of the noise are equally likely.
-    public func meanSquaredGradientNorm(
+    package func meanSquaredGradientNorm(
         _ algorithm: Algorithm, iterations: Int, workers: Int, seed: UInt64, stepSize: Double? = nil
     ) throws -> Double {
         let problem = SampledQuadratic(

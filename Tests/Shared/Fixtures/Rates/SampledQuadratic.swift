@@ -4,8 +4,8 @@
 internal import Kernels
 internal import Losses
 internal import Measurement
-public import Platform
-public import Training
+package import Platform
+package import Training
 
 /// f(x) = (1/C) sum_c 1/2 sum_i a_i (x_i - centre_(c,i))^2. Row m of M is the term of centre m C / M, rounded down.
 ///
@@ -14,13 +14,13 @@ public import Training
 ///
 /// The problem can also model workers with different data and no noise: use N centres, any other row order, and so few
 /// rows that each of N workers has one chunk. Worker n then always gets the gradient of centre n.
-public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
+package final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
     // Why this is Sendable: `watcher` is set by one thread while a run prepares. Everything else is constant.
 
     /// The curvatures a_i, all positive.
-    public let curvatures: [Float]
-    public let rowCount: Int
-    public let hasSparseGradients = false
+    package let curvatures: [Float]
+    package let rowCount: Int
+    package let hasSparseGradients = false
     private let centreCount: Int
     private let start: [Float]
     private let centres: [Float]
@@ -29,7 +29,7 @@ public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
 
     /// - Precondition: every centre and `start` have as many elements as `curvatures`, and `rowCount` is a multiple of
     ///   the number of centres.
-    public init(curvatures: [Float], centres: [[Float]], start: [Float], rowCount: Int) {
+    package init(curvatures: [Float], centres: [[Float]], start: [Float], rowCount: Int) {
         precondition(rowCount % centres.count == 0, "\(rowCount) rows for \(centres.count) centres")
         precondition((centres + [start]).allSatisfy { $0.count == curvatures.count }, "vectors of different lengths")
         self.curvatures = curvatures
@@ -45,7 +45,7 @@ public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
     ///
     /// The centres are uniform random vectors in pairs of opposite sign, so their mean is exactly 0. a_i falls from 1
     /// to `smallestCurvature`.
-    public convenience init(
+    package convenience init(
         elements: Int, sigma: Double, smallestCurvature: Double = 0.25, gap: Double, pairs: Int = 64, rowCount: Int,
         seed: UInt64
     ) {
@@ -60,12 +60,12 @@ public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
             start: curvatures.map { Float((2 * gap / Double(elements) / $0).squareRoot()) }, rowCount: rowCount)
     }
 
-    public var parameterCount: Int { curvatures.count }
-    public func gradientBytes(batchSize: Int) -> Double { 0 }
-    public var automaticStepSize: Double { 1 / Double(curvatures.max() ?? 1) }
+    package var parameterCount: Int { curvatures.count }
+    package func gradientBytes(batchSize: Int) -> Double { 0 }
+    package var automaticStepSize: Double { 1 / Double(curvatures.max() ?? 1) }
 
     /// The variance of each element of the gradient of one random row.
-    public var noise: [Double] {
+    package var noise: [Double] {
         curvatures.indices.map { i in
             let sum = (0..<centreCount).reduce(0) { sum, c in
                 let distance = Double(centres[c * curvatures.count + i]) - mean[i]
@@ -77,7 +77,7 @@ public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
 
     /// The theoretical expectation of (1/T) sum_t norm(f'(x_t))^2 for SGD after T iterations with gradients of N rows
     /// each.
-    public func expectedMean(iterations: Int, workers: Int, stepSize: Double) -> Double {
+    package func expectedMean(iterations: Int, workers: Int, stepSize: Double) -> Double {
         let noise = noise
         var total = 0.0
         for (i, a) in curvatures.map({ Double($0) }).enumerated() {
@@ -94,26 +94,26 @@ public final class SampledQuadratic: MinibatchProblem, @unchecked Sendable {
 
     /// norm(f'(x))^2 at each x at which the first worker of the last run computed a gradient, in that order. Read it
     /// only while the ranks are idle.
-    public var squaredGradientNorms: [Double] { watcher?.squares ?? [] }
+    package var squaredGradientNorms: [Double] { watcher?.squares ?? [] }
 
-    public func initialParameters(seed: UInt64) -> [Float] { start }
+    package func initialParameters(seed: UInt64) -> [Float] { start }
 
-    public func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+    package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let gradients = QuadraticGradients(self, watches: watcher == nil)
         watcher = watcher ?? gradients
         return gradients
     }
 
-    public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+    package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         // A run calls this before it makes gradients. The next gradient object belongs to its first worker, which is
         // recorded.
         watcher = nil
         return QuadraticFigures(self)
     }
 
-    public func place(_ ranges: NodeRanges) {}
+    package func place(_ ranges: NodeRanges) {}
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         ProblemSummary(
             objective: "quadratic", l2: 0, intercept: false,
             train: ProblemSummary.Rows(

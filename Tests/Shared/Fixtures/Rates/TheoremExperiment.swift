@@ -1,24 +1,24 @@
 // Runs algorithms with the theorems' step sizes, to compare them with the theorems' bounds. The coordinator's thread
 // uses it.
 
-public import Compression
+package import Compression
 internal import DataRows
-public import Measurement
+package import Measurement
 internal import Messaging
 internal import Platform
 internal import SwitchModel
 internal import Theory
-public import Training
+package import Training
 
 /// An algorithm on a problem with known constants, in virtual time.
-public struct TheoremExperiment: Sendable {
-    public var algorithm: Algorithm
-    public var workers: Int
-    public var codec: CodecConfiguration?
+package struct TheoremExperiment: Sendable {
+    package var algorithm: Algorithm
+    package var workers: Int
+    package var codec: CodecConfiguration?
     /// The constants of the problem that the theorem uses.
-    public var constants: TheoremConstants
+    package var constants: TheoremConstants
 
-    public init(
+    package init(
         _ algorithm: Algorithm, workers: Int, constants: TheoremConstants, codec: CodecConfiguration? = nil
     ) {
         self.algorithm = algorithm
@@ -30,13 +30,13 @@ public struct TheoremExperiment: Sendable {
     private var theorem: RateTheorem { algorithm.facts.theorem! }
 
     /// The theorem's bound on (1/T) sum_t norm(f'(x_t))^2.
-    public func bound(iterations: Int) -> Double { theorem.bound(constants, iterations: Double(iterations)).total }
+    package func bound(iterations: Int) -> Double { theorem.bound(constants, iterations: Double(iterations)).total }
 
     /// (1/T) sum_t norm(f'(x_t))^2 of a run with the theorem's step size. If workers have models of their own, x_t is
     /// their mean.
     ///
     /// - Precondition: T is a whole number of epochs of the problem.
-    public func meanSquaredGradientNorm(
+    package func meanSquaredGradientNorm(
         of problem: any MinibatchProblem, iterations: Int, seed: UInt64
     ) throws -> Double {
         var options = TrainingOptions(algorithm)

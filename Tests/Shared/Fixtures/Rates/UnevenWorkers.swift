@@ -7,28 +7,28 @@ internal import Measurement
 internal import Messaging
 internal import Platform
 internal import SwitchModel
-public import Training
+package import Training
 
 /// A noisy quadratic with L = 1 and N workers. Worker i takes sqrt(i) seconds for a gradient, and messages take no
 /// time.
-public struct UnevenWorkers: Sendable {
+package struct UnevenWorkers: Sendable {
     /// The number of workers, N.
-    public var workers = 40
+    package var workers = 40
     /// The number of parameters, d.
-    public var elements = 32
+    package var elements = 32
     /// sigma of one gradient.
-    public var sigma = 4.0
+    package var sigma = 4.0
     /// The number of iterations of minibatch SGD, which take sqrt(N) seconds each. The other algorithms may take twice
     /// as long.
-    public var iterations = 150
+    package var iterations = 150
     /// The grid of step sizes, in rising order.
-    public var stepSizes = (2...10).reversed().map { 1 / Double(1 << $0) } + [0.5, 1]
-    public var seeds: [UInt64] = [1, 2, 3, 4, 5]
+    package var stepSizes = (2...10).reversed().map { 1 / Double(1 << $0) } + [0.5, 1]
+    package var seeds: [UInt64] = [1, 2, 3, 4, 5]
 
-    public init() {}
+    package init() {}
 
     /// Minibatch SGD, in which all workers wait for the slowest.
-    public static let minibatch = Algorithm(GradientAggregation.self)
+    package static let minibatch = Algorithm(GradientAggregation.self)
 
     private var slowest: Double { Double(workers).squareRoot() }
     /// The gradient norm at an instant is a mean over this many seconds, so that noise does not reach the target by
@@ -69,7 +69,7 @@ public struct UnevenWorkers: Sendable {
     }
 
     /// norm(f')^2 at the end of minibatch SGD with the best step size of the grid: a mean over the seeds.
-    public func target() throws -> Double {
+    package func target() throws -> Double {
         try stepSizes.map { size in
             try seeds.map { seed in
                 try curve(
@@ -80,15 +80,15 @@ public struct UnevenWorkers: Sendable {
     }
 
     /// The time that an algorithm takes to reach a target with its best step size of the grid.
-    public struct Result: Sendable {
-        public let stepSize: Double
-        public let seconds: Estimate
+    package struct Result: Sendable {
+        package let stepSize: Double
+        package let seconds: Estimate
         /// The number of seeds that reached the target. The others count with the time limit.
-        public let reached: Int
+        package let reached: Int
     }
 
     /// The seconds until norm(f')^2 is at most `target`.
-    public func time(to target: Double, _ algorithm: Algorithm) throws -> Result {
+    package func time(to target: Double, _ algorithm: Algorithm) throws -> Result {
         let limit = 2 * Double(iterations) * slowest
         let results = try stepSizes.map { size in
             let times = try seeds.map { seed in

@@ -3,27 +3,27 @@
 
 internal import Losses
 internal import Measurement
-public import Platform
-public import Training
+package import Platform
+package import Training
 
 /// f = (1/N) sum_n f_n with f_n(x) = (1/2) sum_i a_(n,i) (x_i - c_(n,i))^2, in 4 rows for each of N workers.
 ///
 /// With equal curvatures, the mean of the workers' models would behave like a single model, however far apart they are.
 /// Here, in each coordinate, half of the workers have the curvature 1 and the others `smallest`, with centres on both
 /// sides of 0. The sum of a c over the workers is 0 in every coordinate, so the minimum is at 0.
-public struct UnlikeWorkers: MinibatchProblem {
-    public let workers: Int
+package struct UnlikeWorkers: MinibatchProblem {
+    package let workers: Int
     /// The initial error, f(x_1) - f*.
-    public let gap: Double
+    package let gap: Double
     /// varsigma^2 at the minimum.
-    public let spreadVariance: Double
+    package let spreadVariance: Double
     private let curvatures: [[Float]]
     private let centres: [[Float]]
     private let start: [Float]
     private static let rowsPerWorker = 4
 
     /// - Precondition: N is even.
-    public init(workers: Int, elements: Int = 8, spread: Double, gap: Double, smallest: Double = 0.25) {
+    package init(workers: Int, elements: Int = 8, spread: Double, gap: Double, smallest: Double = 0.25) {
         precondition(workers.isMultiple(of: 2), "\(workers) workers")
         self.workers = workers
         self.gap = gap
@@ -41,15 +41,15 @@ public struct UnlikeWorkers: MinibatchProblem {
     }
 
     /// L of every f_n.
-    public var lipschitz: Double { 1 }
-    public var parameterCount: Int { start.count }
-    public var rowCount: Int { Self.rowsPerWorker * workers }
-    public var automaticStepSize: Double { 1 }
-    public func initialParameters(seed: UInt64) -> [Float] { start }
-    public func makeGradients(batchSize: Int) -> any MinibatchGradients { Gradients(problem: self) }
-    public func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { Figures(problem: self) }
+    package var lipschitz: Double { 1 }
+    package var parameterCount: Int { start.count }
+    package var rowCount: Int { Self.rowsPerWorker * workers }
+    package var automaticStepSize: Double { 1 }
+    package func initialParameters(seed: UInt64) -> [Float] { start }
+    package func makeGradients(batchSize: Int) -> any MinibatchGradients { Gradients(problem: self) }
+    package func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { Figures(problem: self) }
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         ProblemSummary(
             objective: "quadratics", l2: 0, intercept: false,
             train: ProblemSummary.Rows(

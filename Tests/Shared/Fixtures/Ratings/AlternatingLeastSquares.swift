@@ -1,17 +1,17 @@
 // Factorises matrices by alternating least squares (Zhou et al. 2008), the baseline for stochastic gradients. One
 // thread runs it, with plain loops.
 
-public import DataRows
-public import Losses
+package import DataRows
+package import Losses
 
 /// Minimises the objective of `MatrixFactorisation` exactly, in turn over all (p_u, b_u) and over all (q_i, c_i).
-public struct AlternatingLeastSquares {
-    public let shape: MatrixFactorisation
+package struct AlternatingLeastSquares {
+    package let shape: MatrixFactorisation
     /// The parameters of the model, in the layout of `shape`.
-    public private(set) var x: [Double]
+    package private(set) var x: [Double]
 
     /// Starts from the same x_0 as a run with `seed`, and runs `sweeps` sweeps.
-    public init(_ shape: MatrixFactorisation, on ratings: RatingsDataset, sweeps: Int, seed: UInt64) {
+    package init(_ shape: MatrixFactorisation, on ratings: RatingsDataset, sweeps: Int, seed: UInt64) {
         self.shape = shape
         x = shape.initialParameters(seed: seed).map(Double.init)
         var byUser = [[Rating]](repeating: [], count: shape.users)
@@ -73,7 +73,7 @@ public struct AlternatingLeastSquares {
     }
 
     /// The root of the mean squared error. Unknown users and items have a bias of 0 and no factors.
-    public func rootMeanSquaredError(on ratings: RatingsDataset) -> Double {
+    package func rootMeanSquaredError(on ratings: RatingsDataset) -> Double {
         var sum = 0.0
         for row in 0..<ratings.rowCount {
             let rating = ratings[row]

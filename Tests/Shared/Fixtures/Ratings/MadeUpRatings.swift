@@ -1,24 +1,24 @@
 // Makes synthetic ratings with known factors, for tests and benchmarks. One thread uses it.
 
-public import Datasets
+package import Datasets
 internal import Glibc
 internal import Kernels
 
 /// Ratings r_ui = 3.5 + b_u + c_i + <p_u, q_i> + noise of a hidden model. The products <p_u, q_i> have a standard
 /// deviation of 1.
-public struct MadeUpRatings {
-    public var users: Int
-    public var items: Int
+package struct MadeUpRatings {
+    package var users: Int
+    package var items: Int
     /// The rank of the hidden model.
-    public var rank: Int
-    public var ratings: Int
+    package var rank: Int
+    package var ratings: Int
     /// The standard deviation of the noise.
-    public var noise: Double
+    package var noise: Double
     /// If set, the item with popularity rank r is drawn with a probability proportional to 1 / (r + `popularity`). If
     /// nil, all items are equally likely.
-    public var popularity: Double?
+    package var popularity: Double?
 
-    public init(users: Int, items: Int, rank: Int, ratings: Int, noise: Double, popularity: Double? = nil) {
+    package init(users: Int, items: Int, rank: Int, ratings: Int, noise: Double, popularity: Double? = nil) {
         self.users = users
         self.items = items
         self.rank = rank
@@ -28,7 +28,7 @@ public struct MadeUpRatings {
     }
 
     /// The training ratings, ordered by user as in files, and a test set with every fifth rating.
-    public func sets(seed: UInt64) throws -> (train: RatingsDataset, test: RatingsDataset) {
+    package func sets(seed: UInt64) throws -> (train: RatingsDataset, test: RatingsDataset) {
         var stream = RandomStream(seed: seed)
         func normals(_ count: Int, _ deviation: Double) -> [Double] {
             (0..<count).map { _ in deviation * stream.nextNormal() }

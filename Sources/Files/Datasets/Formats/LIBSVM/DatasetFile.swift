@@ -4,7 +4,6 @@ internal import Glibc
 public import Platform
 
 /// A file of LIBSVM text, plain or compressed, or standard input, with an optional cache.
-@_documentation(visibility: internal)
 public struct DatasetFile: Sendable {
     /// Whether to use a binary cache, and where it is stored.
     public enum Cache: Sendable, Equatable {
@@ -15,27 +14,27 @@ public struct DatasetFile: Sendable {
     }
 
     /// A data set, and how it was loaded.
-    public struct Loaded: Sendable {
-        public let dataset: SparseDataset
+    package struct Loaded: Sendable {
+        package let dataset: SparseDataset
         /// The size of the uncompressed text in bytes.
-        public let textBytes: Int
+        package let textBytes: Int
         /// Seconds spent on reading the text, or on loading the cache.
-        public let seconds: Double
-        public let isFromCache: Bool
+        package let seconds: Double
+        package let isFromCache: Bool
         /// Why the cache next to the source could not be written; nil if it was written or is not used.
-        public let cacheFailure: String?
+        package let cacheFailure: String?
         /// The F of `FieldNumbering` with which the rows were read; nil if they have no fields.
         package var fieldCount: Int?
     }
 
     /// The path, or `-` for standard input.
     public let path: String
-    public let cache: Cache
+    let cache: Cache
     /// Whether features count from 0 even if the file has no feature 0. If true, the cache is neither read nor written,
     /// because it does not store this setting.
-    public let countsFromZero: Bool
+    let countsFromZero: Bool
     /// The label file for a SciPy sparse matrix, which stores no labels.
-    public let labels: String?
+    let labels: String?
     /// The fields of libffm to keep apart, as in `FieldNumbering`. If it is nil, the rows decide.
     package var fieldCount: Int?
 
@@ -56,7 +55,7 @@ public struct DatasetFile: Sendable {
     ///
     /// Throws `InputError` as `LIBSVMReader.read` does, if the cache is damaged, or if the source of a cache is not a
     /// regular file. Throws `FileWriteError` if a cache at an explicit path cannot be written.
-    public func load(team: WorkerTeam, from input: DataInput? = nil) throws -> Loaded {
+    package func load(team: WorkerTeam, from input: DataInput? = nil) throws -> Loaded {
         let start = monotonicNanoseconds()
         func loaded(
             _ rows: ParsedRows, seconds: Double? = nil, isFromCache: Bool = false, cacheFailure: String? = nil

@@ -8,18 +8,18 @@ public import Platform
 /// the chunks twice. First they count rows and nonzeros, so that the arrays grow to the exact size without copying.
 /// Then they parse straight into the arrays. The result does not depend on the number of workers. Besides the arrays,
 /// memory holds two rounds of text.
-public struct LIBSVMReader: Sendable {
+package struct LIBSVMReader: Sendable {
     /// The number of bytes of text that are read and parsed at a time.
-    public var roundBytes = 16 << 20
+    package var roundBytes = 16 << 20
     /// The approximate number of bytes in a chunk.
-    public var chunkBytes: Int
+    package var chunkBytes: Int
     /// Whether features count from 0 even if the file has no feature 0. If it has one, they always do.
-    public var countsFromZero = false
+    package var countsFromZero = false
     /// The label file for a SciPy sparse matrix, which stores no labels.
-    public var labels: String?
+    package var labels: String?
     private let team: WorkerTeam
 
-    public init(team: WorkerTeam) {
+    package init(team: WorkerTeam) {
         self.team = team
         chunkBytes = min(64 << 10, max(16 << 10, (16 << 20) / (8 * team.count)))
     }
@@ -30,12 +30,12 @@ public struct LIBSVMReader: Sendable {
     /// Throws if the file does not exist, has no row or changes while it is read, or if compressed data are damaged.
     /// Also throws for the first line that is not `LABEL INDEX:VALUE …`, with finite values and ascending indices from
     /// 0 or 1 to 4294967294.
-    public func read(_ path: String) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
+    package func read(_ path: String) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
         try read(DataInput(path, format: .libsvm))
     }
 
     /// Reads the rows of an opened input. Throws the same errors as the overload that takes a path.
-    public func read(_ input: DataInput) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
+    package func read(_ input: DataInput) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
         let rows = try read(input, fieldCount: 1)
         return (rows.dataset, rows.textBytes)
     }

@@ -8,49 +8,48 @@ internal import Synchronization
 ///
 /// Fields are separated by commas, semicolons, tabs, blanks or `::`; Matrix Market files are read, too. Users and items
 /// are names, even if they look like numbers, and are numbered in the order in which they first occur.
-@_documentation(visibility: internal)
-public struct RatingsReader: Sendable {
-    public struct Options: Sendable {
+package struct RatingsReader: Sendable {
+    package struct Options: Sendable {
         /// The columns of the user, the item and the rating, by name or by number from 1. By default, they are found by
         /// their usual names. In a file without names, they are the first three.
-        public var columns: [String]?
-        public var header = DenseReader.Header.automatic
+        package var columns: [String]?
+        package var header = DenseReader.Header.automatic
         /// The separator of the fields: an ASCII character; a blank for runs of blanks and tabs. Default: detected.
-        public var separator: UInt8?
+        package var separator: UInt8?
         /// The decimal mark of the ratings. Default: detected.
-        public var decimal: DecimalMark?
+        package var decimal: DecimalMark?
         /// Whether the file must have a column of ratings. If true, lines with a missing rating are left out. If false,
         /// the column is optional and no line is left out; if the column exists, a missing rating is then an error.
-        public var needsRatings = true
+        package var needsRatings = true
         /// Whether each line with separators must become a row, as for predictions. A missing user or item then counts
         /// as unknown. If any rating is missing, all ratings are ignored.
         package var needsEveryRow = false
         /// The users and items of the training data. By default, every user and item in the file counts as known.
-        public var like: (users: NameTable, items: NameTable)?
+        package var like: (users: NameTable, items: NameTable)?
         /// How the training data were read. These rules apply where the other options and the file do not decide.
         package var earlier: ReadingRules?
 
-        public init() {}
+        package init() {}
     }
 
     /// A data set, and how it was read.
-    public struct Loaded: Sendable {
-        public let dataset: RatingsDataset
+    package struct Loaded: Sendable {
+        package let dataset: RatingsDataset
         /// The uncompressed size of the file in bytes.
-        public let textBytes: Int
-        public let seconds: Double
+        package let textBytes: Int
+        package let seconds: Double
         /// Notes for the user on how the file was read, a sentence each.
-        public let notes: [String]
+        package let notes: [String]
         /// Nil for a Matrix Market file, and for a file without ratings.
         package let spelling: TableSpelling?
     }
 
     /// The approximate number of bytes in a chunk. Default: few large chunks, since each has its own tables of names.
-    public var chunkBytes: Int?
+    package var chunkBytes: Int?
     private let team: WorkerTeam
     private let options: Options
 
-    public init(team: WorkerTeam, options: Options = Options()) {
+    package init(team: WorkerTeam, options: Options = Options()) {
         self.team = team
         self.options = options
     }
@@ -69,7 +68,7 @@ public struct RatingsReader: Sendable {
     ///
     /// Throws for the first line that has too few fields, a name that is missing or not text, or a rating that is not a
     /// finite number. Also throws if a Matrix Market file does not match its header.
-    public func read(_ input: DataInput) throws(InputError) -> Loaded {
+    package func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
         let (found, textBytes) = try input.unchanged { () throws(InputError) in
             let whole = try input.wholeText()

@@ -5,14 +5,14 @@ public import Platform
 extension RatingsDataset {
     /// A note on the first user or item whose name differs from another one only in no-break spaces; nil if there is
     /// none.
-    public var nameNote: String? {
+    package var nameNote: String? {
         (users.nearlyTwice ?? items.nearlyTwice).map { name in
             "\"\(name)\" occurs with a no-break space and with a plain one, which count as different names"
         }
     }
 
     /// The number of ratings whose user has rated the same item in an earlier row.
-    public func repeatedPairs() throws(InputError) -> Int { try pairs().repeats }
+    package func repeatedPairs() throws(InputError) -> Int { try pairs().repeats }
 
     /// The share of all pairs of a user and an item that have a rating, from 0 to 1. A repeated pair counts once.
     package func density() throws(InputError) -> Double {
@@ -22,7 +22,7 @@ extension RatingsDataset {
     /// The number of ratings in `test` whose user has also rated the same item in this data set.
     ///
     /// - Precondition: `test` was read with the names of this data set.
-    public func pairs(in test: RatingsDataset) throws(InputError) -> Int {
+    package func pairs(in test: RatingsDataset) throws(InputError) -> Int {
         let own = try pairs()
         return Blocks.matches(of: test.rowCount, length: Blocks.shortLength) { row in
             guard let pair = test[row].pair else { return false }

@@ -7,7 +7,7 @@ extension RatingsDataset {
     /// Holds out every `k`th rating. A user or item that occurs only in held-out ratings is marked as unknown.
     ///
     /// Throws if the remaining or the held-out data would be empty.
-    public func split(holdingOutEvery k: Int) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {
+    package func split(holdingOutEvery k: Int) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {
         let heldCount = rowCount / k
         guard heldCount > 0 && heldCount < rowCount else {
             throw InputError(
@@ -18,7 +18,7 @@ extension RatingsDataset {
     }
 
     /// Holds out a share of the ratings, drawn at random.
-    public func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
+    package func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
         rest: RatingsDataset, held: RatingsDataset
     ) {
         try split(name: "\(name), \(100 * share)%", isHeld: heldOut(share, of: rowCount, name: name, seed: seed))

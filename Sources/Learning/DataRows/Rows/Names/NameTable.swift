@@ -5,8 +5,7 @@ internal import Platform
 internal import Synchronization
 
 /// Distinct names and their numbers, from 0 in the order in which they first occur.
-@_documentation(visibility: internal)
-public struct NameTable: Sendable {
+@usableFromInline package struct NameTable: Sendable {
     /// A slot of the hash table: the key and the number of a name. The number is -1 if the slot is free.
     @usableFromInline struct Slot: Sendable {
         @usableFromInline var key: UInt64 = 0
@@ -21,18 +20,18 @@ public struct NameTable: Sendable {
     /// The greatest number of names.
     static let limit = Int(Int32.max)
 
-    public init() {}
+    package init() {}
 
     /// Creates a table that numbers the names in their order. Duplicates are left out.
-    public init(_ names: some Sequence<String>) { for name in names { insert(name) } }
+    package init(_ names: some Sequence<String>) { for name in names { insert(name) } }
 
-    public var count: Int { list.count }
+    package var count: Int { list.count }
 
     /// The name that has this number.
-    public subscript(number: Int) -> String { String(decoding: list.bytes[list.range(number)], as: UTF8.self) }
+    package subscript(number: Int) -> String { String(decoding: list.bytes[list.range(number)], as: UTF8.self) }
 
     /// The number of a name; nil if it is not in the table.
-    public func number(of name: String) -> Int? {
+    package func number(of name: String) -> Int? {
         unsafe Self.withKey(of: name) { key, text in unsafe find(key, text).number }
     }
 
@@ -42,7 +41,7 @@ public struct NameTable: Sendable {
     }
 
     /// The number of a name, which is added if it is new.
-    @discardableResult public mutating func insert(_ name: String) -> Int {
+    @discardableResult package mutating func insert(_ name: String) -> Int {
         unsafe Self.withKey(of: name) { key, text in unsafe Int(number(key, text).number) }
     }
 

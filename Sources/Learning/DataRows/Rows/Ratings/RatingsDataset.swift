@@ -5,19 +5,18 @@ public import Platform
 internal import Synchronization
 
 /// One rating r_ui.
-@_documentation(visibility: internal)
-@frozen public struct Rating: BitwiseCopyable, Sendable {
+@usableFromInline @frozen package struct Rating: BitwiseCopyable, Sendable {
     /// The number of the user among those in the training data, or `unknown`.
-    public var user: UInt32
+    @usableFromInline package var user: UInt32
     /// The number of the item among those in the training data, or `unknown`.
-    public var item: UInt32
+    @usableFromInline package var item: UInt32
     /// The rating by the user; NaN in data without ratings.
-    public var value: Float
+    @usableFromInline package var value: Float
 
     /// Stands for all users and items that are not in the training data.
-    public static let unknown = UInt32.max
+    @usableFromInline package static let unknown = UInt32.max
 
-    @inlinable public init(user: UInt32, item: UInt32, value: Float) {
+    @inlinable package init(user: UInt32, item: UInt32, value: Float) {
         self.user = user
         self.item = item
         self.value = value
@@ -30,29 +29,28 @@ internal import Synchronization
 }
 
 /// Ratings with the names of their users and items. Immutable; takes 12 bytes for each rating, and the names.
-@_documentation(visibility: internal)
-public final class RatingsDataset: Sendable {
+@usableFromInline package final class RatingsDataset: Sendable {
     /// The source of the ratings: a path or `standard input`.
-    public let name: String
+    package let name: String
     /// The number of ratings, below 2^32.
-    public let rowCount: Int
+    @usableFromInline package let rowCount: Int
     /// The names of the users and items in the training data, by number.
-    public let users: NameTable
-    public let items: NameTable
+    package let users: NameTable
+    package let items: NameTable
     /// The users and items that are not in the training data, if these are test data.
-    public let unknown: Unknown
+    package let unknown: Unknown
 
     /// Counts the distinct users and items that are not in the training data, and the ratings that involve them.
-    public struct Unknown: Sendable, Codable, Equatable {
-        public var users = 0
-        public var items = 0
-        public var ratings = 0
+    package struct Unknown: Sendable, Codable, Equatable {
+        package var users = 0
+        package var items = 0
+        package var ratings = 0
 
-        public init() {}
+        package init() {}
     }
 
     /// The columns of the file with the user, the item and the rating, by name or by number; empty if there is no file.
-    public let columnNames: [String]
+    package let columnNames: [String]
 
     @usableFromInline let buffer: PageBuffer<Rating>
     /// The random order that the ratings were moved to; nil if they are in the order of the file.
@@ -73,7 +71,7 @@ public final class RatingsDataset: Sendable {
     }
 
     /// Creates a data set from ratings in code.
-    public convenience init(
+    package convenience init(
         name: String = "memory", _ ratings: [(user: String, item: String, value: Float)]
     ) throws(InputError) {
         var users = NameTable()
@@ -88,7 +86,7 @@ public final class RatingsDataset: Sendable {
 
     /// Creates a data set from ratings in code. The names of users and items are their numbers, which are below
     /// `userCount` and `itemCount`.
-    public convenience init(
+    package convenience init(
         name: String = "memory", userCount: Int, itemCount: Int, _ ratings: [Rating]
     ) throws(InputError) {
         let buffer = try PageBuffer<Rating>(count: ratings.count, hugePages: true)
@@ -102,28 +100,28 @@ public final class RatingsDataset: Sendable {
     }
 
     /// All ratings, for hot loops; keep the data set alive while they are in use (`withExtendedLifetime`).
-    public var rows: UnsafePointer<Rating> { unsafe UnsafePointer(buffer.pointer) }
+    package var rows: UnsafePointer<Rating> { unsafe UnsafePointer(buffer.pointer) }
 
     /// One rating. For tests and reports; hot loops use `rows`.
-    @inlinable public subscript(row: Int) -> Rating {
+    @inlinable package subscript(row: Int) -> Rating {
         precondition(row >= 0 && row < rowCount, "rating \(row) of \(rowCount)")
         return unsafe buffer.pointer[row]
     }
 
     /// Bytes of all ratings.
-    public var byteCount: Int { rowCount * MemoryLayout<Rating>.stride }
+    package var byteCount: Int { rowCount * MemoryLayout<Rating>.stride }
 
     /// Whether the data have ratings, not only pairs of users and items.
-    public var hasValues: Bool { rowCount > 0 && !self[0].value.isNaN }
+    package var hasValues: Bool { rowCount > 0 && !self[0].value.isNaN }
 
     /// mu, the mean of the ratings.
-    public var mean: Double {
+    package var mean: Double {
         let sum = Blocks.sum(of: rowCount) { $0.reduce(0.0) { unsafe $0 + Double(buffer.pointer[$1].value) } }
         return sum / Double(max(1, rowCount))
     }
 
     /// The least and the greatest rating; nil if there are none.
-    public var range: ClosedRange<Float>? {
+    package var range: ClosedRange<Float>? {
         guard hasValues else { return nil }
         let ranges = Blocks.map(of: rowCount) { rows in
             var least = Float.infinity
@@ -139,7 +137,7 @@ public final class RatingsDataset: Sendable {
     }
 
     /// The number of ratings by each user, and of each item.
-    public var counts: (users: [Int], items: [Int]) { counts(users: users.count, items: items.count) }
+    package var counts: (users: [Int], items: [Int]) { counts(users: users.count, items: items.count) }
 
     /// The number of ratings for each of the first `users` users and the first `items` items. A `RatingsSample` needs
     /// these limits, because it uses fewer users and items than its name tables list.
@@ -178,7 +176,7 @@ public final class RatingsDataset: Sendable {
     }
 
     /// Moves ranges of ratings to the memory nodes of the workers that visit them.
-    public func place(_ ranges: NodeRanges) { buffer.bind(ranges) }
+    package func place(_ ranges: NodeRanges) { buffer.bind(ranges) }
 
     /// Frees the memory of some ratings, which must never be read again.
     package func release(rows: Range<Int>) { buffer.release(rows) }

@@ -14,9 +14,8 @@ internal import SwitchModel
 ///
 /// If the port of a single server is saturated, workers queue before they read, and tau is about (2 m + t_compute) / h.
 /// Here m is the time of a message, and h is the time for which it holds a port.
-@_documentation(visibility: internal)
-public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
-    public static let facts = AlgorithmFacts.server(
+package struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
+    package static let facts = AlgorithmFacts.server(
         name: "asgd", summary: "workers send gradients to a server without waiting",
         section: "4.1", theorem: .asynchrony,
         settings: ModelServers.settings + [
@@ -31,12 +30,12 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
 
     let delayed: DelayedStep
     let optimizer: ServerOptimizer
-    public let plan: RunPlan
+    package let plan: RunPlan
     let layout: ModelServers
     let store: GradientStore
     private let copiesWhenAsked: Bool
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         delayed = try DelayedStep(&settings, workers: run.workers)
         plan = run
         let servers = try ModelServers(&settings)
@@ -54,20 +53,20 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
         }
     }
 
-    public func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + layout.servers }
-    public func chunks(parameters: Int) -> [ModelChunk] { layout.chunks(parameters: parameters) }
+    package func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + layout.servers }
+    package func chunks(parameters: Int) -> [ModelChunk] { layout.chunks(parameters: parameters) }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = shape(.asgd)
         shape.servers = layout.loads(parameters: plan.problem.parameterCount)
         return shape
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+    package func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    package func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
         try runLoop(worker, gradients, over: communicator)
     }

@@ -12,9 +12,8 @@ public import Platform
 ///
 /// An epoch has one step for each feature, and `--order` orders the features. With one worker and gamma <= 1, no step
 /// increases f. Many workers on correlated features need a smaller gamma, which the step size `auto` provides.
-@_documentation(visibility: internal)
-public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "coordinate-descent", summary: "workers update one feature at a time, without a lock",
         section: "6.3; Liu et al. 2014", isRacing: true, batchSize: 1
     ).with(rule: "x_j -= (gamma / L_j) df/dx_j at x_read, for one feature j").using(.columns)
@@ -22,7 +21,7 @@ public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
     private let rows: LinearRows
     private let workers: Int
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.refuseImportance()
         workers = run.workers
         rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Setting.algorithm)")

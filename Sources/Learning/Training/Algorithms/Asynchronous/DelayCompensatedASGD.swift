@@ -16,9 +16,8 @@ internal import SwitchModel
 /// The correction undoes a share gamma lambda g g of the changes that other workers made since the read. With a large
 /// gradient, this share could exceed 1, and a single row could make the run diverge. So the share is limited to 1 / (1
 /// + tau), unless `limit=no` selects the paper's rule.
-@_documentation(visibility: internal)
-public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts.server(
+package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts.server(
         name: "dc-asgd", summary: "asgd that corrects each gradient for its delay",
         section: "4; Zheng et al. 2017", theorem: .asynchrony,
         settings: [
@@ -43,9 +42,9 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     /// Scratch vectors for a run with an optimizer: the corrected gradient, and x_read - x_now. Only the thread that
     /// holds the lock uses them.
     private let corrected, lag: Vector
-    public let plan: RunPlan
+    package let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         lambda = try settings.positiveFloat("lambda") ?? 2
         limitsCorrection = try settings.choice("limit", Limit.self) == .yes
         isAdaptive = try settings.choice("adaptive", Adaptive.self) == .yes
@@ -57,17 +56,17 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         plan = run
     }
 
-    public var exchange: ExchangeShape { shape(.asgd) }
+    package var exchange: ExchangeShape { shape(.asgd) }
     /// The size of the server's extra state: the moving mean of g g, if the correction is adaptive.
-    public var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
+    package var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
     var store: GradientStore { isAdaptive ? .vectors : plan.storeOfCoordinates }
     var needsReadModel: Bool { true }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+    package func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    package func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
         let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {

@@ -10,9 +10,8 @@ public import Platform
 ///
 /// An epoch has enough updates to use all rows. A dropped gradient does not count as a sample. Gradients that are still
 /// collected when the run ends count as dropped.
-@_documentation(visibility: internal)
-public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts.server(
+package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",
         summary: "each step averages the first B gradients that are fresh",
         section: "4; Tyurin and Richtarik 2023", theorem: .stochasticGradient,
@@ -31,9 +30,9 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     private let batch: Int
     private let journal = Journal()
     let optimizer: ServerOptimizer
-    public let plan: RunPlan
+    package let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         // The limit is 2^24, because the server counts the gradients in a float.
         batch = try settings.integer(
             "batch", default: run.workers, in: 1...1 << 24, orWord: "N", meaning: run.workers)
@@ -44,21 +43,21 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         }
     }
 
-    public var exchange: ExchangeShape { shape(mayDrop: true) }
-    public var gradientsPerUpdate: Int { batch }
+    package var exchange: ExchangeShape { shape(mayDrop: true) }
+    package var gradientsPerUpdate: Int { batch }
     /// The size of the server's extra state: the sum of the collected gradients, and their count.
-    public var serverStateCount: Int { plan.problem.parameterCount + 1 }
+    package var serverStateCount: Int { plan.problem.parameterCount + 1 }
     /// A batch that covers the model several times is applied faster as a whole vector.
     var store: GradientStore { plan.listedRows(listing: batch / 4) == nil ? .vectors : plan.storeOfCoordinates }
     func stepFacts(workers: Int) -> StepFacts {
         StepFacts(staleness: 0, rowsInMean: batch.multiplied(by: plan.options.batchSize))
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+    package func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    package func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
         let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {

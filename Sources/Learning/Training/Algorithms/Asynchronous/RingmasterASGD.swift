@@ -9,9 +9,8 @@ public import Platform
 ///
 /// A dropped gradient is neither an update nor a sample; the record counts dropped gradients separately. Epochs count
 /// only rows whose gradients were applied.
-@_documentation(visibility: internal)
-public struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts.server(
+package struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts.server(
         name: "ringmaster-asgd", summary: "asgd that drops gradients which are too stale",
         section: "4; Maranjyan et al. 2025", theorem: .asynchrony,
         settings: [
@@ -24,9 +23,9 @@ public struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
     let delayed: DelayedStep
     let store: GradientStore
     let optimizer: ServerOptimizer
-    public let plan: RunPlan
+    package let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         bound = UInt64(
             try settings.integer(
                 "bound", default: run.workers, in: 1...1_000_000_000, orWord: "N", meaning: run.workers))
@@ -36,14 +35,14 @@ public struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
         plan = run
     }
 
-    public var exchange: ExchangeShape { shape(mayDrop: true) }
-    public var largestStaleness: Int? { Int(clamping: bound - 1) }
+    package var exchange: ExchangeShape { shape(mayDrop: true) }
+    package var largestStaleness: Int? { Int(clamping: bound - 1) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+    package func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    package func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
         let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {

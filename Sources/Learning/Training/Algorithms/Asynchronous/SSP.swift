@@ -9,9 +9,8 @@ public import Platform
 /// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, so tau is at most (2 s +
 /// 1)(N - 1), whichever workers are slow. With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read
 /// contains all updates of earlier rounds, and perhaps some of the current one. No worker waits for one that has ended.
-@_documentation(visibility: internal)
-public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts.server(
+package struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts.server(
         name: "ssp", summary: "asgd, but workers wait if they are too far ahead",
         section: "4; Ho et al. 2013", theorem: .asynchrony,
         settings: [SettingFacts("bound", default: "4", "s, a worker's maximum lead in updates"), DelayedStep.setting],
@@ -22,9 +21,9 @@ public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     let delayed: DelayedStep
     let store: GradientStore
     let optimizer: ServerOptimizer
-    public let plan: RunPlan
+    package let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         bound = UInt64(try settings.integer("bound", default: 4, in: 0...1_000_000_000))
         delayed = try DelayedStep(&settings, workers: run.workers)
         optimizer = try ServerOptimizer(for: run)
@@ -32,15 +31,15 @@ public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
         plan = run
     }
 
-    public var largestStaleness: Int? {
+    package var largestStaleness: Int? {
         Int(clamping: (2 * bound + 1).multipliedReportingOverflow(by: UInt64(plan.workers - 1)).partialValue)
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+    package func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    package func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
         let server = try connect(worker, gradients, over: communicator)
         var clock: UInt64 = 0  // c

@@ -14,9 +14,8 @@ public import Platform
 /// The neighbour keeps training meanwhile, so no worker waits for a slow one. Averaging is one atomic operation on both
 /// vectors, so workers cannot deadlock on any graph. An update is one worker's step. Its tau is the number of times
 /// that others changed x_n between the read and the step.
-@_documentation(visibility: internal)
-public struct ADPSGD: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct ADPSGD: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "ad-psgd",
         summary: "dsgd with one random neighbour at a time, without waiting",
         section: "Lian et al. 2018", settings: [GraphSettings.graphFacts],
@@ -27,22 +26,22 @@ public struct ADPSGD: StatefulAlgorithm {
     private let graph: any Graph
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         graph = try GraphSettings.connectedGraph(&settings, for: run).graph
         plan = run
     }
 
-    public var stopLatency: UInt64? { nil }
-    public var countsOwnSteps: Bool { true }
+    package var stopLatency: UInt64? { nil }
+    package var countsOwnSteps: Bool { true }
     /// In each step, a worker and a random neighbour send each other their models. The time that this takes has no
     /// closed form.
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = ExchangeShape(name: "pairwise average", bytes: 4 * plan.problem.parameterCount)
         shape.isAsynchronous = true
         return shape
     }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
         [.delayUnit("averagings of a worker's own model")]
     }
 
@@ -53,17 +52,17 @@ public struct ADPSGD: StatefulAlgorithm {
         return neighbours[Int(stream.next(upperBound: UInt64(neighbours.count)))]
     }
 
-    public struct State {
+    package struct State {
         /// The gradient at the coordinates of the rows; nil if it is a whole vector.
         let rows: SparseGradients?
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         guard case .coordinates(let problem) = store else { return State(rows: nil) }
         return State(rows: try SparseGradients(problem, plan, worker.sampler))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let rank = communicator.rank
         let own = communicator.window(.parameters, on: rank)
         let neighbours = (0..<graph.period).map { graph.targets(of: rank, round: $0) }

@@ -13,9 +13,8 @@ public import Platform
 /// Later messages correct the compression error of earlier ones. So even a biased codec works, such as top-k, but needs
 /// a smaller eta. x^ starts as x_0, which all workers know, instead of 0. The mean of all x follows the mean gradient,
 /// with any codec.
-@_documentation(visibility: internal)
-public struct ChocoSGD: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct ChocoSGD: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "choco-sgd", summary: "dsgd with a consensus step, for very lossy codecs",
         section: "Koloskova et al. 2019",
         settings: GraphSettings.facts + [ConsensusStep.setting],
@@ -26,32 +25,32 @@ public struct ChocoSGD: StatefulAlgorithm {
     private let compressed: CompressedNeighbours
     private let consensusStep: ConsensusStep
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(&settings, for: run, codec: "top-k:fraction=0.01")
         consensusStep = try ConsensusStep(&settings, for: compressed)
     }
 
-    public var stopLatency: UInt64? { compressed.stopLatency }
-    public var exchange: ExchangeShape { compressed.exchange }
+    package var stopLatency: UInt64? { compressed.stopLatency }
+    package var exchange: ExchangeShape { compressed.exchange }
 
-    public struct State {
+    package struct State {
         let copies: [Vector]
         let change: Vector
         /// How far steps and mixing have moved the model, up to the last completed step.
         var watch = MixingMonitor()
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), change: try worker.makeVector())
     }
 
-    public func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
+    package func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
 
-    public func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
+    package func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
         consensusStep.figures + MixingMonitor.figures(from: reports)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let replicas = NeighbourReplicas(worker, compressed, in: state.copies)
         var watch = MixingMonitor()
         let change = state.change

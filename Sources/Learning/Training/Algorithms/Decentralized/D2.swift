@@ -15,9 +15,8 @@ public import Platform
 /// even N just fails this condition. Its eigenvector of alternating signs has lambda = -1/3 exactly, so noise along it
 /// never decays. If the standard weights fail the condition, d2 takes the lazy ones, (W + I)/2, and reports that in a
 /// note. Other weights that fail it are refused.
-@_documentation(visibility: internal)
-public struct D2: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct D2: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "d2", summary: "dsgd corrected for differences between the workers' data",
         section: "Tang et al. 2018b", theorem: .decentralization, settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .mean,
@@ -28,7 +27,7 @@ public struct D2: StatefulAlgorithm {
     private let graph: GraphSettings
     private let note: String?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let place = settings.place
         let asked = try GraphSettings(&settings, for: run)
         try asked.requireSymmetric(for: Self.facts.name, at: place)
@@ -52,23 +51,23 @@ public struct D2: StatefulAlgorithm {
     /// -1/3 plus a margin for rounding errors, so that a ring with even N always fails the eigenvalue check.
     private static let least = -1.0 / 3 + 1e-9
 
-    public var stopLatency: UInt64? { UInt64(graph.diameter) }
-    public var mixing: Mixing? { graph.mixing }
-    public var exchange: ExchangeShape {
+    package var stopLatency: UInt64? { UInt64(graph.diameter) }
+    package var mixing: Mixing? { graph.mixing }
+    package var exchange: ExchangeShape {
         var shape = graph.shape(elements: plan.problem.parameterCount)
         shape.note = note ?? shape.note
         return shape
     }
 
-    public struct State {
+    package struct State {
         let gossip: CorrectedGossip
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(gossip: try CorrectedGossip(for: worker))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank)
         try state.gossip.run(worker, over: communicator, neighbours)
     }

@@ -13,9 +13,8 @@ public import Platform
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's
 /// errors stay in the models, so it should be unbiased and lose little. If its error is near |z|^2 or above, a
 /// worker moves only a part of the way to its neighbours, because mixing would amplify the error.
-@_documentation(visibility: internal)
-public struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "dcd-psgd", summary: "dsgd that sends compressed changes of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.codec, .allowBias, .clock]), evaluates: .mean,
@@ -26,27 +25,27 @@ public struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     /// The part of the way: see `Distortion.shrink`.
     private let shrink: Float
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(
             &settings, for: run, codec: "quantize:bits=8", needsUnbiased: Self.facts.name)
         shrink = try compressed.codec.shrink(count: compressed.elements)
     }
 
-    public var stopLatency: UInt64? { compressed.stopLatency }
-    public var exchange: ExchangeShape { compressed.exchange }
+    package var stopLatency: UInt64? { compressed.stopLatency }
+    package var exchange: ExchangeShape { compressed.exchange }
 
-    public struct State {
+    package struct State {
         let copies: [Vector]
         let change: Vector
     }
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), change: try worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let replicas = NeighbourReplicas(worker, compressed, in: state.copies)
         let change = state.change
         while let step = try worker.nextStep() {

@@ -14,9 +14,8 @@ public import Platform
 ///
 /// With `period=H`, only every H-th step ends with an average (Wang and Joshi 2021). With `exchange=gradients`, workers
 /// average gradients instead: X_(t+1) = X_t - gamma G(X_t) W. Nothing then pulls the models together (section 2.1.2).
-@_documentation(visibility: internal)
-public struct DSGD: StatefulAlgorithm, PlainWhenAlone {
-    public static let facts = AlgorithmFacts(
+package struct DSGD: StatefulAlgorithm, PlainWhenAlone {
+    package static let facts = AlgorithmFacts(
         name: "dsgd", summary: "every worker makes a step and averages with neighbours",
         section: "5.1, eq. 5.2; Lian et al. 2017", theorem: .decentralization,
         settings: GraphSettings.facts + [
@@ -42,7 +41,7 @@ public struct DSGD: StatefulAlgorithm, PlainWhenAlone {
     private let period: Int
     private let sent: Sent
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
         order = try settings.choice("order")
         period = try settings.integer("period", default: 1, in: 1...1_000_000)
@@ -57,31 +56,31 @@ public struct DSGD: StatefulAlgorithm, PlainWhenAlone {
     }
 
     /// A stop request travels one link of the graph per exchange, and there is an exchange every `period` steps.
-    public var stopLatency: UInt64? { UInt64(graph.diameter * period) }
-    public var mixing: Mixing? { sent == .models ? graph.mixing : nil }
+    package var stopLatency: UInt64? { UInt64(graph.diameter * period) }
+    package var mixing: Mixing? { sent == .models ? graph.mixing : nil }
 
     /// The steps until the workers' models have mixed: H / (1 - rho) if they average every H steps. Nil if H is 1.
-    public var stepsUntilMixed: Int? {
+    package var stepsUntilMixed: Int? {
         guard period > 1, let rho = try? Spectrum(graph.mixing).rho, rho < 1 - 1e-9 else { return nil }
         return Int((Double(period) / (1 - rho)).rounded())
     }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = graph.shape(elements: plan.problem.parameterCount)
         shape.period = period
         return shape
     }
 
-    public struct State {
+    package struct State {
         /// The buffer that receives the average of the neighbours' models or gradients.
         let mixed: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(mixed: try worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
         let mixed = state.mixed
         let (vector, stepsFirst) = sent == .models ? (worker.x, order == .stepMix) : (worker.gradient, false)

@@ -14,9 +14,8 @@ public import Platform
 ///
 /// Workers send whole models, and each message adds the compression error of the previous one. Workers keep no copies
 /// of their neighbours' models.
-@_documentation(visibility: internal)
-public struct DeepSqueeze: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct DeepSqueeze: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "deep-squeeze", summary: "dsgd that sends compressed models, with error feedback",
         section: "Tang et al. 2019",
         settings: GraphSettings.facts + [ConsensusStep.setting],
@@ -26,32 +25,32 @@ public struct DeepSqueeze: StatefulAlgorithm {
     private let compressed: CompressedNeighbours
     private let consensusStep: ConsensusStep
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(&settings, for: run, codec: "quantize:bits=4", hasFeedback: true)
         consensusStep = try ConsensusStep(&settings, for: compressed)
     }
 
-    public var stopLatency: UInt64? { compressed.stopLatency }
-    public var exchange: ExchangeShape { compressed.exchange }
+    package var stopLatency: UInt64? { compressed.stopLatency }
+    package var exchange: ExchangeShape { compressed.exchange }
 
-    public struct State {
+    package struct State {
         let scratch: Vector
         /// How far steps and mixing have moved the model, up to the last completed step.
         var watch = MixingMonitor()
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try compressed.prepare(worker)
         return State(scratch: try worker.makeVector())
     }
 
-    public func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
+    package func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
 
-    public func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
+    package func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
         consensusStep.figures + MixingMonitor.figures(from: reports)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let scratch = state.scratch

@@ -14,9 +14,8 @@ public import Platform
 ///
 /// The estimate x~ is x plus 2/t of the codec's error. Since z grows with t, this noise fades only if the codec's error
 /// does not grow with z. The codec should be unbiased.
-@_documentation(visibility: internal)
-public struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "ecd-psgd",
         summary: "dsgd that sends compressed extrapolations of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,
@@ -26,7 +25,7 @@ public struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
 
     private let compressed: CompressedNeighbours
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(
             &settings, for: run, codec: "quantize:bits=8", needsUnbiased: Self.facts.name)
         // No step size helps, and shrinking z would pull the models to 0.
@@ -37,21 +36,21 @@ public struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
         }
     }
 
-    public var stopLatency: UInt64? { compressed.stopLatency }
-    public var exchange: ExchangeShape { compressed.exchange }
+    package var stopLatency: UInt64? { compressed.stopLatency }
+    package var exchange: ExchangeShape { compressed.exchange }
 
-    public struct State {
+    package struct State {
         let copies: [Vector]
         let z: Vector
     }
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), z: try worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let estimates = NeighbourReplicas(worker, compressed, in: state.copies)
         let z = state.z
         while let step = try worker.nextStep() {

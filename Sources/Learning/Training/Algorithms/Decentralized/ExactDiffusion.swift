@@ -12,9 +12,8 @@ public import Platform
 ///
 /// The correction removes the bias that plain diffusion (dsgd) has when the workers' data differ. No eigenvalue of A'
 /// is negative, so W can be any symmetric matrix.
-@_documentation(visibility: internal)
-public struct ExactDiffusion: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct ExactDiffusion: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "exact-diffusion", summary: "dsgd without the bias that different data cause",
         section: "Yuan et al. 2019", theorem: .decentralization, settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .mean,
@@ -24,26 +23,26 @@ public struct ExactDiffusion: StatefulAlgorithm {
     private let plan: RunPlan
     private let graph: GraphSettings
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let place = settings.place
         graph = try GraphSettings(&settings, for: run)
         try graph.requireSymmetric(for: Self.facts.name, at: place)
         plan = run
     }
 
-    public var stopLatency: UInt64? { UInt64(graph.diameter) }
-    public var mixing: Mixing? { graph.mixing }
-    public var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
+    package var stopLatency: UInt64? { UInt64(graph.diameter) }
+    package var mixing: Mixing? { graph.mixing }
+    package var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
 
-    public struct State {
+    package struct State {
         let gossip: CorrectedGossip
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(gossip: try CorrectedGossip(for: worker))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let mixing = graph.mixing
         let rank = communicator.rank
         let neighbours = Neighbourhood(

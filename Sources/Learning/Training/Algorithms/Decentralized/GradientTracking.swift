@@ -15,9 +15,8 @@ public import Platform
 /// x_n - gamma y_n and y_n are sent in one message of 8 d bytes. Gradients are clipped before they are tracked;
 /// momentum and weight decay belong to the step along y. W can be any doubly stochastic matrix. On a graph that
 /// changes, each round has its own W.
-@_documentation(visibility: internal)
-public struct GradientTracking: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct GradientTracking: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "gradient-tracking",
         summary: "dsgd along estimates of the mean gradient",
         section: "Pu, Nedic 2021", theorem: .decentralization, settings: GraphSettings.facts,
@@ -28,16 +27,16 @@ public struct GradientTracking: StatefulAlgorithm {
     private let plan: RunPlan
     private let graph: GraphSettings
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
         plan = run
     }
 
-    public var stopLatency: UInt64? { UInt64(graph.diameter) }
-    public var mixing: Mixing? { graph.mixing }
-    public var exchange: ExchangeShape { graph.shape(elements: 2 * plan.problem.parameterCount) }
+    package var stopLatency: UInt64? { UInt64(graph.diameter) }
+    package var mixing: Mixing? { graph.mixing }
+    package var exchange: ExchangeShape { graph.shape(elements: 2 * plan.problem.parameterCount) }
 
-    public struct State {
+    package struct State {
         /// The message: x - gamma y, followed by y.
         let sent: Vector
         /// The result of mixing the messages: the new x, followed by sum_j W_nj y_j. The second half is 0 before the
@@ -47,13 +46,13 @@ public struct GradientTracking: StatefulAlgorithm {
         let last: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let both = 2 * worker.x.count
         return try State(
             sent: worker.makeVector(count: both), mixed: worker.makeVector(count: both), last: worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank)
         let d = worker.x.count
         let sent = state.sent

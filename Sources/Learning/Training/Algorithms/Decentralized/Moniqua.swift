@@ -15,9 +15,8 @@ public import Platform
 /// lies within a period B. B = 2 theta / (1 - 2 delta), where delta is the codec's largest error for elements from -1/2
 /// to 1/2, the range of remainders here. Workers keep nothing from one step to the next. If neighbours are farther
 /// apart than theta, their estimates of each other are wrong by multiples of B.
-@_documentation(visibility: internal)
-public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "moniqua", summary: "dsgd that sends quantized models modulo a number", section: "Lu, De Sa 2020",
         settings: GraphSettings.facts + [
             SettingFacts("theta", default: "1", "largest difference between neighbours' models, per element")
@@ -30,7 +29,7 @@ public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
     /// The period B, modulo which models are sent.
     private let period: Float
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(&settings, for: run, codec: "quantize:bits=8")
         theta = try settings.positiveFloat("theta") ?? 1
         let codec = try compressed.codec.makeCodec(count: run.problem.parameterCount)
@@ -42,24 +41,24 @@ public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
         period = 2 * theta / Float(1 - 2 * delta)
     }
 
-    public var stopLatency: UInt64? { compressed.stopLatency }
-    public var exchange: ExchangeShape { compressed.exchange }
+    package var stopLatency: UInt64? { compressed.stopLatency }
+    package var exchange: ExchangeShape { compressed.exchange }
 
-    public struct State {
+    package struct State {
         /// Buffers for x / B mod 1, for a neighbour's decoded message, and for the change of x.
         let phases, heard, change: Vector
     }
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try compressed.prepare(worker)
         return try State(phases: worker.makeVector(), heard: worker.makeVector(), change: worker.makeVector())
     }
 
     /// Warns if the final models of two neighbours differ by more than theta. Workers cannot detect this during the
     /// run, because they only receive models modulo B.
-    public func warning(about models: [[Float]]) -> String? {
+    package func warning(about models: [[Float]]) -> String? {
         var largest: Float = 0
         for (rank, model) in models.enumerated() {
             for neighbour in compressed.graph.graph.sources(of: rank, round: 0) where neighbour > rank {
@@ -71,7 +70,7 @@ public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
             "models of neighbours differ by up to \(largest) in an element, but theta is \(theta): use a larger theta"
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let x = worker.x

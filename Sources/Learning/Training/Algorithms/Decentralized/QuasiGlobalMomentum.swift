@@ -12,9 +12,8 @@ public import Platform
 ///
 /// The velocity v_n follows the averaged models, not the worker's own gradients. If the workers' data differ,
 /// velocities that follow their own gradients would drive the models apart. Weight decay is part of the gradient.
-@_documentation(visibility: internal)
-public struct QuasiGlobalMomentum: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct QuasiGlobalMomentum: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "quasi-global-momentum", summary: "dsgd with momentum of the averaged models",
         section: "Lin et al. 2021",
         settings: GraphSettings.facts + [
@@ -31,25 +30,25 @@ public struct QuasiGlobalMomentum: StatefulAlgorithm {
     private let beta: Double
     private let mu: Double
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
         beta = try settings.positiveNumber("beta", upTo: 1 - 0x1p-24) ?? 0.9
         mu = try settings.positiveNumber("mu", upTo: 1 - 0x1p-24) ?? beta
         plan = run
     }
 
-    public var stopLatency: UInt64? { UInt64(graph.diameter) }
-    public var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
+    package var stopLatency: UInt64? { UInt64(graph.diameter) }
+    package var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
 
-    public struct State {
+    package struct State {
         let velocity, before, mixed: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(velocity: worker.makeVector(), before: worker.makeVector(), mixed: worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
         let velocity = state.velocity
         let before = state.before

@@ -9,9 +9,8 @@ public import Platform
 /// y_n - x. The server adds the mean of these changes, weighted by the clients' rows, to x.
 ///
 /// With `prox` this is FedProx (Li et al. 2020), and with `outer=adam` FedAdam (Reddi et al. 2021).
-@_documentation(visibility: internal)
-public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
-    public static let facts = AlgorithmFacts.federated(
+package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
+    package static let facts = AlgorithmFacts.federated(
         name: "fedavg", summary: "drawn clients train alone; a server averages their changes",
         section: "McMahan et al. 2017",
         settings: Rounds.settings(takesProx: true)
@@ -20,28 +19,28 @@ public struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
     private let rounds: Rounds
     private let lists: ListRounds?
     var listedRows: (any ListsGradients)? { lists?.rows }
-    public var federation: Federation { rounds.federation }
+    package var federation: Federation { rounds.federation }
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         rounds = try Rounds(&settings, for: run, takesProx: true)
         lists = try ListRounds(rounds, for: run)
     }
 
-    public func ranks(workers: Int) -> Int { workers + 1 }
-    public var serverEnds: Bool { true }
-    public var exchange: ExchangeShape { rounds.exchange }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
+    package func ranks(workers: Int) -> Int { workers + 1 }
+    package var serverEnds: Bool { true }
+    package var exchange: ExchangeShape { rounds.exchange }
+    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
 
-    public struct State {
+    package struct State {
         /// For error feedback: the compression error that the client adds to its next upload.
         let residual: Vector?
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(residual: try rounds.join(worker))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         if let lists {
             return try worker.isServer
                 ? lists.serve(worker, over: communicator) : lists.answer(worker, over: communicator)

@@ -11,9 +11,8 @@ public import Platform
 /// tau counts the server's steps between a client's download and its upload. With N equally fast clients it is about N
 /// / K. As in the paper, changes are not weighted by the clients' rows, so a client that uploads more often has more
 /// weight.
-@_documentation(visibility: internal)
-public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts.federated(
+package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts.federated(
         name: "fedbuff", summary: "clients never wait; the server steps after K changes",
         section: "Nguyen et al. 2022",
         settings: [SettingFacts("buffer", default: nil, "K, changes in a step of the server. Default: 10, at most N")]
@@ -25,10 +24,10 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             }, isAsynchronous: true
     ).with(rule: "x += eta (mean of the next K changes y_n - x_read, each / sqrt(1 + tau))")
 
-    public let federation: Federation
-    public var plan: RunPlan { federation.plan }
+    package let federation: Federation
+    package var plan: RunPlan { federation.plan }
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let buffer = try settings.integer("buffer", default: min(10, run.workers), in: 1...1 << 24)
         // The server makes about N / K steps before their effect shows in the clients' uploads, and staleness gives
         // each step a weight near sqrt(K / N). Damp the steps so that together they move the model by at most one mean
@@ -37,33 +36,33 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         federation = try Federation(&settings, for: run, clientsPerRound: buffer, seats: run.workers, damping: damping)
     }
 
-    public var gradientsPerUpdate: Int { federation.clientsPerRound }
+    package var gradientsPerUpdate: Int { federation.clientsPerRound }
     /// The server's extra state is one float: the number of changes in its buffer.
-    public var serverStateCount: Int { 1 }
+    package var serverStateCount: Int { 1 }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = federation.exchange
         shape.isAsynchronous = true
         return shape
     }
 
-    public struct State {
+    package struct State {
         let y: Vector
         /// For error feedback: the compression error that the client adds to its next upload.
         let residual: Vector?
         var uploads: UInt64 = 0
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(
             y: worker.makeVector(count: worker.isServer ? 0 : plan.problem.parameterCount),
             residual: federation.uplink.join(worker))
     }
 
     /// The number of this client's uploads that the server has accepted.
-    public func report(of state: State) -> UInt64? { state.y.count > 0 ? state.uploads : nil }
+    package func report(of state: State) -> UInt64? { state.y.count > 0 ? state.uploads : nil }
 
-    public func figures(from uploads: [UInt64]) -> [AlgorithmFigure] {
+    package func figures(from uploads: [UInt64]) -> [AlgorithmFigure] {
         let size = Double(federation.outer.size)
         let mean = Double(uploads.reduce(0, +)) / Double(plan.workers)
         let silent = uploads.count { $0 == 0 }
@@ -87,7 +86,7 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         ]
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let server = communicator.window(.parameters, on: worker.server)
         let y = state.y
         let seat = worker.rank

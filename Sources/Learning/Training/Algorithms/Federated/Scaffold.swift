@@ -13,9 +13,8 @@ public import Platform
 ///
 /// The server weights both means by rows, so that the fixed point is the minimum over all rows. With a codec, a client
 /// changes c_n by the decoded value of its upload, so that c stays the mean of all c_n.
-@_documentation(visibility: internal)
-public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts.federated(
+package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts.federated(
         name: "scaffold", summary: "fedavg with a correction of each client's drift",
         section: "Karimireddy et al. 2020",
         settings: Rounds.settings()
@@ -24,21 +23,21 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
     private let rounds: Rounds
     /// For each client that takes part in a round: the sum of its gradients in that round.
     private let sums: [Vector]
-    public var federation: Federation { rounds.federation }
+    package var federation: Federation { rounds.federation }
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         rounds = try Rounds(&settings, for: run, parts: 2)
         sums = try (0..<rounds.federation.clientsPerRound).map { _ throws(InputError) in
             try Vector(count: run.problem.parameterCount)
         }
     }
 
-    public func ranks(workers: Int) -> Int { workers + 1 }
-    public var serverEnds: Bool { true }
-    public var exchange: ExchangeShape { rounds.exchange }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
+    package func ranks(workers: Int) -> Int { workers + 1 }
+    package var serverEnds: Bool { true }
+    package var exchange: ExchangeShape { rounds.exchange }
+    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
 
-    public struct State {
+    package struct State {
         /// The control variate: c_n on a client, and c on the server.
         let control: Vector
         /// For error feedback: the compression error that the client adds to its next upload of y.
@@ -51,7 +50,7 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let plan = federation.plan
         let d = federation.plan.problem.parameterCount
         let inspects = worker.isServer && plan.options.exchange.robustSetting != nil
@@ -60,7 +59,7 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticS
             inspected: inspects ? (worker.makeVectors(plan.workers), plan.clientMean(of: plan.workers)) : nil)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         if worker.isServer { return try serve(worker, state, over: communicator) }
         let own = state.control
         let uplink = federation.uplink

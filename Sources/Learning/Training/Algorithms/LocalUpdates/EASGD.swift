@@ -13,9 +13,8 @@ internal import SwitchModel
 /// computing its gradient. Over a network c may have changed when e arrives, as in the paper. In shared memory a worker
 /// reads and updates c under one lock, so the staleness is 0. With momentum, each worker has a velocity of its own
 /// (EAMSGD).
-@_documentation(visibility: internal)
-public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct EASGD: ServerAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "easgd", summary: "workers' models and a central model attract each other",
         section: "Zhang et al. 2015",
         settings: [
@@ -28,32 +27,32 @@ public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
 
     private let period: Int
     private let alpha: Float
-    public let plan: RunPlan
+    package let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         period = try settings.integer("period", default: 4, in: 1...1_000_000)
         alpha = Float(try settings.positiveNumber("beta", upTo: 1) ?? 0.9) / Float(run.workers)
         plan = run
     }
 
-    public var gradientsPerUpdate: Int { period }
-    public var countsOwnSteps: Bool { true }
-    public var exchange: ExchangeShape {
+    package var gradientsPerUpdate: Int { period }
+    package var countsOwnSteps: Bool { true }
+    package var exchange: ExchangeShape {
         var shape = shape(.asgd)
         shape.period = period
         return shape
     }
 
-    public struct State {
+    package struct State {
         /// A buffer that first receives the centre c, and then holds the elastic difference e.
         let elastic: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(elastic: try worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let centre = communicator.window(.parameters, on: worker.server)
         let elastic = state.elastic
         var alone = 0

@@ -10,9 +10,8 @@ public import Platform
 ///
 /// gamma is the size of the last step. With beta = 0 and alpha = 1 this is local-sgd, bit for bit. With momentum, each
 /// worker also has a velocity of its own.
-@_documentation(visibility: internal)
-public struct SlowMomentum: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct SlowMomentum: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "slow-momentum", summary: "local-sgd with a momentum step at each average",
         section: "Wang et al. 2020",
         settings: [
@@ -27,24 +26,24 @@ public struct SlowMomentum: StatefulAlgorithm {
     private let average: PeriodicAverage
     private let outer: SharedOuterAverage.Maker
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         average = try PeriodicAverage(&settings, for: run)
         let defaults = OuterStep.Defaults(optimizer: "momentum", momentum: "0.7", names: (nil, "alpha", "beta"))
         outer = SharedOuterAverage.Maker(
             try OuterStep(&settings, defaults, for: run), dividesByStepSize: true, for: run)
     }
 
-    public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
-    public var stopLatency: UInt64? { average.stopLatency }
-    public var exchange: ExchangeShape { average.exchange }
+    package func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
+    package var stopLatency: UInt64? { average.stopLatency }
+    package var exchange: ExchangeShape { average.exchange }
 
-    public struct State { let mean: any ModelAverage }
+    package struct State { let mean: any ModelAverage }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(mean: outer.average(average.makeState(for: worker).mean, for: worker))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         try average.run(worker, state.mean, over: communicator)
     }
 }

@@ -8,9 +8,8 @@ internal import Measurement
 public import Platform
 
 /// Gradient descent.
-@_documentation(visibility: internal)
-public struct GradientDescent: SharedAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct GradientDescent: SharedAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "gd", summary: "gradient descent: all workers sum the full gradient", section: "1.1, eq. 1.2",
         theorem: .gradientDescent,
         ownSettings: [.lineSearch], isSerial: true, batchSize: 1, order: .sequential
@@ -19,7 +18,7 @@ public struct GradientDescent: SharedAlgorithm {
     /// Whether to halve each step until the loss decreases enough.
     private let searches: Bool
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts, stepsAlongRows: false)
         searches = run.options.searchesLine
     }

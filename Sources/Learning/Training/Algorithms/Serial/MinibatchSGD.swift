@@ -10,9 +10,8 @@ public import Platform
 ///
 /// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then
 /// have B rows.
-@_documentation(visibility: internal)
-public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Setting.batchSize)` rows",
         section: "1.2.3",
         theorem: .stochasticGradient,
@@ -24,7 +23,7 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
 
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) { plan = run }
+    package init(_ settings: inout NamedSettings, for run: RunPlan) { plan = run }
 
     // MARK: In shared memory
 
@@ -53,10 +52,10 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
 
     // MARK: With its own vectors
 
-    public func ranks(workers: Int) -> Int { 1 }
-    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: ExchangeShape()) }
+    package func ranks(workers: Int) -> Int { 1 }
+    package var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: ExchangeShape()) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, over communicator: Communicator) throws {
         let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {
             try stages.computeGradient(of: worker)

@@ -6,18 +6,17 @@ public import Platform
 
 /// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), where one worker computes the gradients of all N workers, on the rows
 /// that they would take.
-@_documentation(visibility: internal)
-public struct SerialReference: MessageAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct SerialReference: MessageAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "serial-reference", summary: "one worker computes what N data-parallel workers would",
         section: "1.2.3", theorem: .stochasticGradient, options: Set<AlgorithmOption>.steps.union([.clock])
     ).with(rule: "x -= gamma (1/N) sum_n g_n(x)")
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) {}
+    package init(_ settings: inout NamedSettings, for run: RunPlan) {}
 
-    public func ranks(workers: Int) -> Int { 1 }
+    package func ranks(workers: Int) -> Int { 1 }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, over communicator: Communicator) throws {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             worker.descend(step.size, share: 1 / Float(worker.workers))

@@ -5,15 +5,14 @@ internal import DataRows
 public import Platform
 
 /// Serial SGD on single rows.
-@_documentation(visibility: internal)
-public struct StochasticGradientDescent: InPlaceAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct StochasticGradientDescent: InPlaceAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "sgd", summary: "serial SGD along gradients of single rows", section: "1.2, eq. 1.10",
         theorem: .stochasticGradient, options: .inPlaceRule, isSerial: true,
         automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), one row per step")
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts)
     }
 

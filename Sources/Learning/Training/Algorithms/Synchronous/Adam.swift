@@ -8,7 +8,6 @@ public import Platform
 /// gradient, divided by the root of the moving average of its square.
 ///
 /// With its default settings it equals `gradient-aggregation` with `--optimizer adam` and plain messages.
-@_documentation(visibility: internal)
 public struct Adam: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "adam", summary: "data-parallel Adam: a step size for each parameter", section: "Kingma and Ba 2015",

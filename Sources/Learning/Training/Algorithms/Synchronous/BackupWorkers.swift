@@ -9,9 +9,8 @@ public import Platform
 ///
 /// The other gradients are dropped, and their workers continue with x_(t+1). An iteration takes the m-th shortest of N
 /// computations, then the exchange. If a worker is always slow, its rows are never used.
-@_documentation(visibility: internal)
-public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
-    public static let facts = AlgorithmFacts(
+package struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
+    package static let facts = AlgorithmFacts(
         name: "backup-workers", summary: "each step uses the gradients of the fastest workers only",
         section: "Chen et al. 2016", theorem: .stochasticGradient,
         settings: [
@@ -24,27 +23,27 @@ public struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     private let fastest: FastestWorkers
     let listedRows: (any ListsGradients)?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let standard = max(1, run.workers - max(1, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
         listedRows = run.listedRows(listing: take)
     }
 
-    public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
-    public var serverEnds: Bool { true }
-    public var gradientsTaken: Int? { take }
-    public var exchange: ExchangeShape { fastest.exchange(sendsLists: listedRows != nil, mayDrop: true) }
+    package func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
+    package var serverEnds: Bool { true }
+    package var gradientsTaken: Int? { take }
+    package var exchange: ExchangeShape { fastest.exchange(sendsLists: listedRows != nil, mayDrop: true) }
 
-    public struct State {
+    package struct State {
         let traffic: any RoundTraffic
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(traffic: try fastest.makeTraffic(for: worker, take: take))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         var count = 0
         try unsafe fastest.run(worker, state.traffic, over: communicator) { _, gradient in
             unsafe state.traffic.add(gradient, isFirst: count == 0, to: worker)

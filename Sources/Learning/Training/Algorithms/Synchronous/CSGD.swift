@@ -10,9 +10,8 @@ public import Platform
 ///
 /// Through servers, v_t = Q((1/N) sum_n Q(g_n)) (equation 3.2 of the book). On the ring, v_t = Q(... Q(Q(g_1) + g_2)
 /// ... + g_N) / N (equation 3.3). Some codecs also have their own way to aggregate: see `CompressedCollective`.
-@_documentation(visibility: internal)
-public struct CSGD: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct CSGD: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "csgd", summary: "data-parallel SGD with compressed gradients",
         section: "3.1.2, eq. 3.2, 3.3", theorem: .compression,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .errorFeedback, .allowBias, .clock])
@@ -20,7 +19,7 @@ public struct CSGD: StatefulAlgorithm {
 
     private let reducer: CompressedMean
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let options = run.options.exchange
         let codec = try run.gradientCodec(usually: "quantize:bits=4", hasFeedback: options.hasErrorFeedback)
         reducer = try run.compressedMean(codec, hasFeedback: options.hasErrorFeedback)
@@ -32,15 +31,15 @@ public struct CSGD: StatefulAlgorithm {
         }
     }
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { reducer.exchange }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reducer.figures(of: workers) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { reducer.exchange }
+    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reducer.figures(of: workers) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+    package func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
         try ReducingState(reducer, for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             try state.mean.descendAlongResult(worker, step, over: communicator)  // x -= gamma Q(mean of Q(g_n))

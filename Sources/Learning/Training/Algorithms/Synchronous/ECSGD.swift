@@ -9,9 +9,8 @@ public import Platform
 /// previous message, delta_(t-1), and keeps the new error (equations 3.8 to 3.12 of the book). The iterates therefore
 /// follow SGD without compression (Lemma 3.4.1), even if the codec is biased. If its relative squared error is near 1
 /// or above, senders shrink their vectors first, because the kept error would grow without bound.
-@_documentation(visibility: internal)
-public struct ECSGD: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct ECSGD: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "ec-sgd", summary: "csgd with error feedback wherever something is compressed",
         section: "3.3, eq. 3.8 to 3.12; Tang et al. 2019b", theorem: .errorCompensation,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock])
@@ -19,21 +18,21 @@ public struct ECSGD: StatefulAlgorithm {
 
     private let reducer: CompressedMean
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.compressedMean(
             run.gradientCodec(usually: "sign", hasFeedback: true), by: [.multiServer, .parameterServer, .natural],
             insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports more collectives", hasFeedback: true)
     }
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { reducer.exchange }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reducer.figures(of: workers) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { reducer.exchange }
+    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reducer.figures(of: workers) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+    package func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
         try ReducingState(reducer, for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             try state.mean.descendAlongResult(worker, step, over: communicator)  // x -= gamma Q(mean of Q(g_n))

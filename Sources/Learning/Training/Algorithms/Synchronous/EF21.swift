@@ -11,9 +11,8 @@ public import Platform
 ///
 /// The changes vanish at the optimum, however much the workers' data differ, and so does the error of a biased codec.
 /// The noise of minibatches does not vanish, so g_n is a moving average of them (Fatkhullin et al. 2023).
-@_documentation(visibility: internal)
-public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "ef21", summary: "workers send compressed changes of their gradients",
         section: "6.1; Richtárik et al. 2021",
         settings: [
@@ -31,7 +30,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
     /// The factor for the changes: see `Distortion.shrink`.
     private let shrink: Float
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         beta = try settings.share("beta") ?? 0.9
         let codec = try run.codec(default: "top-k:fraction=0.01")
         guard case .gathered = try codec.makeCodec(count: run.problem.parameterCount).aggregation else {
@@ -46,7 +45,7 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
     }
 
     /// Each message corrects the error of the earlier ones, so the codec must suit error feedback.
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = compressed.exchange
         shape.coding?.hasFeedback = true
         // The moving average is the first stage.
@@ -54,19 +53,19 @@ public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         return shape
     }
 
-    public struct State {
+    package struct State {
         let average: CompressedAverage
         /// This worker's moving average m_n of its gradients, its estimate e_n, and the mean of all workers' estimates.
         let momentum, own, mean: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(
             average: compressed.makeAverage(for: worker), momentum: worker.makeVector(), own: worker.makeVector(),
             mean: worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let average = state.average
         let g = worker.gradient
         let momentum = state.momentum

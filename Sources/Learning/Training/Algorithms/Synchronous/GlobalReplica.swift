@@ -10,9 +10,8 @@ internal import SwitchModel
 /// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t). Then the workers pull the model.
 ///
 /// Workers send gradients and receive the model, so sparse gradients make only the first half cheaper.
-@_documentation(visibility: internal)
-public struct GlobalReplica: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct GlobalReplica: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "global-replica",
         summary: "servers apply the summed gradient and return the model",
         section: "2.1.2, third", theorem: .stochasticGradient,
@@ -23,18 +22,18 @@ public struct GlobalReplica: StatefulAlgorithm {
     private let reducer: any Reducer
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.reducer(needsServers: true)
         plan = run
     }
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
 
     private var hasOneServer: Bool { ranks(workers: plan.workers) > plan.workers }
     /// The share of the model that one server has.
     private var serverShare: Double { hasOneServer ? 1 : 1 / Double(plan.workers) }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         let pull = PatternPrograms(
             hasOneServer ? .parameterServer : .multiServer, workers: plan.workers,
             chunks: VectorChunks(elements: plan.problem.parameterCount, count: hasOneServer ? 1 : plan.workers)
@@ -46,11 +45,11 @@ public struct GlobalReplica: StatefulAlgorithm {
         return shape
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+    package func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
         try ReducingState(reducer, for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         let hasOneServer = hasOneServer
         let serverShare = serverShare
         let share = reducer.share

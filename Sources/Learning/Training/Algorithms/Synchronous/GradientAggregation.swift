@@ -7,9 +7,8 @@ public import Platform
 
 /// Synchronous data-parallel SGD: every worker computes x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t). Any collective can
 /// make the sum. The workers' models stay equal, bit for bit.
-@_documentation(visibility: internal)
-public struct GradientAggregation: StatefulAlgorithm, PlainWhenAlone {
-    public static let facts = AlgorithmFacts(
+package struct GradientAggregation: StatefulAlgorithm, PlainWhenAlone {
+    package static let facts = AlgorithmFacts(
         name: "gradient-aggregation", summary: "data-parallel SGD: every worker applies the same gradient",
         section: "2.1.2, first", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock]),
@@ -19,19 +18,19 @@ public struct GradientAggregation: StatefulAlgorithm, PlainWhenAlone {
     private let reducer: any Reducer
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.reducerOfSparseSteps()
         plan = run
     }
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+    package func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
         try ReducingState(reducer, for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         let stages = IterationStages(plan, worker, communicator)
         let share = reducer.share
         while let step = try worker.nextStep() {

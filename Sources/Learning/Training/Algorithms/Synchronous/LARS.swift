@@ -12,9 +12,8 @@ internal import SwitchModel
 ///
 /// The step size grows linearly with the N B rows of a step (Goyal et al. 2017). Large batches also need `--warm-up`,
 /// and usually `--momentum`.
-@_documentation(visibility: internal)
-public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "lars", summary: "large batches: each layer's step follows its norm",
         section: "6.6; You et al. 2017",
         settings: [
@@ -31,7 +30,7 @@ public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
     private let reducer: any Reducer
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let batch = run.workers * run.options.batchSize
         let rows = try settings.integer("rows", default: 256, in: 1...1_000_000_000, orWord: "all", meaning: batch)
         trust = (try settings.positiveNumber("trust", upTo: 1) ?? 0.001) * Double(batch) / Double(rows)
@@ -42,19 +41,19 @@ public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(ownSize: 1) }
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
-    public struct State {
+    package struct State {
         let mean: any Reduction
         let velocity: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(mean: reducer.makeReduction(for: worker), velocity: worker.makeVector())
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let stages = IterationStages(plan, worker, communicator)
         let rule = plan.options.stepRule
         let terms = reducer.terms

@@ -14,9 +14,8 @@ public import Platform
 ///
 /// With a codec, x_(t+1) = Q((1/N) sum_n Q(x_(t+1/2))) through servers. The error of Q is then proportional to the
 /// model, and a smaller step size does not reduce it. csgd compresses gradients, so its error is multiplied by gamma.
-@_documentation(visibility: internal)
-public struct ModelAggregation: StatefulAlgorithm, PlainWhenAlone {
-    public static let facts = AlgorithmFacts(
+package struct ModelAggregation: StatefulAlgorithm, PlainWhenAlone {
+    package static let facts = AlgorithmFacts(
         name: "model-aggregation", summary: "every worker makes its own step, then models are averaged",
         section: "2.1.2, second", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock]),
@@ -26,19 +25,19 @@ public struct ModelAggregation: StatefulAlgorithm, PlainWhenAlone {
     private let reducer: any Reducer
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.reducerOfSparseSteps(changesOf: 1)
         plan = run
     }
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+    package func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
         try ReducingState(reducer, for: worker)
     }
 
-    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
         let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {
             try stages.computeGradient(of: worker)

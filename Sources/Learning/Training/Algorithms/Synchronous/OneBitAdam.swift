@@ -11,9 +11,8 @@ public import Platform
 /// with error feedback.
 ///
 /// Error feedback needs a step that is linear in what is sent. Adam's step is linear only once v is fixed.
-@_documentation(visibility: internal)
-public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "one-bit-adam", summary: "adam that sends signs of the momentum after a warm-up",
         section: "6.1; Tang et al. 2021",
         settings: [SettingFacts("warm-up", default: "0.2", "the share of all steps that are uncompressed Adam")]
@@ -31,7 +30,7 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
     private let compressed: CompressedMean
     private let weightDecay: Double
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         warmUpShare = try settings.positiveNumber("warm-up", upTo: 1) ?? 0.2
         self.settings = try AdamMoments.Settings(&settings)
         compressed = try run.compressedMean(
@@ -41,30 +40,30 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
 
     func stepFacts(workers: Int) -> StepFacts { StepFacts(ownSize: AdamMoments.usualStepSize) }
 
-    public func ranks(workers: Int) -> Int { compressed.ranks(workers: workers) }
+    package func ranks(workers: Int) -> Int { compressed.ranks(workers: workers) }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = compressed.exchange
         shape.note = "the compression ratio, and any predicted time, exclude the warm-up"
         return shape
     }
 
     /// The steps and bytes of the warm-up, and of the rest of the run.
-    public typealias Report = (steps: (warmUp: Int, rest: Int), bytes: (warmUp: Int, rest: Int))
+    package typealias Report = (steps: (warmUp: Int, rest: Int), bytes: (warmUp: Int, rest: Int))
 
-    public struct State {
+    package struct State {
         let average: CompressedAverage
         let adam: AdamMoments
         var sent: Report = ((0, 0), (0, 0))
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(
             average: compressed.makeAverage(for: worker),
             adam: AdamMoments(settings, count: worker.x.count, weightDecay: weightDecay))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let x = worker.x
         let g = worker.gradient
         let adam = state.adam
@@ -112,9 +111,9 @@ public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
         for j in 0..<x.count { unsafe target[j] -= stepSize * m[j] / root[j] }
     }
 
-    public func report(of state: State) -> Report? { state.sent }
+    package func report(of state: State) -> Report? { state.sent }
 
-    public func figures(from reports: [Report]) -> [AlgorithmFigure] {
+    package func figures(from reports: [Report]) -> [AlgorithmFigure] {
         guard let steps = reports.first?.steps, steps.rest > 0, reports.count > 1 else { return [] }
         let during = Double(reports.reduce(0) { $0 + $1.bytes.warmUp }) / Double(steps.warmUp)
         let after = Double(reports.reduce(0) { $0 + $1.bytes.rest }) / Double(steps.rest)

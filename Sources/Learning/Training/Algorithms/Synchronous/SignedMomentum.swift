@@ -12,9 +12,8 @@ public import Platform
 /// g is the mean of the workers' minibatch gradients, penalty included. A single worker on sparse rows updates the
 /// shared model in place, unless the clock or an option requires messages. Both forms use the same rows and the same
 /// update, which visits all d parameters.
-@_documentation(visibility: internal)
-public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "signed-momentum", summary: "data-parallel SGD along the sign of the momentum",
         section: "Bernstein et al. 2018",
         settings: [SettingFacts("beta", default: "0.9", "how much of the momentum a step keeps, from 0 to below 1")],
@@ -30,7 +29,7 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
     private let terms: Int
     private let plan: RunPlan
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         beta = try settings.share("beta") ?? 0.9
         reducer = try run.reducer()
         terms = reducer.terms
@@ -63,7 +62,7 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
         return Double(moving) / Double(momentum.count)
     }
 
-    public func figures(from shares: [Double]) -> [AlgorithmFigure] {
+    package func figures(from shares: [Double]) -> [AlgorithmFigure] {
         shares.prefix(1).map {
             AlgorithmFigure("movingShare", $0, text: "the last step changed \(.share($0)) of the parameters")
         }
@@ -71,21 +70,21 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
 
     // MARK: By messages
 
-    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
+    package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
-    public struct State {
+    package struct State {
         let mean: any Reduction
         let momentum: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(mean: reducer.makeReduction(for: worker), momentum: worker.makeVector())
     }
 
-    public func report(of state: State) -> Double? { Self.movingShare(state.momentum) }
+    package func report(of state: State) -> Double? { Self.movingShare(state.momentum) }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let x = unsafe worker.x.floats.baseAddress!
         let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {

@@ -24,7 +24,7 @@ extension RunRecord {
         /// The share of the workers' time that merging took.
         public var mergeShare: Double?
 
-        public init(name: String, reason: String?) {
+        init(name: String, reason: String?) {
             self.name = name
             self.reason = reason
         }
@@ -36,7 +36,7 @@ extension RunRecord {
         }
 
         /// Records how each worker merged its replica. `ticks` are clock ticks spent on merging and on training.
-        public mutating func note(
+        mutating func note(
             rowsBetweenMerges rows: [Int], merges: [Int], ticks: [(merging: UInt64, training: UInt64)]
         ) {
             rowsBetweenMerges = rows.median!

@@ -7,7 +7,6 @@ internal import Synchronization
 
 /// The common parts of federated algorithms: the clients' local training, their uploads, and the server's step along
 /// their mean change.
-@_documentation(visibility: internal)
 public final class Federation: FederatedRounds, @unchecked Sendable {
     // Sendable: only one thread at a time uses the server's optimizer, ordered by messages or by a lock.
 

@@ -12,7 +12,6 @@ public import Platform
 ///
 /// The server adds the answers in the order of the ranks, so the result does not depend on the clock. Its work in a
 /// round grows with m, as that of a real server does.
-@_documentation(visibility: internal)
 public final class Rounds: @unchecked Sendable {
     // Sendable: the server writes `step` and `seatOfClient` while all clients wait, and they read them only after its
     // message. A client is done with its buffers before the server has received its whole answer.

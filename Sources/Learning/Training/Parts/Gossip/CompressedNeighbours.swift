@@ -9,10 +9,9 @@ public import Platform
 package import SwitchModel
 
 /// A fixed graph, and the codec for the messages between neighbours.
-@_documentation(visibility: internal)
-public struct CompressedNeighbours: Sendable {
-    public let graph: GraphSettings
-    public let codec: CodecConfiguration
+package struct CompressedNeighbours: Sendable {
+    let graph: GraphSettings
+    let codec: CodecConfiguration
     private let plan: RunPlan
     private let hasFeedback: Bool
     /// An algorithm needs an unbiased codec because the errors stay in its models.
@@ -23,7 +22,7 @@ public struct CompressedNeighbours: Sendable {
     /// Throws if the graph or its weights are not the same both ways, or if the codec does not accept the model's
     /// length. If `needsUnbiased` names an algorithm that needs an unbiased codec, this also throws for a biased one,
     /// unless `--allow-bias` is given.
-    public init(
+    init(
         _ settings: inout NamedSettings, for run: RunPlan, codec standard: String, hasFeedback: Bool = false,
         needsUnbiased algorithm: String? = nil
     ) throws(InputError) {
@@ -43,7 +42,7 @@ public struct CompressedNeighbours: Sendable {
     }
 
     /// A stop request travels one link of the graph per step.
-    public var stopLatency: UInt64? { UInt64(graph.diameter) }
+    var stopLatency: UInt64? { UInt64(graph.diameter) }
 
     /// The number of parameters, d.
     var elements: Int { plan.problem.parameterCount }
@@ -54,10 +53,10 @@ public struct CompressedNeighbours: Sendable {
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) { worker.coded = try messages(rank: worker.rank) }
+    func prepare(_ worker: RankWorker) throws(InputError) { worker.coded = try messages(rank: worker.rank) }
 
     /// The messages that `prepare` has created.
-    public func messages(of worker: RankWorker) -> CompressedGossip {
+    func messages(of worker: RankWorker) -> CompressedGossip {
         guard let messages = worker.coded as? CompressedGossip else {
             preconditionFailure("rank \(worker.rank) was not prepared")
         }
@@ -65,7 +64,7 @@ public struct CompressedNeighbours: Sendable {
     }
 
     /// Each rank encodes a message, sends it to each neighbour, and decodes theirs.
-    public var exchange: ExchangeShape {
+    var exchange: ExchangeShape {
         let graph = graph.graph
         let elements = plan.problem.parameterCount
         var shape = self.graph.shape(elements: elements)

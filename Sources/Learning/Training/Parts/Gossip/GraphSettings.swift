@@ -7,14 +7,13 @@ public import SwitchModel
 
 /// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from
 /// them.
-@_documentation(visibility: internal)
-public struct GraphSettings: Sendable {
+package struct GraphSettings: Sendable {
     /// The setting `topology`. An algorithm that defines its own weights takes only this setting of the graph.
-    public static let graphFacts = SettingFacts(
+    static let graphFacts = SettingFacts(
         "topology", default: "ring", "graph of the workers, such as `torus:rows=4`; `relaxed topology` lists the graphs"
     )
 
-    public static let facts = [
+    static let facts = [
         graphFacts,
         SettingFacts(
             "weights", default: "standard",
@@ -25,15 +24,15 @@ public struct GraphSettings: Sendable {
             "anyway", default: "no", "with `yes`, the run accepts a graph on which the models never agree (rho = 1)"),
     ]
 
-    public let mixing: Mixing
+    package let mixing: Mixing
     /// The number of steps until information from any rank has reached all ranks.
-    public let diameter: Int
+    let diameter: Int
 
     private enum Answer: String, CaseIterable { case no, yes }
 
     /// Reads the settings. `rule` is the default of `weights`. Throws if some rank never reaches another. Also throws
     /// if the mixing matrix does not connect all workers, unless `anyway` is `yes`.
-    public init(
+    init(
         _ settings: inout NamedSettings, for run: RunPlan, weights rule: MixingRule = .standard
     ) throws(InputError) {
         try self.init(&settings, workers: run.workers, seed: run.options.seed, weights: rule)
@@ -115,10 +114,10 @@ public struct GraphSettings: Sendable {
         }
     }
 
-    public var graph: any Graph { mixing.graph }
+    var graph: any Graph { mixing.graph }
 
     /// A round in which each rank sends `elements` floats to its targets.
-    public func shape(elements: Int) -> ExchangeShape { Self.shape(of: graph, elements: elements) }
+    func shape(elements: Int) -> ExchangeShape { Self.shape(of: graph, elements: elements) }
 }
 
 extension Graph {
@@ -130,7 +129,7 @@ extension Graph {
 
 extension NeighbourPrograms {
     /// The sends and receives of all ranks in one round of `graph`, with messages of `megabytes` each.
-    public init(_ graph: any Graph, round: Int, megabytes: Double) {
+    package init(_ graph: any Graph, round: Int, megabytes: Double) {
         let ranks = 0..<graph.workers
         self.init(
             targets: ranks.map { graph.slots(of: $0, round: round) },

@@ -8,8 +8,7 @@ internal import Platform
 internal import SwitchModel
 
 /// One worker's neighbours and their weights, round by round.
-@_documentation(visibility: internal)
-public struct Neighbourhood: Sendable {
+package struct Neighbourhood: Sendable {
     private final class Round: Sendable {
         let peers: NeighbourRound
         let ownWeight: Float
@@ -71,7 +70,7 @@ public struct Neighbourhood: Sendable {
     /// the same time. See `Vector.mix`.
     private let isOdd: Bool
 
-    public init(_ mixing: Mixing, rank: Int, under faults: Faults = .none) {
+    package init(_ mixing: Mixing, rank: Int, under faults: Faults = .none) {
         self.init(
             mixing.graph, rank: rank, under: faults,
             // Floats cannot represent weights such as 1/3 exactly. The rank's own weight makes up for the rounding of
@@ -102,7 +101,7 @@ public struct Neighbourhood: Sendable {
 
     /// One gossip step: sends x to this worker's neighbours, receives their x_j, and writes the weighted average sum_j
     /// W_nj x_j to `mixed`. If a neighbour's x_j does not arrive, x takes its place.
-    public func mix(
+    package func mix(
         _ x: Vector, into mixed: Vector, step t: UInt64, over communicator: Communicator
     ) throws(FabricError) {
         try mix(x, into: mixed, round: t, step: t, over: communicator)
@@ -141,7 +140,7 @@ public struct Neighbourhood: Sendable {
     /// Sends `vector` through a codec to the targets of step `t`. Calls `decode` with this rank's own message, for
     /// which `place` is nil, and with the message of each source. `weight` is the message's weight in sum_j W_nj (Q_j -
     /// Q_n).
-    public func exchange(
+    package func exchange(
         _ vector: Vector, through messages: CompressedGossip, step t: UInt64, over communicator: Communicator,
         _ decode: (_ place: Int?, _ weight: Float, _ message: CodedMessage) throws(CodecError) -> Void
     ) throws {

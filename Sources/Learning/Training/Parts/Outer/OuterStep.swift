@@ -5,7 +5,6 @@ public import Platform
 
 /// The outer step after a round of local steps: an optimizer and its step size eta, which move the model along the
 /// workers' mean change (Reddi et al. 2021).
-@_documentation(visibility: internal)
 public struct OuterStep: Sendable {
     /// The settings of every outer step.
     public static let settings = [

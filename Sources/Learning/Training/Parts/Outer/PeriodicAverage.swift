@@ -12,7 +12,6 @@ public import Platform
 /// a single worker's model follows its own rows, and the latest average can be H - 1 steps old.
 ///
 /// With momentum, each worker keeps its velocity across averages: only models are sent.
-@_documentation(visibility: internal)
 public struct PeriodicAverage: Sendable {
     public static let setting = SettingFacts("period", default: "8", "H, steps between two averages")
 

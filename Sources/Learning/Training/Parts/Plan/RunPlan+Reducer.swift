@@ -107,7 +107,7 @@ extension RunPlan {
     }
 
     /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
-    public func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
+    package func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
         // A run never chooses a collective with a dedicated server.
         let isChosen = networkOfChoice != nil && collective.ranks(workers: workers) == workers
         return PlainSum(.flat(collective), isChosen: isChosen, for: self).exchange

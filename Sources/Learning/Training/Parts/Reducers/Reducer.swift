@@ -92,7 +92,7 @@ extension Reduction {
 }
 
 /// The state of a rank whose algorithm needs nothing but its `Reduction`.
-@_documentation(visibility: internal) public struct ReducingState {
+package struct ReducingState {
     let mean: any Reduction
 
     init(_ reducer: any Reducer, for worker: RankWorker) throws(InputError) {

@@ -119,7 +119,7 @@ extension GradientServerAlgorithm {
 }
 
 /// The state of a worker that pushes gradients to a server: its gradients, in the form of the `GradientStore`.
-@_documentation(visibility: internal) public struct OutgoingGradients {
+package struct OutgoingGradients {
     var steps: SparseSteps?
     var rows: SparseGradients?
     /// For single ratings: room for the parameters of one user and one item.

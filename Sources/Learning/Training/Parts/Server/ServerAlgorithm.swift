@@ -9,7 +9,7 @@ public import SwitchModel
 ///
 /// Under the native clock the window is in shared memory, protected by a lock. On a modelled clock and across
 /// processes it belongs to an extra rank, which is passive.
-public protocol ServerAlgorithm: MessageAlgorithm {
+package protocol ServerAlgorithm: MessageAlgorithm {
     /// The run that the algorithm was created for.
     var plan: RunPlan { get }
 }
@@ -32,14 +32,14 @@ extension AlgorithmFacts {
 }
 
 extension ServerAlgorithm {
-    public func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + 1 }
+    package func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + 1 }
     /// Nil, because workers do not wait for each other.
-    public var stopLatency: UInt64? { nil }
-    public var exchange: ExchangeShape { shape() }
+    package var stopLatency: UInt64? { nil }
+    package var exchange: ExchangeShape { shape() }
 
     /// The exchange in which workers pull the model and push gradients. The switch model predicts its time from
     /// `pattern`. If that is nil, there is no prediction.
-    public func shape(_ pattern: Pattern? = nil, mayDrop: Bool = false) -> ExchangeShape {
+    package func shape(_ pattern: Pattern? = nil, mayDrop: Bool = false) -> ExchangeShape {
         var shape = ExchangeShape.server(pattern, elements: plan.problem.parameterCount)
         shape.isAsynchronous = true
         shape.mayDrop = mayDrop

@@ -157,13 +157,12 @@ public enum EvaluatedParameters: Sendable {
     case windows
 
     /// Whether a step is one worker's update; otherwise it is an iteration of all workers.
-    public var countsUpdates: Bool { self == .window || self == .windows }
+    package var countsUpdates: Bool { self == .window || self == .windows }
     /// Whether the run's model is the mean of the workers' models.
-    public var isMean: Bool { self == .mean || self == .windows }
+    var isMean: Bool { self == .mean || self == .windows }
 }
 
 /// The kind of steps for which the step size `auto` is computed.
-@_documentation(visibility: internal)
 public enum AutomaticStep: Sendable {
     /// Steps along gradients of many rows, at most 1/L: see `MinibatchProblem.automaticStepSize`.
     case forGradients

@@ -2,7 +2,6 @@
 
 /// The theorem that holds for an algorithm, or for the kind of relaxation it belongs to. The command `theory` derives
 /// the step size from this theorem.
-@_documentation(visibility: internal)
 public enum RateTheorem: String, Sendable, CaseIterable, Codable {
     /// Theorem 1.1.1.
     case gradientDescent = "1.1.1"

@@ -17,7 +17,6 @@ public import Platform
 /// | 8 | G, the number of gradients: updates times gradients per update |
 /// | 20 G | for each gradient: worker (4 bytes), minibatch (8), tau = t - D(t) (4), step size as a float32 (4) |
 /// | 8 | a checksum of all bytes before it |
-@_documentation(visibility: internal)
 public struct RecordedOrder: Sendable, Equatable {
     /// One gradient, at its position in the order of application.
     public struct Update: Sendable, Equatable, BitwiseCopyable {

@@ -1,7 +1,6 @@
 // Defines the choices of what a run measures, and when.
 
 /// How staleness is recorded.
-@_documentation(visibility: internal)
 public enum StalenessRecording: Sendable, Equatable {
     case off
     /// Hogwild records time stamps for one update in `every`. The default is 127 for long runs with short updates, and
@@ -32,7 +31,6 @@ public enum StalenessRecording: Sendable, Equatable {
 
 /// When to measure the cost of recording staleness. The measurement follows the run and does not count as training
 /// time.
-@_documentation(visibility: internal)
 public enum RecordingCost: Sendable {
     case never
     /// Measures the cost only if this takes at most a twentieth of the training time.
@@ -42,7 +40,6 @@ public enum RecordingCost: Sendable {
 }
 
 /// When to compute a metric that takes a pass over all training rows.
-@_documentation(visibility: internal)
 public enum EvaluationTimes: String, CaseIterable, Sendable {
     case every
     /// For the initial model and the final one.

@@ -96,7 +96,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     ///
     /// Throws if `value` is 0 or infinite in single precision, so that nothing could be learnt. `name` is the name of
     /// the data.
-    public func resolved(automatic value: Double, for name: String) throws(InputError) -> StepSize {
+    package func resolved(automatic value: Double, for name: String) throws(InputError) -> StepSize {
         guard start == nil else { return self }
         guard value >= Double(Float.leastNormalMagnitude), value <= Double(Float.greatestFiniteMagnitude) else {
             let isLarge = value > 1
@@ -195,7 +195,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// The schedule within one epoch, for the worker loops.
     ///
     /// - Precondition: `auto` is resolved.
-    public func during(epoch: Int) -> EpochStepSize {
+    package func during(epoch: Int) -> EpochStepSize {
         guard let start else { preconditionFailure("the step size auto is not resolved") }
         return EpochStepSize(
             start: Float(start * pow(decay, Double(epoch))), power: power, growth: Float(growth))
@@ -203,8 +203,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 }
 
 /// The step size within one epoch, which is cheap to compute for every update.
-@_documentation(visibility: internal)
-public struct EpochStepSize: Sendable {
+package struct EpochStepSize: Sendable {
     private enum Curve { case constant, inverse, inverseSquareRoot, linear }
 
     let start: Float
@@ -233,7 +232,7 @@ public struct EpochStepSize: Sendable {
     }
 
     /// The step size of update t = 0, 1, …
-    @inline(__always) public func value(_ t: UInt64) -> Float {
+    @inline(__always) package func value(_ t: UInt64) -> Float {
         switch curve {
         case .constant: start
         case .inverse: start / (1 + growth * Float(t))

@@ -73,7 +73,7 @@ public struct TrainingOptions: Sendable {
     /// replicas have no tau.
     public var needsStaleness = false
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
-    @_spi(Bench) public var comparesStalenessMethods = false
+    package var comparesStalenessMethods = false
     public var recordingCost = RecordingCost.never
     /// Whether to log every update of asgd.
     public var keepsUpdateLog = false

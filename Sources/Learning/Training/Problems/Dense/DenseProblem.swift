@@ -7,8 +7,8 @@ internal import Measurement
 public import Platform
 
 /// A dense model on dense rows.
-public final class DenseProblem: MinibatchProblem {
-    public let network: MultilayerPerceptron
+package final class DenseProblem: MinibatchProblem {
+    package let network: MultilayerPerceptron
     let train: DenseDataset
     let test: DenseDataset?
     /// The inputs that vary only in the test rows, and that evaluations ignore there.
@@ -19,7 +19,7 @@ public final class DenseProblem: MinibatchProblem {
     static let maximumBlockRows = 256
 
     /// Throws if the rows do not fit the model.
-    public init(network: MultilayerPerceptron, train: DenseDataset, test: DenseDataset? = nil) throws(InputError) {
+    package init(network: MultilayerPerceptron, train: DenseDataset, test: DenseDataset? = nil) throws(InputError) {
         for data in [train, test].compactMap(\.self) { try unsafe network.check(Self.rows(of: data), name: data.name) }
         self.network = network
         self.train = train
@@ -36,30 +36,30 @@ public final class DenseProblem: MinibatchProblem {
         layout = other.layout
     }
 
-    public var parameterCount: Int { network.parameterCount }
-    public var parameterShapes: [[Int]] {
+    package var parameterCount: Int { network.parameterCount }
+    package var parameterShapes: [[Int]] {
         zip([network.inputs] + network.hidden, network.hidden + [network.outputs]).flatMap { [[$1, $0], [$1]] }
     }
-    public var rowCount: Int { train.rowCount }
-    public var startsAtZero: Bool { network.hidden.isEmpty }
-    public var hasHessian: Bool { network.hidden.isEmpty || network.activation != .relu }
-    public var dataChecksum: UInt64 { train.checksum }
+    package var rowCount: Int { train.rowCount }
+    package var startsAtZero: Bool { network.hidden.isEmpty }
+    package var hasHessian: Bool { network.hidden.isEmpty || network.activation != .relu }
+    package var dataChecksum: UInt64 { train.checksum }
 
     /// Without hidden layers, this is 1 / (c mean norm((x, 1))^2 + l2), with c = 1/2 for softmax and 1 for squared
     /// loss. It is at most 1/L for the gradient over all rows. With hidden layers, it is 1 / (10 + l2).
-    public var automaticStepSize: Double {
+    package var automaticStepSize: Double {
         guard network.hidden.isEmpty else { return 1 / (10 + network.l2) }
         return 1 / ((network.loss == .softmax ? 0.5 : 1) * (1 + train.meanRowNormSquared) + network.l2)
     }
 
-    public func initialParameters(seed: UInt64) -> [Float] { network.initialParameters(seed: seed) }
+    package func initialParameters(seed: UInt64) -> [Float] { network.initialParameters(seed: seed) }
 
-    public func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+    package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         DenseGradients(
             data: train, workspace: try network.makeWorkspace(maximumRows: min(batchSize, Self.maximumBlockRows)))
     }
 
-    public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+    package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         func evaluator(_ data: DenseDataset) throws(InputError) -> DenseEvaluator {
             try unsafe DenseEvaluator(objective: network, rows: Self.rows(of: data), name: data.name, team: team)
         }
@@ -75,11 +75,11 @@ public final class DenseProblem: MinibatchProblem {
             penalty: { self.network.penalty(at: $0) })
     }
 
-    public func place(_ ranges: NodeRanges) { train.place(ranges) }
+    package func place(_ ranges: NodeRanges) { train.place(ranges) }
 
     /// Returns the values of the named column, or the labels if `column` is nil. A text column gives the index of each
     /// row's category.
-    public func values(ofColumn column: String?) throws(InputError) -> [Float] {
+    package func values(ofColumn column: String?) throws(InputError) -> [Float] {
         guard let column else { return (0..<rowCount).map { train.label(ofRow: $0) } }
         if let place = train.columns.firstIndex(where: { $0.name == column }) {
             return (0..<rowCount).map { train.value($0, place) }
@@ -98,7 +98,7 @@ public final class DenseProblem: MinibatchProblem {
         }
     }
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         func size(_ data: DenseDataset) -> ProblemSummary.Rows {
             ProblemSummary.Rows(
                 name: data.name, rows: data.rowCount, features: data.columnCount,

@@ -7,15 +7,15 @@ internal import Measurement
 public import Platform
 
 /// A matrix factorisation on ratings. Its gradients contain all coordinates, most of them zero.
-public final class RatingsProblem: MinibatchProblem {
-    public let shape: MatrixFactorisation
+package final class RatingsProblem: MinibatchProblem {
+    package let shape: MatrixFactorisation
     let train: RatingsDataset
     let test: RatingsDataset?
     /// The number of training ratings of each user and each item.
     let counts: (users: [Int], items: [Int])
 
     /// `factors` is K, the number of factors per user and item. `test` must have the same users and items as `train`.
-    public init(
+    package init(
         factors: Int, l2: Double = 0, train: RatingsDataset, test: RatingsDataset? = nil
     ) throws(InputError) {
         shape = try MatrixFactorisation(factors: factors, l2: l2, fitting: train)
@@ -61,27 +61,27 @@ public final class RatingsProblem: MinibatchProblem {
         return (deviation * Float(2).squareRoot()).binade
     }
 
-    public var parameterCount: Int { shape.parameterCount }
-    public var parameterShapes: [[Int]] {
+    package var parameterCount: Int { shape.parameterCount }
+    package var parameterShapes: [[Int]] {
         [[shape.users, shape.factors], [shape.items, shape.factors], [shape.users], [shape.items]]
     }
-    public var rowCount: Int { train.rowCount }
-    public var dataChecksum: UInt64 { train.checksum }
-    public var hasSparseGradients: Bool { true }
+    package var rowCount: Int { train.rowCount }
+    package var dataChecksum: UInt64 { train.checksum }
+    package var hasSparseGradients: Bool { true }
 
     /// 1 / (5 (s + sigma + l2)), where s is the scale and sigma the standard deviation of the ratings. The curvature of
     /// one rating's loss is 2 s along the biases, and about 2 sigma along the factors.
-    public var automaticRowStepSize: Double { 1 / (5 * (Double(shape.scale) + Double(shape.deviation) + shape.l2)) }
+    package var automaticRowStepSize: Double { 1 / (5 * (Double(shape.scale) + Double(shape.deviation) + shape.l2)) }
 
     /// 32 times the step size for a row. In a minibatch few ratings share a user or an item, so a coordinate's gradient
     /// is one rating's gradient divided by B.
-    public var automaticStepSize: Double { 32 * automaticRowStepSize }
+    package var automaticStepSize: Double { 32 * automaticRowStepSize }
 
-    public func initialParameters(seed: UInt64) -> [Float] { shape.initialParameters(seed: seed) }
+    package func initialParameters(seed: UInt64) -> [Float] { shape.initialParameters(seed: seed) }
 
-    public func makeGradients(batchSize: Int) -> any MinibatchGradients { RatingGradients(problem: self) }
+    package func makeGradients(batchSize: Int) -> any MinibatchGradients { RatingGradients(problem: self) }
 
-    public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
+    package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         let onTrain = try RatingsEvaluator(data: train, shape: shape)
         let onTest = if let test { try RatingsEvaluator(data: test, shape: shape) } else { nil as RatingsEvaluator? }
         return DatasetEvaluator(
@@ -90,15 +90,15 @@ public final class RatingsProblem: MinibatchProblem {
             gradient: { onTrain.gradient(of: $0, into: &$1) }, penalty: onTrain.penalty)
     }
 
-    public func place(_ ranges: NodeRanges) { train.place(ranges) }
+    package func place(_ ranges: NodeRanges) { train.place(ranges) }
 
-    public var shuffledBytes: Int? { train.byteCount }
+    package var shuffledBytes: Int? { train.byteCount }
 
-    public func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
+    package func shuffled(seed: UInt64, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
         RatingsProblem(shape, train: try train.shuffled(seed: seed, team: team), test: test, counts: counts)
     }
 
-    public var summary: ProblemSummary {
+    package var summary: ProblemSummary {
         func size(_ data: RatingsDataset) -> ProblemSummary.Rows {
             ProblemSummary.Rows(
                 name: data.name, rows: data.rowCount, features: shape.users + shape.items, nonzeros: 2 * data.rowCount)

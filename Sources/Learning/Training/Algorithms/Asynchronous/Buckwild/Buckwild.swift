@@ -6,9 +6,8 @@ public import Measurement
 public import Platform
 
 /// Asynchronous SGD without locks on low-precision parameters, with unbiased rounding of the updates.
-@_documentation(visibility: internal)
-public struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "buckwild", summary: "hogwild with parameters of 8 or 16 bits",
         section: "De Sa et al. 2015",
         settings: [
@@ -25,7 +24,7 @@ public struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
     let rounding: LowPrecisionRounding
     private let loop: Hogwild
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         bits = try settings.integer("bits", default: 8, in: 8...16)
         guard bits == 8 || bits == 16 else {
             throw InputError(at: settings.place, found: "bits=\(bits)", expected: "bits to be 8 or 16")
@@ -61,7 +60,7 @@ extension RunRecord {
         /// the quantisation step is reconsidered, and this is the sum over all checks.
         public var limitedParameters: Int
 
-        public init(bits: Int, rounding: String, unit: Float, unitChanges: Int, limitedParameters: Int) {
+        init(bits: Int, rounding: String, unit: Float, unitChanges: Int, limitedParameters: Int) {
             self.bits = bits
             self.rounding = rounding
             self.unit = unit

@@ -13,16 +13,15 @@ internal import Synchronization
 ///
 /// The result is bit-identical for any number of workers. The order of the rows is drawn only once, because assigning
 /// rows to workers takes about as long as an epoch.
-@_documentation(visibility: internal)
-public struct Cyclades: SharedAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct Cyclades: SharedAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "cyclades", summary: "parallel SGD with the same result for any N",
         section: "Pan et al. 2016", theorem: .stochasticGradient, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), one row per step; concurrent rows share no feature")
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts, isLinear: true)
         if let variant = run.options.orderVariant {
             throw InputError(
@@ -176,7 +175,7 @@ extension RunRecord {
         /// The seconds that it took to find the components. The time of the first epoch includes them.
         public var searchSeconds: Double
 
-        public init(rows: Int, heaviestComponent: Double, workers: Int, searchSeconds: Double) {
+        init(rows: Int, heaviestComponent: Double, workers: Int, searchSeconds: Double) {
             self.rows = rows
             self.heaviestComponent = heaviestComponent
             self.workers = workers

@@ -64,9 +64,8 @@ public import Platform
 }
 
 /// Asynchronous SGD on relaxed atomic coordinates, without locks.
-@_documentation(visibility: internal)
-public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "hogwild", summary: "workers update a shared model without a lock",
         section: "4.1; Niu et al. 2011", theorem: .asynchrony,
         settings: [
@@ -97,7 +96,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     let delayed: DelayedStep
     private let gradientProbe: GradientProbe?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let asked: HogwildLayout = try settings.choice("layout")
         isAtomic = try Self.isAtomic(&settings)
         delayed = try DelayedStep(&settings, workers: run.workers)

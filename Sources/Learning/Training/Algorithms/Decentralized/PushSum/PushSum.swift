@@ -17,9 +17,8 @@ public import Platform
 ///
 /// If faults may lose messages, workers send `RunningSums` instead, which are twice as long. The sums over all workers
 /// are then only constant if shares that are still in flight are included.
-@_documentation(visibility: internal)
-public struct PushSum: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct PushSum: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "push-sum",
         summary: "dsgd on directed graphs",
         section: "Assran et al. 2019", theorem: .decentralization, settings: [GraphSettings.graphFacts],
@@ -29,9 +28,9 @@ public struct PushSum: StatefulAlgorithm {
 
     private let plan: RunPlan
     private let graph: any Graph
-    public let stopLatency: UInt64?
+    package let stopLatency: UInt64?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let (graph, diameter) = try GraphSettings.connectedGraph(&settings, for: run)
         self.graph = graph
         stopLatency = UInt64(diameter)
@@ -40,12 +39,12 @@ public struct PushSum: StatefulAlgorithm {
 
     private var faults: Faults { plan.options.faults }
 
-    public var mixing: Mixing? { try? Mixing(graph) }
-    public var exchange: ExchangeShape {
+    package var mixing: Mixing? { try? Mixing(graph) }
+    package var exchange: ExchangeShape {
         GraphSettings.shape(of: graph, elements: (plan.problem.parameterCount + 1) * (faults.isNone ? 1 : 2))
     }
 
-    public struct State {
+    package struct State {
         /// The vector u followed by its weight w, and a buffer of the same size for mixing them.
         let sum, mixed: Vector
         /// The message buffers of `RunningSums`; empty without faults.
@@ -54,17 +53,17 @@ public struct PushSum: StatefulAlgorithm {
         var mass: Double?
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let count = worker.x.count + 1
         return try State(
             sum: worker.makeVector(count: count), mixed: worker.makeVector(count: count),
             messages: faults.isNone ? [] : RunningSums.makeMessages(for: worker, graph, count: count))
     }
 
-    public func report(of state: State) -> Double? { state.mass }
+    package func report(of state: State) -> Double? { state.mass }
 
     /// The sum of the weights of all workers and links, divided by its initial value. Faults must not change it.
-    public func figures(from weights: [Double]) -> [AlgorithmFigure] {
+    package func figures(from weights: [Double]) -> [AlgorithmFigure] {
         if weights.isEmpty { return [] }
         let mass = weights.reduce(0, +) / Double(weights.count)
         return [
@@ -76,7 +75,7 @@ public struct PushSum: StatefulAlgorithm {
         ]
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let graph = graph
         func share(_ rank: Int, _ round: Int) -> Double { 1 / Double(1 + graph.targets(of: rank, round: round).count) }
         let neighbours = Neighbourhood(

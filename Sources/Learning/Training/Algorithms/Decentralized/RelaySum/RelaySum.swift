@@ -18,9 +18,8 @@ public import Platform
 ///
 /// The tree has the shortest paths from rank 0; other links of the graph are not used. On the ring it is a path with
 /// rank 0 in its middle.
-@_documentation(visibility: internal)
-public struct RelaySum: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct RelaySum: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "relay-sum",
         summary: "models are relayed along a tree, all with equal weight",
         section: "Vogels et al. 2021", theorem: .decentralization, settings: [GraphSettings.graphFacts],
@@ -31,7 +30,7 @@ public struct RelaySum: StatefulAlgorithm {
     private let plan: RunPlan
     private let tree: SpanningTree
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let place = settings.place
         let (graph, _) = try GraphSettings.connectedGraph(&settings, for: run)
         guard !graph.isDirected, graph.period == 1, let tree = SpanningTree(of: graph) else {
@@ -43,27 +42,27 @@ public struct RelaySum: StatefulAlgorithm {
         plan = run
     }
 
-    public var stopLatency: UInt64? { UInt64(max(1, tree.diameter)) }
-    public var stepsUntilMixed: Int? { tree.diameter }
+    package var stopLatency: UInt64? { UInt64(max(1, tree.diameter)) }
+    package var stepsUntilMixed: Int? { tree.diameter }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         tree.shape("relay", elements: plan.problem.parameterCount + 1)
     }
 
-    public struct State {
+    package struct State {
         /// The outgoing message for each neighbour, and the message received from it in the previous step. Each
         /// includes its count of models, and starts as 0.
         let outgoing, incoming: [Vector]
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let links = tree.neighbours[worker.rank].count
         let count = worker.x.count + 1
         return try State(
             outgoing: worker.makeVectors(links, count: count), incoming: worker.makeVectors(links, count: count))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let round = tree.round(of: communicator.rank)
         let d = worker.x.count
         let outgoing = state.outgoing

@@ -9,9 +9,8 @@ public import Platform
 ///
 /// The inner optimizer is the run's; the paper uses `adamw`. With eta = 1 and mu = 0 this is local-sgd, bit for bit.
 /// With `fragments` or `delay`, parts of the model are averaged in turn: see `Fragments`.
-@_documentation(visibility: internal)
-public struct DiLoCo: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct DiLoCo: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "diloco", summary: "local-sgd with a Nesterov momentum step at each average",
         section: "Douillard et al. 2023",
         settings: [
@@ -27,7 +26,7 @@ public struct DiLoCo: StatefulAlgorithm {
     private let whole: SharedOuterAverage.Maker
     private let fragments: Fragments?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let d = run.problem.parameterCount
         average = try PeriodicAverage(&settings, parts: Fragments.count(in: settings, parameters: d), for: run)
         let defaults = OuterStep.Defaults(optimizer: "nesterov", size: 0.7, names: (nil, "step", "momentum"))
@@ -36,27 +35,27 @@ public struct DiLoCo: StatefulAlgorithm {
         fragments = try Fragments(&settings, average, parameters: d)
     }
 
-    public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
-    public var stopLatency: UInt64? { average.stopLatency }
+    package func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
+    package var stopLatency: UInt64? { average.stopLatency }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = average.exchange
         if fragments?.isStreaming == true { shape.programs = nil }
         return shape
     }
 
-    public struct State {
+    package struct State {
         /// Averages the whole model at once; nil if it is averaged in fragments.
         var whole: (any ModelAverage)?
         var parts: [Fragments.Part] = []
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         if let fragments { return State(parts: try fragments.makeParts(outer, for: worker)) }
         return State(whole: try whole.average(average.makeState(for: worker).mean, for: worker))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         try fragments?.run(worker, state.parts, outer, over: communicator)
         if let whole = state.whole { try average.run(worker, whole, over: communicator) }
     }

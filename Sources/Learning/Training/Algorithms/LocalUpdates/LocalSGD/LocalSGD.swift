@@ -13,9 +13,8 @@ public import Platform
 ///
 /// With `period=adaptive`, H falls in proportion to the norm of the gradient. With `participants`, only a random share
 /// of the workers computes in each period, and a server averages their models. That server also tolerates faults.
-@_documentation(visibility: internal)
-public struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
-    public static let facts = AlgorithmFacts(
+package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
+    package static let facts = AlgorithmFacts(
         name: "local-sgd", summary: "workers make H steps alone, then average their models",
         section: "6.4; Stich 2019", theorem: .decentralization,
         settings: [
@@ -35,7 +34,7 @@ public struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
     private let sampled: SampledAverage?
     let listedRows: (any ListsGradients)?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         isAdaptive = settings.word("period", "adaptive")
         // An adaptive period cannot tolerate faults: a worker that misses an average would choose a different period
         // than the others.
@@ -57,28 +56,28 @@ public struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
         listedRows = sampled == nil && !isAdaptive && reducer.isExact ? run.listedRows() : nil
     }
 
-    public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
-    public var stopLatency: UInt64? { average.stopLatency }
+    package func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
+    package var stopLatency: UInt64? { average.stopLatency }
     /// If workers are sampled, the server decides when the run ends. Workers outside the sample send nothing, so their
     /// stop requests could not spread.
-    public var serverEnds: Bool { sampled != nil }
-    public var stepsUntilMixed: Int? { average.period }
-    public var gradientsTaken: Int? { sampled?.draw.count }
+    package var serverEnds: Bool { sampled != nil }
+    package var stepsUntilMixed: Int? { average.period }
+    package var gradientsTaken: Int? { sampled?.draw.count }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = average.exchange
         if isAdaptive || sampled != nil { shape.programs = nil }
         return shape
     }
 
-    public struct State {
+    package struct State {
         let mean: any ModelAverage
         var period: AdaptivePeriod
         /// The averaged model from when the adaptive period was last chosen; empty for a fixed period.
         let anchor: Vector
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let mean: any ModelAverage =
             if let sampled { SampledAverage.Member(sampled) } else { try average.makeState(for: worker).mean }
         return try State(
@@ -86,11 +85,11 @@ public struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
             anchor: worker.makeVector(count: isAdaptive ? nil : 0))
     }
 
-    public func report(of state: State) -> (steps: Int, averages: Int)? {
+    package func report(of state: State) -> (steps: Int, averages: Int)? {
         isAdaptive ? (state.period.steps, state.period.averages) : nil
     }
 
-    public func figures(from reports: [(steps: Int, averages: Int)]) -> [AlgorithmFigure] {
+    package func figures(from reports: [(steps: Int, averages: Int)]) -> [AlgorithmFigure] {
         guard let period = reports.first else { return [] }
         return [
             AlgorithmFigure(
@@ -101,7 +100,7 @@ public struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
         ]
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let mean = state.mean
         guard isAdaptive else { return try average.run(worker, mean, over: communicator) }
         state.anchor.copy(from: worker.x)

@@ -14,9 +14,8 @@ public import Platform
 /// model, too. On a large sparse model, a small penalty acts on the current model instead: see `listedRows`.
 ///
 /// With a constant delay tau, gamma must be below 2 sin(pi / (4 tau + 2)) / L, where L is the largest curvature.
-@_documentation(visibility: internal)
-public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing, StoresGradients {
-    public static let facts = AlgorithmFacts(
+package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing, StoresGradients {
+    package static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,
         settings: [
@@ -44,7 +43,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     private let plan: RunPlan
     private let gradientProbe: GradientProbe?
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let chosen = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
         let named = try DelayLaw(
             parsing: settings.take("law") ?? "constant:8", run: chosen > 0 ? chosen : nil, at: settings.place)
@@ -68,13 +67,13 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     }
 
     /// Nothing is sent. The exchange is marked asynchronous so that unrecorded staleness is not reported as 0.
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = ExchangeShape()
         shape.isAsynchronous = true
         return shape
     }
 
-    public var largestStaleness: Int? { law.largest }
+    package var largestStaleness: Int? { law.largest }
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: law.mean) }
 
     /// The number of model versions that are kept, including the newest one.
@@ -82,7 +81,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         1 + min(law.largest, plan.steps(of: self).total)
     }
 
-    public struct State {
+    package struct State {
         var probe: DelayProbe?
         /// What is stored to create the delays. With sparse gradients, these are the gradients that are not applied
         /// yet. With dense gradients, the past models are stored instead.
@@ -90,7 +89,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
         var models: [Vector] = []
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         var state = State()
         if probes > 0 {
             let steps = plan.steps(of: self).total
@@ -124,10 +123,10 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
     }
 
     /// The two sides of Lemma 4.2.1, each averaged over the sampled steps, and the Lipschitz constant L.
-    public typealias Report = (error: Double, bound: Double, lipschitz: Double, steps: Int)
+    package typealias Report = (error: Double, bound: Double, lipschitz: Double, steps: Int)
 
-    public func report(of state: State) -> Report? { state.probe?.sides }
-    public func figures(from reports: [Report]) -> [AlgorithmFigure] {
+    package func report(of state: State) -> Report? { state.probe?.sides }
+    package func figures(from reports: [Report]) -> [AlgorithmFigure] {
         let source = law.recordedRun.map {
             AlgorithmFigure(
                 "replayedRun", $0, text: "delays of \($0), with mean tau \(.number(law.mean, digits: 4))",
@@ -140,7 +139,7 @@ public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientCompa
 
     private func delay(_ t: UInt64) -> UInt64 { min(t, UInt64(law.delay(t, seed: plan.options.seed))) }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let probe = state.probe
         func runSparse(_ rows: some PendingGradients) throws {
             guard let probe else { return try run(worker, rows, over: communicator) }

@@ -12,9 +12,8 @@ public import Platform
 /// The model must be linear, because the table then needs only K numbers for each row. Workers share memory without a
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
 /// they sum their gradients by messages.
-@_documentation(visibility: internal)
-public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
     ).averaging(.terms).with(rule: "x -= gamma (g_i(x) - t_i + mean of all t); t_i = g_i(x), for the row i")
@@ -22,7 +21,7 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     private let common: VarianceReduction
     private let rows: LinearRows
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         common = try VarianceReduction(run)
         rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Setting.algorithm)")
     }
@@ -40,23 +39,23 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     // MARK: By messages
 
-    public func ranks(workers: Int) -> Int { common.reducer.ranks(workers: workers) }
-    public var exchange: ExchangeShape { common.reducer.exchange }
+    package func ranks(workers: Int) -> Int { common.reducer.ranks(workers: workers) }
+    package var exchange: ExchangeShape { common.reducer.exchange }
 
-    public struct State {
+    package struct State {
         let mean: any Reduction
         /// This worker's table of past derivatives; nil on a server.
         fileprivate let table: GradientTable?
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let batchSize = common.plan.options.batchSize
         return try State(
             mean: common.reducer.makeReduction(for: worker),
             table: worker.isServer ? nil : GradientTable(rows, worker.sampler, batchSize: batchSize))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let share = common.reducer.share
         while let step = try worker.nextStep() {
             if let table = state.table {

@@ -10,9 +10,8 @@ public import Platform
 ///
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
-@_documentation(visibility: internal)
-public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
-    public static let facts = AlgorithmFacts(
+package struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
+    package static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
     ).needingAllRows().averaging(.terms).with(
@@ -24,7 +23,7 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     private let common: VarianceReduction
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         common = try VarianceReduction(run)
     }
 
@@ -41,28 +40,28 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     // MARK: By messages
 
-    public func ranks(workers: Int) -> Int { common.reducer.ranks(workers: workers) }
+    package func ranks(workers: Int) -> Int { common.reducer.ranks(workers: workers) }
 
-    public var exchange: ExchangeShape {
+    package var exchange: ExchangeShape {
         var shape = common.reducer.exchange
         shape.minibatches = Self.minibatches
         shape.note = "a step computes as much as three minibatches: at x, at the snapshot, and for the full gradient"
         return shape
     }
 
-    public struct State {
+    package struct State {
         let mean: any Reduction
         /// This worker's snapshot of the model; nil on a server.
         fileprivate let snapshot: Snapshot?
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(
             mean: common.reducer.makeReduction(for: worker),
             snapshot: worker.isServer ? nil : Snapshot(common.plan, worker.sampler))
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let period = UInt64(worker.schedule.stepsPerEpoch)
         let seconds = worker.schedule.computeSeconds.map { $0 * Self.minibatches }
         let share = common.reducer.share

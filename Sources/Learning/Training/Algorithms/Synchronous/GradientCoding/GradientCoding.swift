@@ -14,9 +14,8 @@ public import Platform
 ///
 /// With `approximate=yes`, the server waits for at most m answers, and steps along the mean gradient of the partitions
 /// whose groups have answered (Charles et al. 2017).
-@_documentation(visibility: internal)
-public struct GradientCoding: StatefulAlgorithm {
-    public static let facts = AlgorithmFacts(
+package struct GradientCoding: StatefulAlgorithm {
+    package static let facts = AlgorithmFacts(
         name: "gradient-coding",
         summary: "exact gradients without waiting for the slowest workers",
         section: "Tandon et al. 2017", theorem: .stochasticGradient,
@@ -39,7 +38,7 @@ public struct GradientCoding: StatefulAlgorithm {
     private let fastest: FastestWorkers
     private let code: GradientCode
 
-    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+    package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         // By default one worker may be late, unless it is the only worker.
         tolerated = try settings.integer("tolerate", default: min(1, run.workers - 1), in: 0...run.workers - 1)
         plan = run
@@ -49,18 +48,18 @@ public struct GradientCoding: StatefulAlgorithm {
         take = isApproximate ? try settings.integer("take", default: code.groups, in: 1...run.workers) : nil
     }
 
-    public func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
-    public var serverEnds: Bool { true }
-    public var exchange: ExchangeShape { fastest.exchange(sendsLists: false, mayDrop: take != nil) }
+    package func ranks(workers: Int) -> Int { fastest.ranks(workers: workers) }
+    package var serverEnds: Bool { true }
+    package var exchange: ExchangeShape { fastest.exchange(sendsLists: false, mayDrop: take != nil) }
 
-    public func partitions(rank: Int, of ranks: Int, workers: Int) -> [Int] {
+    package func partitions(rank: Int, of ranks: Int, workers: Int) -> [Int] {
         rank < workers ? code.partitions(of: rank) : []
     }
 
     /// The number of sums from the cyclic code that the server keeps until it can decode them.
     private var waiting: Int { max(0, code.cyclic - tolerated) }
 
-    public struct State {
+    package struct State {
         let traffic: DenseTraffic
         /// On the server: the sums that await decoding.
         let sums: [Vector]
@@ -68,17 +67,17 @@ public struct GradientCoding: StatefulAlgorithm {
         var coveredShare: Double?
     }
 
-    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+    package func makeState(for worker: RankWorker) throws(InputError) -> State {
         if !worker.isServer { worker.minibatches.factors = code.coefficients(of: worker.rank) }
         return try State(
             traffic: DenseTraffic(for: worker, plan), sums: worker.makeVectors(worker.isServer ? waiting : 0))
     }
 
-    public func report(of state: State) -> Double? { state.coveredShare }
+    package func report(of state: State) -> Double? { state.coveredShare }
 
     /// Reports one value. For an exact code, it is the factor by which decoding can amplify rounding errors, which is 1
     /// if there are only groups. For an approximate code, it is the mean share of the partitions that a step has used.
-    public func figures(from shares: [Double]) -> [AlgorithmFigure] {
+    package func figures(from shares: [Double]) -> [AlgorithmFigure] {
         if take != nil {
             guard let share = shares.first else { return [] }
             return [
@@ -95,7 +94,7 @@ public struct GradientCoding: StatefulAlgorithm {
         ]
     }
 
-    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+    package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let sum = worker.gradient
         let sums = state.sums
         /// The groups that have delivered a sum.
