@@ -12,8 +12,11 @@ package enum EliasLevels {
     /// - `distance`: the distance of the next level from the last nonzero one; 1 at the start of a bucket.
     package static func write(
         _ levels: UnsafePointer<Float>, count: Int, distance: inout UInt64, tables: borrowing EliasTables,
-        to writer: inout BitWriter
+        to output: inout BitWriter
     ) {
+        // A copy stays in registers, although the message is written through a pointer.
+        var writer = unsafe output
+        defer { unsafe output = writer }
         // The distance from the last written level to the start of the current group of 64. It wraps below zero once a
         // level of this group has been written.
         var next = distance
@@ -30,7 +33,7 @@ package enum EliasLevels {
                 let ahead = next &+ UInt64(at)
                 next = 0 &- UInt64(at)
                 let magnitude = UInt64(UInt32(abs(level)))
-                let sign: UInt64 = level < 0 ? 1 : 0
+                let sign = UInt64(level.bitPattern &>> 31)
                 if ahead | magnitude < 256 {
                     let a = unsafe UInt64(tables.codes[Int(ahead)])
                     let b = unsafe UInt64(tables.codes[Int(magnitude)])
@@ -66,9 +69,12 @@ package enum EliasLevels {
     /// Writes step * level for the nonzero levels of a bucket of `count` floats, or adds scale * step * level if
     /// `scale` is given. Returns false if the bits do not encode such a bucket with levels up to `limit`.
     package static func read(
-        _ reader: inout BitReader, count: Int, limit: Int, step: Float, tables: borrowing EliasTables,
+        _ input: inout BitReader, count: Int, limit: Int, step: Float, tables: borrowing EliasTables,
         adding scale: Float?, into target: UnsafeMutablePointer<Float>
     ) -> Bool {
+        // A copy stays in registers, although the floats are written through a pointer.
+        var reader = unsafe input
+        defer { unsafe input = reader }
         // The position of the last decoded level, counted from 1.
         var place = 0
         while true {
@@ -100,7 +106,7 @@ package enum EliasLevels {
                 level = number
             }
             let magnitude = Float(UInt32(truncatingIfNeeded: level)) * step
-            let value = sign == 1 ? -magnitude : magnitude
+            let value = Float(bitPattern: magnitude.bitPattern ^ UInt32(truncatingIfNeeded: sign &<< 31))
             if let scale {
                 unsafe target[place - 1] += scale * value
             } else {

@@ -185,7 +185,7 @@ public import Platform
 
     /// Fills the sample and returns its size.
     private func takeSample(_ x: UnsafePointer<Float>, _ feedback: Feedback?) -> Int {
-        let size = min(Self.largestSample, max(64, selection.count / 32))
+        let size = min(Self.largestSample, max(128, selection.count / 32))
         let step = selection.count / size
         for i in 0..<size {
             // Jitter the sample's positions, because evenly spaced ones could coincide with a pattern in the vector.

@@ -22,11 +22,13 @@ package func laneSum(_ v: SIMD8<Float>) -> Float {
 
 /// The index of the first element that is a NaN or an infinity; `count` if there is none.
 package func firstNonFinite(_ vector: UnsafePointer<Float>, count: Int) -> Int {
+    // This pass is vectorised, and a search is not.
+    if unsafe largestMagnitude(vector, count: count).isFinite { return count }
     for i in 0..<count where unsafe !vector[i].isFinite { return i }
     return count
 }
 
-/// The largest magnitude of finite floats; 0 if `count` is 0.
+/// The largest magnitude; 0 if `count` is 0. It is not finite if one of the floats is not.
 package func largestMagnitude(_ vector: UnsafePointer<Float>, count: Int) -> Float {
     // Compares bit patterns: they are ordered like the magnitudes, and the compiler vectorises a maximum of integers.
     var largest: UInt32 = 0
