@@ -12,6 +12,7 @@ public struct CodecDraw: Sendable, Hashable {
     /// The iteration, or any number that differs between encodings of one rank.
     public var step: UInt64
 
+    /// Creates the draw with which `rank` encodes in `step` of a run with this `seed`.
     public init(seed: UInt64, rank: UInt32 = 0, step: UInt64 = 0) {
         self.seed = seed
         self.rank = rank

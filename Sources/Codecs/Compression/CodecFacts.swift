@@ -23,6 +23,7 @@ public struct CodecFacts: Sendable {
     /// the codec only on request.
     public let examples: [String]
 
+    /// Describes a codec. `name` selects it in text, and `number` identifies it in the header of a message.
     public init(
         name: StaticString, number: UInt8, summary: String, section: String, settings: [SettingFacts] = [],
         forms: [Form],
@@ -50,10 +51,12 @@ public struct CodecFacts: Sendable {
         package let bucketBytes: String?
         /// Whether every message has the length that the formula gives. If not, the length depends on the vector.
         public let hasFixedSize: Bool
+        /// Whether the expected value of the decoded vector equals the input.
         public let isUnbiased: Bool
         /// A bound on alpha in E|Q(y) - y|^2 <= alpha |y|^2; nil if there is none.
         public let alpha: String?
 
+        /// Describes the codec with these `settings`. `bytes` and `alpha` are formulas for its size and error bound.
         public init(
             _ settings: String = "", bytes: String, perBucket bucketBytes: String? = nil, hasFixedSize: Bool = true,
             isUnbiased: Bool, alpha: String?

@@ -9,6 +9,7 @@
 /// | 2, 3 | one setting of the codec, such as the bits of `quantize` |
 /// | 4 ... 7 | number of floats |
 public struct CodecHeader: Sendable {
+    /// The version of the encoded form, which is the first byte of every message.
     public static let version: UInt8 = 1
     /// Size of a header in bytes.
     public static let byteCount = 8
@@ -32,6 +33,7 @@ public struct CodecHeader: Sendable {
 
     /// The codec's number.
     public var number: UInt8 { UInt8(truncatingIfNeeded: word >> 8) }
+    /// The one setting of the codec that the header carries, in bytes 2 and 3.
     public var setting: UInt16 { UInt16(truncatingIfNeeded: word >> 16) }
     /// Number of floats in a vector.
     public var count: Int { Int(word >> 32) }

@@ -9,9 +9,11 @@ public struct CodecKind: Sendable {
     /// for any setting that the factory did not read.
     public typealias Factory = @Sendable (_ settings: inout NamedSettings, _ count: Int) throws(InputError) -> any Codec
 
+    /// The codec's name, settings, message size and error bound.
     public let facts: CodecFacts
     let makeCodec: Factory
 
+    /// Creates a kind whose name is that in `facts`, and whose instances come from `makeCodec`.
     public init(_ facts: CodecFacts, makeCodec: @escaping Factory) {
         self.facts = facts
         self.makeCodec = makeCodec

@@ -3,13 +3,21 @@ public import SwitchModel
 
 /// Algorithms that replace every rank's vector by the sum of all. They are named after the switch model's patterns.
 public enum AllReduceAlgorithm: String, Sendable, CaseIterable, Encodable {
+    /// The ranks read each other's vectors in shared memory, instead of sending messages.
     case direct
+    /// A reduce-scatter and an all-gather around a ring: 2 (N - 1) steps, each with 1/N of the vector.
     case ring = "ring-allreduce"
+    /// Whole vectors travel around a ring, without being split into chunks.
     case ringUnpartitioned = "ring-unpartitioned"
+    /// Each rank is the server of one chunk: it sums that chunk, and sends the sum to all others.
     case multiServer = "multi-server"
+    /// One server receives all vectors, and sends their sum back.
     case parameterServer = "parameter-server"
+    /// The vectors are summed up a tree, and the sum is broadcast down the tree.
     case tree = "tree-allreduce"
+    /// Pairs of ranks exchange whole vectors in about log2 N steps. Their distance doubles in each step.
     case recursiveDoubling = "recursive-doubling"
+    /// A reduce-scatter by recursive halving, and then an all-gather by recursive doubling.
     case halvingDoubling = "halving-doubling"
 
     /// The pattern from which the switch model computes the algorithm's time; nil for `direct`, which sends no

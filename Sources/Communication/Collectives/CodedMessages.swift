@@ -6,6 +6,7 @@ internal import SwitchModel
 
 /// How long encoding and decoding take on a modelled clock. Section 3.1.2 of the book assumes that they take no time.
 public enum CodecTime: Sendable, Equatable {
+    /// Encoding and decoding take no time, as in the book.
     case none
     /// The time that a built-in codec declares for a megabyte, in a training run on the virtual clock. Anywhere else,
     /// coding takes no time.
@@ -110,6 +111,7 @@ final class CodingClock {
 public class CodedMessages {
     /// The number of elements of a vector, d.
     package let elements: Int
+    /// The rank that owns these codecs and messages, from 0.
     public let rank: Int
     /// The number of workers, N, without a dedicated server.
     public let workers: Int

@@ -36,5 +36,8 @@ extension Communicator {
 
 /// A neighbour on the ring.
 public enum RingSide: Sendable {
-    case left, right
+    /// The previous rank. For rank 0, that is the last rank.
+    case left
+    /// The next rank. For the last rank, that is rank 0.
+    case right
 }

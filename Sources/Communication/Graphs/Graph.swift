@@ -2,12 +2,16 @@ public import Platform
 
 /// The description of a graph for the command, the documents and the tests. Each graph declares it in its own file.
 public struct GraphFacts: Sendable {
+    /// The name that selects the graph in text, such as `ring`.
     public let name: String
+    /// A short description for the list of graphs.
     public let summary: String
     /// The section of the book, or the paper, that describes the graph.
     let source: String
+    /// The settings that may follow the name.
     public let settings: [SettingFacts]
 
+    /// Describes a graph. `source` is the section of the book, or the paper, that defines it.
     public init(name: String, summary: String, source: String, settings: [SettingFacts] = []) {
         self.name = name
         self.summary = summary
@@ -20,6 +24,7 @@ public struct GraphFacts: Sendable {
 ///
 /// Graphs from other packages are used like the built-in ones.
 public protocol Graph: Sendable {
+    /// The name, description and settings of this kind of graph.
     static var facts: GraphFacts { get }
 
     /// Makes the graph of N workers; `seed` determines random graphs. Throws if a setting or the number of workers does
@@ -70,6 +75,7 @@ extension Graph {
     public var isDirected: Bool { false }
     public var isDisconnectedOnPurpose: Bool { false }
 
+    /// The name in `facts`, without settings.
     public var name: String { Self.facts.name }
 
     /// The indices of `sources`, in the order in which `rank` receives from them: the source that sends to it earliest

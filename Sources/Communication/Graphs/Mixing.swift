@@ -123,7 +123,9 @@ public struct Mixing: Sendable {
         }
     }
 
+    /// N, the number of workers in the graph.
     public var workers: Int { graph.workers }
+    /// The number of rounds after which the edges repeat. It is 1 for a fixed graph.
     public var period: Int { graph.period }
 
     /// The weights that `rank` gives to `graph.sources(of:round:)`, in the same order.

@@ -10,6 +10,7 @@ public import Platform
 public struct Faults: Sendable, Equatable, CustomStringConvertible {
     /// What happens to a message.
     public enum Passage: Sendable {
+        /// The message reaches its receiver intact.
         case arrives
         /// The message takes its usual time but is unreadable.
         case lost

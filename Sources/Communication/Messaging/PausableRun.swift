@@ -159,16 +159,22 @@ package final class PausableRun<Result: Sendable> {
 extension Communicator {
     /// A number of messages and their bytes.
     public struct Traffic: Sendable, Equatable, BitwiseCopyable {
+        /// The total size of the messages.
         public var bytes = 0
+        /// How many messages were counted.
         public var messages = 0
     }
 
     /// One rank's traffic: messages that it sent and received, and data that it pushed to and pulled from windows. An
     /// average counts as a push and a pull.
     public struct AllTraffic: Sendable, Equatable, BitwiseCopyable {
+        /// The messages that this rank has sent to other ranks.
         public internal(set) var sent = Traffic()
+        /// The messages that this rank has received from other ranks.
         public internal(set) var received = Traffic()
+        /// The data that this rank has written to windows.
         public internal(set) var pushed = Traffic()
+        /// The data that this rank has read from windows.
         public internal(set) var pulled = Traffic()
         /// Received messages that `Faults` made unreadable.
         public internal(set) var lost = 0

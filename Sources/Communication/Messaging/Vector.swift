@@ -29,6 +29,7 @@ public final class Vector: @unchecked Sendable {
         unsafe UnsafeMutableBufferPointer(start: memory.pointer, count: memory.count)
     }
 
+    /// The element at `index`, from 0. An index outside the vector traps.
     public subscript(index: Int) -> Float {
         get { unsafe memory.pointer[checked(index..<index + 1).lowerBound] }
         set { unsafe memory.pointer[checked(index..<index + 1).lowerBound] = newValue }

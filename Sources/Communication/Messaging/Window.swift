@@ -5,6 +5,7 @@ internal import SwitchModel
 public struct WindowName: Hashable, Sendable {
     let text: String
 
+    /// Creates a name from any text. Names with equal texts are equal.
     public init(_ text: String) { self.text = text }
 
     /// The parameters x of the rank that owns the window.

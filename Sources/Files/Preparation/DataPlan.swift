@@ -11,36 +11,66 @@ package import Platform
 public struct DataPlan: Sendable {
     /// The file, or `-` for standard input; nil for the bundled flights.
     public var path: String?
+    /// The file with the test rows, on which loss and accuracy are measured.
     public var test: String?
     /// Ignored if there is a `test` file.
     public var holdOut: HoldOut?
     /// The seed that selects the held-out rows if `holdOut` is a share.
     public var seed: UInt64 = 1
 
+    /// The format of the file. Default: detected from its first bytes.
     public var format: DataFormat?
-    public var label, testLabel, array, testArray: String?
+    /// Where the labels are: a column by name or number; for IDX and NPY a file; for NPZ an array.
+    public var label: String?
+    /// Where the labels of the `test` rows are. Default for CSV and NPZ: as in `label`.
+    public var testLabel: String?
+    /// The array of an NPZ file that has the rows. Default: `x`.
+    public var array: String?
+    /// The array of the `test` file that has the rows. Default: as in `array`.
+    public var testArray: String?
+    /// Whether the first line of a CSV file names the columns. Default: detected.
     public var header: DenseReader.Header?
+    /// The byte between the fields of a CSV file. Default: detected from the first rows.
     public var separator: UInt8?
+    /// The decimal mark of a CSV file. Default: detected from the first rows.
     public var decimal: DecimalMark?
+    /// The encoding of text files, by its name in `iconv -l`, such as `windows-1252`. Default: UTF-8.
     public var encoding: String?
-    public var ignored, categories, missing: [String]?
+    /// The columns of a CSV file to leave out, by name or number.
+    public var ignored: [String]?
+    /// The columns of a CSV file whose numbers stand for categories or classes, by name or number.
+    public var categories: [String]?
+    /// Extra tokens to read as missing values. Empty fields, NA, N/A, NaN, null and ? are always missing values.
+    public var missing: [String]?
+    /// Whether LIBSVM features count from 0 even if the file has no feature 0, as with `--zero-based`.
     public var countsFromZero = false
+    /// Where parsed LIBSVM rows are saved for later runs. Default: nowhere.
     public var cache = DatasetFile.Cache.none
+    /// Whether to read a CSV file as sparse rows, or to keep the rows of a neural network sparse. If false, the data
+    /// decide.
     public var isSparse = false
+    /// If set, a CSV file is read as sparse rows, and its categories are hashed into this many features.
     public var hashedFeatures: Int?
 
+    /// The labels of the positive class. All other labels are negative.
     public var positive: [String]?
+    /// How to scale the columns, as with `--standardise`. The default depends on the kind of data.
     public var scaling: ColumnScaling?
     /// Whether to standardise LIBSVM features that appear to be in very different units. Applies only if `scaling` is
     /// nil.
     public var scalesAsNeeded = false
 
+    /// The loss to minimise, as with `--objective`. Default: chosen from the labels.
     public var loss: ModelLoss?
+    /// The widths of the hidden layers of a neural network, from input to output.
     public var hidden: [Int]?
     /// Rules out hidden layers, which a staleness study of the bundled flights has by default.
     public var isLinear = false
+    /// The activation function of the hidden layers. Default: `relu`.
     public var activation: Activation?
+    /// The weight of the penalty (l2 / 2) norm(w)^2. Default: 0, except for ratings.
     public var l2: Double?
+    /// Whether a model of sparse rows learns an intercept, to which `l2` does not apply. Default: true.
     public var intercept: Bool?
 
     package var factors: Int?
@@ -52,6 +82,7 @@ public struct DataPlan: Sendable {
     /// Whether each process reads its own file. `%d` in the path then stands for the number of the process.
     package var hasOwnFile = false
 
+    /// Creates a plan with all defaults. `path` is a file, `-` for standard input, or nil for the bundled flights.
     public init(path: String?) { self.path = path }
 
     /// Whether there are test rows: given, held out or bundled.

@@ -15,6 +15,7 @@ public struct Evaluation: Sendable, Codable, Equatable {
     /// Additional metrics by name, computed by a host program.
     package var figures: [String: Double]?
 
+    /// Creates an evaluation. Leave out the metrics that do not apply to the model.
     public init(loss: Double, accuracy: Double? = nil, auc: Double? = nil, r2: Double? = nil) {
         self.loss = loss
         self.accuracy = accuracy

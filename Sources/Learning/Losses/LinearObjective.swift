@@ -8,11 +8,14 @@ public import Synchronization
 ///
 /// The parameters are the d weights, followed by b if there is an intercept. b is not penalised.
 public struct LinearObjective: Sendable, Codable, Equatable {
+    /// F, the loss of one row.
     public var loss: LossKind
     /// The strength of the L2 penalty, at least 0.
     public var l2: Double
+    /// Whether the model has an intercept b.
     public var intercept: Bool
 
+    /// Creates an objective. The default is logistic regression with an intercept and no penalty.
     public init(loss: LossKind = .logistic, l2: Double = 0, intercept: Bool = true) {
         self.loss = loss
         self.l2 = l2

@@ -49,8 +49,11 @@ extension Loss {
 
 /// The loss that a run minimises, with its name on the command line.
 public enum LossKind: String, CaseIterable, Codable, Sendable, BitwiseCopyable {
+    /// log(1 + exp(-y z)), for a score z and a label y of -1 or 1.
     case logistic
+    /// max(0, 1 - y z), for a score z and a label y of -1 or 1.
     case hinge
+    /// (z - y)^2 / 2, for a prediction z and a label y.
     case squared
 
     /// Whether the targets are classes (-1 and +1) rather than real numbers.

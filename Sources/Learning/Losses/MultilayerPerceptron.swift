@@ -3,7 +3,9 @@ public import Platform
 
 /// The nonlinearity between layers, with its name on the command line.
 public enum Activation: String, CaseIterable, Codable, Sendable {
+    /// The rectifier, max(0, z).
     case relu
+    /// The hyperbolic tangent, with values from -1 to 1.
     case tanh
     /// x (1 + tanh(sqrt(2/pi) (x + 0.044715 x^3))) / 2, the tanh approximation.
     case gelu

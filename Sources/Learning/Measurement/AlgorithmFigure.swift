@@ -5,11 +5,20 @@ internal import Platform
 /// A named value that only one algorithm reports. Records and tables show it without knowing the algorithm.
 public struct AlgorithmFigure: Sendable {
     /// The JSON objects of a record in which such a value can be stored.
-    public enum Place: Sendable { case record, exchange, faults }
+    public enum Place: Sendable {
+        /// The top level of the run's record.
+        case record
+        /// The object `exchange`, which describes what the workers sent.
+        case exchange
+        /// The object `faults`, which describes what the injected faults did.
+        case faults
+    }
 
     /// The figure's key in its object.
     public let name: String
+    /// The value that the record stores under `name`.
     public let value: any Codable & Sendable
+    /// The JSON object that gets the key.
     public let place: Place
     /// The sentence that tables print for this value; nil if they print none.
     public let text: FigureText?
@@ -29,6 +38,7 @@ public struct AlgorithmFigure: Sendable {
         package let text: FigureText?
     }
 
+    /// Creates a value that the record stores under the key `name`. Tables print it only if it has a `text`.
     public init(
         _ name: String, _ value: any Codable & Sendable, in place: Place = .record, text: FigureText? = nil,
         isRemark: Bool = false, advice: String? = nil
@@ -51,24 +61,32 @@ public struct AlgorithmFigure: Sendable {
 
 /// A sentence whose numbers are formatted by the table that shows it: `"\(.count(rows)) rows in \(.seconds(time))"`.
 public struct FigureText: Sendable, ExpressibleByStringInterpolation {
+    /// A piece of the sentence: fixed text, or a number that the table formats.
     public enum Part: Sendable {
+        /// Text that is printed as it is.
         case text(String)
         /// A number, rounded to `digits` significant digits.
         case number(Double, digits: Int)
+        /// A whole number, which the table formats like its other counts.
         case count(Int)
         /// A count or rate with a prefix, such as `1.25 M`.
         case rate(Double)
         /// A share, shown in percent.
         case share(Double)
+        /// A duration in seconds, which the table prints in a suitable unit.
         case seconds(Double)
     }
 
+    /// Collects the parts of a string literal. The compiler calls its methods.
     public struct StringInterpolation: StringInterpolationProtocol {
         var parts: [Part] = []
         public init(literalCapacity: Int, interpolationCount: Int) {}
         public mutating func appendLiteral(_ text: String) { parts.append(.text(text)) }
+        /// Appends `text` as it is.
         public mutating func appendInterpolation(_ text: String) { parts.append(.text(text)) }
+        /// Appends the plain digits of `number`.
         public mutating func appendInterpolation(_ number: Int) { parts.append(.text("\(number)")) }
+        /// Appends a part that the table formats, such as `.seconds(time)`.
         public mutating func appendInterpolation(_ part: Part) { parts.append(part) }
     }
 
@@ -82,8 +100,10 @@ public struct FigureText: Sendable, ExpressibleByStringInterpolation {
 /// The values that an algorithm has added to one JSON object of a record. They are encoded next to the object's own
 /// keys.
 public struct AlgorithmFigures: Codable, Sendable, Equatable {
+    /// The values that have been added.
     public internal(set) var all: [AlgorithmFigure] = []
 
+    /// Creates a collection without values.
     public init() {}
     package init(_ all: [AlgorithmFigure]) { self.all = all }
     public init(from decoder: any Decoder) throws {

@@ -1,5 +1,6 @@
 /// An estimated number.
 public struct EstimatedConstant: Codable, Sendable, Equatable {
+    /// The estimate, in the unit of the constant.
     public var value: Double
     /// The standard error, if the value is a mean over random draws. If the value was computed from all rows, this is
     /// the largest error to expect.
@@ -40,11 +41,13 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
         public var name: String
         /// L, the Lipschitz constant of the gradient.
         public var lipschitz: EstimatedConstant
+        /// The squared norm of the full gradient at x.
         public var gradientNormSquared: Double
         /// sigma^2, the variance of the gradient of one row.
         public var noiseVariance: EstimatedConstant
         /// varsigma^2, the spread between the workers' data; nil for one worker.
         public var spreadVariance: EstimatedConstant?
+        /// The errors of each codec on minibatch gradients at x.
         public var codecs: [CodecErrors]
 
         package init(
@@ -62,6 +65,7 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
 
     /// The errors of a codec Q on minibatch gradients g.
     public struct CodecErrors: Codable, Sendable, Equatable {
+        /// The name of the codec Q, with its settings.
         public var codec: String
         /// alpha, the mean of norm(Q(g) - g)^2 / norm(g)^2.
         public var relativeError: EstimatedConstant
@@ -82,9 +86,11 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
         }
     }
 
+    /// The constants at the start and at the end of a descent.
     public var places: [Place]
     /// f(x_1) - f*, where f* is the lowest value that the descent has reached.
     public var gap: EstimatedConstant
+    /// How the Lipschitz constant L was found.
     public var lipschitzMethod: LipschitzMethod
     /// The number of workers, N.
     public var workers: Int
@@ -125,6 +131,8 @@ public struct TheoremConstants: Codable, Sendable, Equatable {
     /// tau of Assumption 5, the largest staleness.
     public var delay = 0.0
 
+    /// Creates the constants from L, the Lipschitz constant of the gradient, and the initial gap f(x) - f*. The others
+    /// get their defaults.
     public init(lipschitz: Double, gap: Double) {
         self.lipschitz = lipschitz
         self.gap = gap

@@ -4,6 +4,7 @@ extension RunRecord {
     /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings,
     /// but the single worker counts with the speed that it has if it is no straggler.
     public struct SpeedUp: Codable, Sendable, Equatable {
+        /// The run's updates per second, divided by those of the single worker.
         public var inUpdatesPerSecond: Double
         /// Nil if the speed of the single worker is unknown.
         package var inRowsPerSecond: Double?

@@ -11,8 +11,11 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     /// The mean loss on the test rows, or on the training rows if there are no test rows. Not finite if the run has
     /// diverged.
     public var loss: Double
+    /// The share of correct predictions, from 0 to 1, on the same rows as `loss`. Nil for regression.
     public var accuracy: Double?
+    /// For two classes: the area under the ROC curve, on the same rows as `loss`.
     public var auc: Double?
+    /// For regression: the coefficient of determination, on the same rows as `loss`.
     public var r2: Double?
     /// The root mean squared error of ratings, on the same rows as `loss`; nil for other data.
     public var rmse: Double?
@@ -79,11 +82,17 @@ extension TrainingPoint {
 
 /// How a run ended.
 public enum RunStatus: String, CaseIterable, Codable, Sendable {
+    /// The run made all planned steps.
     case completed
+    /// An evaluation reached the target loss or the target accuracy.
     case targetReached
+    /// The loss did not improve for `patience` evaluations.
     case stoppedEarly
+    /// The training time reached `maxSeconds`.
     case timeLimit
+    /// A signal or a stop request ended the run.
     case interrupted
+    /// The loss grew without bound, or was no longer finite.
     case diverged
     /// The steps were so small that none changed the model, or the messages of gossip were empty.
     case unchanged
@@ -91,24 +100,39 @@ public enum RunStatus: String, CaseIterable, Codable, Sendable {
 
 /// The settings, evaluations and staleness of one training run.
 public struct RunRecord: RecordWithFigures, Sendable {
+    /// What was run: the algorithm, the objective and the main options.
     public struct Settings: Codable, Sendable {
+        /// The algorithm's name, such as `hogwild`.
         public var algorithm: String
         /// The algorithm's settings, including defaults.
         public var algorithmSettings: [String: String]?
+        /// The name of the objective, such as `logistic`.
         public var objective: String
+        /// The weight of the L2 penalty, or 0 without one.
         public var l2: Double
+        /// Whether the model has an intercept.
         public var intercept: Bool
+        /// N, the number of workers. It is 0 for a log that names no workers.
         public var workers: Int
+        /// The placement policy, or `by-process` if the processes of MPI were bound to different CPUs.
         public var placement: String
         /// The CPU of each rank; nil for a worker that is not pinned.
         public var cpus: [Int?]
+        /// The order in which rows were visited, as `--order` names it.
         public var order: String
+        /// The number of rows in a minibatch.
         public var batchSize: Int
+        /// The step size with its schedule, as `--step-size` takes it.
         public var stepSize: String
+        /// The planned number of epochs. A run that stops early makes fewer.
         public var epochs: Int
+        /// The seed of the run's random numbers.
         public var seed: UInt64
+        /// The loss at which training stops. Nil if the run has no such target.
         public var targetLoss: Double?
+        /// The limit on the training time. Nil if there is none.
         public var maxSeconds: Double?
+        /// The number of evaluations without improvement after which training stops. Nil without early stopping.
         public var patience: Int?
         /// The options on the command line, by name; flags have an empty value.
         public var options: [String: String]?
@@ -138,11 +162,16 @@ public struct RunRecord: RecordWithFigures, Sendable {
 
     /// The size of a data set.
     public struct Data: Codable, Sendable {
+        /// The name under which tables show the data.
         public var name: String
+        /// The number of rows, which are the examples.
         public var rows: Int
+        /// The number of features that a row can have.
         public var features: Int
+        /// The number of values that training reads. For dense rows, it is `rows` times `features`.
         public var nonzeros: Int
 
+        /// Describes a data set. For dense rows, pass `rows * features` as `nonzeros`.
         public init(name: String, rows: Int, features: Int, nonzeros: Int) {
             self.name = name
             self.rows = rows
@@ -153,13 +182,17 @@ public struct RunRecord: RecordWithFigures, Sendable {
 
     /// The model that was trained on dense rows, and how the rows were prepared.
     public struct Network: Codable, Sendable, Equatable {
+        /// The width of the input layer.
         public var inputs: Int
         /// The widths of the hidden layers.
         public var hidden: [Int]
+        /// The width of the output layer.
         public var outputs: Int
         /// The activation after each hidden layer; nil if there are no hidden layers.
         public var activation: String?
+        /// The name of the loss function, such as `softmax`.
         public var loss: String
+        /// The number of weights and biases in all layers.
         public var parameters: Int
         /// How columns were scaled.
         public var standardise: String
@@ -186,24 +219,36 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public struct Exchange: RecordWithFigures, Sendable {
         /// How vectors were exchanged; nil if none were.
         public var collective: String?
+        /// The codec with its settings. Nil if the run has no codec.
         public var codec: String?
+        /// Whether a message's compression error was added to the next message.
         public var errorFeedback: Bool
+        /// The momentum coefficient, or 0 without momentum.
         public var momentum: Double
+        /// Whether the momentum was Nesterov's.
         public var nesterov: Bool
+        /// The coefficient of weight decay, or 0 without it.
         public var weightDecay: Double
+        /// The norm to which gradients were clipped. Nil without clipping.
         public var clipNorm: Double?
+        /// The number of epochs over which the step size rose from 0.
         public var warmUpEpochs: Double
         /// The clock: `native`, `wall` or `virtual`. With the last two, the record's `seconds` are those of the switch
         /// model.
         public var clock: String
+        /// The latency of a message on the modelled network. Nil without such a network.
         public var latencySeconds: Double?
+        /// The transfer time of 10^6 bytes on the modelled network. Nil without such a network.
         public var secondsPerMegabyte: Double?
+        /// How messages occupied the ports of the modelled network, as `--ports` names it.
         public var ports: String?
         /// The name of the file that describes the network, and its lines; nil if all links are equal.
         public var network: String?
+        /// The lines of the `--network` file. Nil without such a file.
         public var links: [String]?
         /// For a run on the `wall` clock: the time that the run would have taken according to the switch model.
         public var modelledSeconds: Double?
+        /// Which workers were slow, in the notation of `--straggler`. Nil without stragglers.
         public var straggler: String?
         /// How long a worker takes for one minibatch on a modelled clock.
         public var computeSeconds: Double?
@@ -218,15 +263,18 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// This size does not change the recorded `secondsPerMegabyte`. `codecTime` is per megabyte of the actual
         /// model.
         public var pricedParameters: Int?
+        /// The mean time of an iteration, on the run's clock.
         public var secondsPerIteration = 0.0
         /// The switch model's prediction of `secondsPerIteration`, for a run with the same number of iterations.
         public var predictedSecondsPerIteration: Double?
         /// Bytes and messages that all ranks together send, on average.
         public var bytesPerIteration = 0.0
+        /// The mean number of messages that all ranks together sent in an iteration.
         public var messagesPerIteration = 0.0
         /// The number of computed gradients that went into no update, and their share of all gradients. Nil if every
         /// gradient goes into an update.
         public var droppedGradients: UInt64?
+        /// `droppedGradients` as a share of all gradients, from 0 to 1.
         public var droppedShare: Double?
         /// The uncompressed size of the vectors divided by their encoded size.
         public var compressionRatio: Double?
@@ -321,9 +369,13 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// The number of models that were evaluated. If only some workers' models were evaluated, their ranks are
         /// evenly spaced.
         public var workers: Int
+        /// The mean of the losses, which differs from the loss of the mean model.
         public var mean: Double
+        /// The loss of the best worker's model.
         public var min: Double
+        /// The loss of the worst worker's model.
         public var max: Double
+        /// The standard deviation of the losses over the workers.
         public var standardDeviation: Double
 
         /// `losses` must not be empty.
@@ -338,8 +390,11 @@ public struct RunRecord: RecordWithFigures, Sendable {
         }
     }
 
+    /// The algorithm, the objective and the main options of the run.
     public var settings: Settings
+    /// The name and size of the training data.
     public var train: Data
+    /// The name and size of the test data. Nil if the run has no test rows.
     public var test: Data?
     /// Nil unless the model was trained on dense rows.
     public var network: Network?
@@ -351,14 +406,17 @@ public struct RunRecord: RecordWithFigures, Sendable {
         case threads
         /// The order of updates depended on times that were measured on this machine.
         case measuredTime
-        /// A signal or a limit on real time ended the run. Up to that moment, all runs with this seed are identical.
-        case signal, clock
+        /// A signal ended the run. Up to that moment, all runs with this seed are identical.
+        case signal
+        /// A limit on real time ended the run. Up to that moment, all runs with this seed are identical.
+        case clock
     }
 
     /// Whether the same seed gives the same bits.
     public var deterministic: Bool
     /// Why the same seed can give different bits; nil if the run is deterministic.
     public var variesBy: Variation?
+    /// How the run ended.
     public var status: RunStatus
     /// The first point is the initial model, and the last one the model at the end of the run.
     public var points: [TrainingPoint]
@@ -367,6 +425,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     /// The index in `points` of the model that was kept: with early stopping the best one, otherwise the last finite
     /// one.
     public var keptPoint: Int
+    /// The updates of the model in the whole run. For `asgd` and `hogwild`, this sums the steps of all workers.
+    /// Synchronous algorithms count their joint iterations, and federated ones count the server's steps.
     public var updates: UInt64
     /// The number of gradients of single rows that were computed.
     public var samples: UInt64
@@ -384,11 +444,17 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var epochsPerEvaluation: Int?
     /// The number of sampled training rows, for the points that were evaluated on a sample.
     public var sampledRows: Int?
+    /// `updates` divided by `seconds`.
     public var updatesPerSecond: Double
+    /// `samples` divided by `seconds`: the rows per second of all workers together.
     public var samplesPerSecond: Double
+    /// The training time until an evaluation first reached the target. Nil if none did.
     public var secondsToTarget: Double?
+    /// The epochs until an evaluation first reached the target. Nil if none did.
     public var epochsToTarget: Double?
+    /// The updates until an evaluation first reached the target. Nil if none did.
     public var updatesToTarget: UInt64?
+    /// How stale the gradients were, in updates.
     public var staleness: StalenessSummary
     /// The most memory that the process was expected to need, estimated before the run was set up.
     public var estimatedMemoryBytes: Int?

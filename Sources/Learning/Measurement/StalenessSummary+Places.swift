@@ -7,10 +7,11 @@ extension StalenessSummary {
     public struct Group: Codable, Sendable, Equatable {
         /// The number of the cache or of the node.
         public let number: Int
+        /// The ranks of the workers in the group.
         public let ranks: [Int]
-        /// The number of updates recorded for these workers, and their mean tau. The mean is nil if there are no
-        /// updates.
+        /// The number of updates that were recorded for these workers.
         public let count: UInt64
+        /// The mean tau of these updates. Nil if there are none.
         public let mean: Double?
         /// For these workers together: how many updates they missed from each group. It sums their rows of
         /// `StalenessSummary.delayedBy`.

@@ -31,13 +31,19 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public struct Distribution: Codable, Sendable, Equatable {
         /// The worker or the server that the distribution belongs to. Both are nil if it covers all workers.
         public var rank: Int?
+        /// The server whose updates were counted. Nil unless the distribution is that of one server.
         public var server: Int?
         /// The number of recorded updates.
         public var count: UInt64 = 0
+        /// The mean of the recorded values, in updates.
         public var mean: Double = 0
+        /// The median, in updates.
         public var p50: UInt64 = 0
+        /// The 90th percentile, in updates.
         public var p90: UInt64 = 0
+        /// The 99th percentile, in updates.
         public var p99: UInt64 = 0
+        /// The largest recorded value, in updates.
         public var max: UInt64 = 0
         /// Pairs [value, count] in increasing order of value, without counts of 0. Values below 2,048 are exact, larger
         /// ones to 0.1 percent.
@@ -111,7 +117,9 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         /// The lower edge of the bin: the updates waited at least this long, and less than twice as long. 0 for waits
         /// too short to measure.
         public var atLeastSeconds: Double
+        /// The number of updates with such a wait.
         public var count: UInt64
+        /// The mean tau of these updates.
         public var meanStaleness: Double
 
         package init(atLeastSeconds: Double, count: UInt64, meanStaleness: Double) {
@@ -123,12 +131,15 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
 
     /// The age of a neighbour's models when a worker mixed them in.
     public struct Neighbour: Codable, Sendable, Equatable {
+        /// The rank that mixed the models in.
         public var worker: Int
+        /// The rank that sent the models.
         public var neighbour: Int
         /// The number of models that were mixed in.
         public var count: UInt64
         /// The mean number of iterations by which these models were behind the worker's own.
         public var mean: Double
+        /// The most iterations by which such a model was behind the worker's own.
         public var max: UInt64
 
         package init(worker: Int, neighbour: Int, count: UInt64, mean: Double, max: UInt64) {
@@ -140,6 +151,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         }
     }
 
+    /// How the staleness was measured.
     public var method: Method
     /// The sampling period: about one update in this many was stamped; 1 for `exact` and `serial`. If it is above 1,
     /// the distributions are estimates for all updates.
@@ -163,6 +175,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// For a run whose updates were all stamped: what the `sampled` method would have reported. It is only computed on
     /// request, and not stored in records.
     package var estimatedParts: StalenessParts?
+    /// The distribution of each worker. Empty for a log that names no workers.
     public var perWorker: [Distribution]
     /// The number that another program's log gives each of `perWorker`; nil if these are 0, 1, 2 and so on.
     package var workerIDs: [Int]?
@@ -181,10 +194,12 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// For a model on several servers: the number of reads, and how many of them were torn, that is, saw different
     /// update counts on different servers.
     public var reads: UInt64?
+    /// The number of `reads` that saw different update counts on different servers.
     public var tornReads: UInt64?
     /// The number of gradients in flight when an update is applied, including its own: the mean over all updates, and
     /// the maximum.
     public var concurrencyMean: Double?
+    /// The most gradients that were in flight at an update, including its own.
     public var concurrencyMax: Int?
     /// On a modelled clock: the average time from a read to its update.
     public var meanSecondsUnderWay: Double?
@@ -198,6 +213,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var waitingForLock: StalenessParts.Mean?
     /// The workers by last-level cache and by NUMA node, if they were pinned.
     public var perCache: [Group]?
+    /// The staleness of pinned workers, grouped by NUMA node.
     public var perNode: [Group]?
     /// True if there were more workers than cores. The staleness then mostly reflects the operating system's
     /// scheduling.
@@ -367,6 +383,7 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
 public struct StalenessParts: Codable, Sendable, Equatable {
     /// A mean over all updates of the run.
     public struct Mean: Codable, Sendable, Equatable {
+        /// The mean staleness, in updates.
         public var meanUpdates: Double
         /// The standard error of this estimate, relative to the exact mean of the same run. Only several runs can tell
         /// how much runs differ from each other.
@@ -383,6 +400,7 @@ public struct StalenessParts: Codable, Sendable, Equatable {
     /// Staleness because the operating system took this worker off its core between the read and the write of an
     /// update, and the others continued.
     public var interruption: Mean
+    /// The staleness from both causes together.
     public var total: Mean
     /// The number of updates that were interrupted.
     public var interruptedUpdates: UInt64

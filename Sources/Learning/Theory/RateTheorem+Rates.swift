@@ -4,7 +4,10 @@ public import Training
 
 /// Which version of a formula to use: as the book prints it, or corrected.
 public enum Reading: String, Sendable, CaseIterable, Codable {
-    case asPrinted, corrected
+    /// The formula exactly as the book prints it.
+    case asPrinted
+    /// The formula with the book's slips corrected.
+    case corrected
 }
 
 /// The cause of a term in a convergence rate.

@@ -17,11 +17,25 @@ public struct BenchmarkRequest: Sendable {
     public typealias AllReduce = @Sendable (Vector, Communicator) throws -> Void
 
     /// What is timed.
-    public enum Subject: String, Sendable, CaseIterable { case codecs, collectives, mailboxes }
+    public enum Subject: String, Sendable, CaseIterable {
+        /// Encoding and decoding, without any exchange.
+        case codecs
+        /// Exchanges of vectors among several workers, with or without a codec.
+        case collectives
+        /// Single messages between two threads.
+        case mailboxes
+    }
 
     /// The clock of collectives. With `mpi`, every process must run the same request, and only process 0 gets rows.
     public enum Clock: String, Sendable, CaseIterable {
-        case native, wall, virtual, mpi
+        /// Real time, with threads that exchange data as fast as the machine allows.
+        case native
+        /// Real time, with threads that wait for a modelled network.
+        case wall
+        /// Simulated time on a modelled network.
+        case virtual
+        /// Real time, with messages between the processes of MPI.
+        case mpi
 
         package var isModel: Bool { self == .wall || self == .virtual }
     }
@@ -47,8 +61,12 @@ public struct BenchmarkRequest: Sendable {
         get { givenSizes ?? [4 << 20] }
         set { givenSizes = newValue }
     }
-    /// A range of sizes, as with `-b`, `-e` and `-f`.
-    public var smallestBytes, largestBytes, sizeFactor: Int?
+    /// The first size of a range of sizes, as with `-b`.
+    public var smallestBytes: Int?
+    /// The upper end of a range of sizes, as with `-e`.
+    public var largestBytes: Int?
+    /// The factor from one size of the range to the next, as with `-f`.
+    public var sizeFactor: Int?
     /// The numbers that codecs encode, repeated to each size, or the gradient that collectives exchange. Default:
     /// heavy-tailed random numbers.
     public var input: [Float]?
@@ -56,6 +74,7 @@ public struct BenchmarkRequest: Sendable {
     public var inputNames: [String] = []
     /// The tensors to take from a file, as for `--tensors`.
     public var tensors: String?
+    /// The seed of the random input and of the codecs' draws.
     public var seed: UInt64?
 
     // MARK: Workers and network
@@ -69,6 +88,7 @@ public struct BenchmarkRequest: Sendable {
     public var workerCounts: [Int] = []
     /// Placements as for `--placement`. Collectives and mailboxes can compare several, such as `one-l3` and `spread`.
     public var placements: [String] = []
+    /// The clock on which collectives are timed. Default: `native`.
     public var clock = Clock.native
     /// The networks of a modelled clock. Default: 10 Gbit/s with a latency of 50 us.
     public var networks: [NetworkCost] = []
@@ -78,6 +98,7 @@ public struct BenchmarkRequest: Sendable {
     public var straggler: String?
     /// The time that codecs take on a modelled clock. Default: `measured`.
     public var codecTime: CodecTime?
+    /// With the clock `mpi`: the number of ranks in each process. Default: 1.
     public var ranksPerProcess = 1
     /// Whether to fit a latency and a bandwidth to the times of collectives.
     public var fitsNetwork = false
@@ -90,8 +111,14 @@ public struct BenchmarkRequest: Sendable {
         get { givenRounds ?? BenchHarness.usualRounds }
         set { givenRounds = newValue }
     }
-    /// The timed and the untimed iterations for each size, and the encodings from which a codec's error is estimated.
-    public var iterations, warmUps, draws: Int?
+    /// The number of timed iterations for each size.
+    public var iterations: Int?
+    /// The number of untimed iterations before the timed ones, for each size.
+    public var warmUps: Int?
+    /// The even number of encodings from which a codec's error is estimated. Default: 2 to 2,048, fewer for larger
+    /// inputs.
+    public var draws: Int?
+    /// Whether to check that the contestants' results are correct. Default: true.
     public var checksResults = true
     /// The time to plan for, on the native clock.
     public var maxSeconds: Double?

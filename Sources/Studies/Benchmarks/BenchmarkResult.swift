@@ -11,9 +11,11 @@ public import SwitchModel
 public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     /// One contestant at one size.
     public struct Row: Sendable {
+        /// The name of the contestant, such as a codec or a collective.
         public let name: String
         /// The size of the vector.
         public let bytes: Int
+        /// The number of workers that took part.
         public let workers: Int
         /// The median time of one exchange or message, or of encoding and decoding once.
         public let seconds: Double
@@ -43,6 +45,7 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
     /// For each range of sizes, a line that names the fastest contestant, a tie, or undecided leaders. For codecs, a
     /// line for each bandwidth. Empty if there is nothing to choose from, and if contestants are missing.
     public package(set) var answer: [String] = []
+    /// One row for each contestant at each size. Over MPI, only process 0 gets rows.
     public package(set) var rows: [Row] = []
     /// Why the times may be wrong or incomplete, such as a busy machine.
     public package(set) var warnings: [String] = []

@@ -29,6 +29,7 @@ public struct PreparedRun: Sendable {
         package var pilotOnlyDefaults: [(setting: Setting, value: String)] = []
     }
 
+    /// The objective and the rows on which the run will train.
     public private(set) var problem: any MinibatchProblem
     /// The options of the run. `options.epochs` always holds the run's length, even if the user gave the length in
     /// rounds.

@@ -8,9 +8,11 @@ public import Training
 
 /// One series of an experiment: a run that is repeated with each seed.
 public struct RunRequest {
+    /// The objective and the rows on which all runs of the series train.
     public var problem: any MinibatchProblem
     /// N, the number of workers.
     public var workers: Int
+    /// The algorithm and all other options. The runs differ only in their seeds.
     public var options: TrainingOptions
     /// The seeds, of which there must be at least one. One run is made per seed. That seed replaces all seeds in
     /// `options`, including the seeds of faults and stragglers.

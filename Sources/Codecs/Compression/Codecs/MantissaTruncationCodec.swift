@@ -11,6 +11,7 @@ internal import Platform
 ///
 /// Encoded form: `CodecHeader` (setting: k), then ceil((32 - k) d / 8) bytes, as `HighBits` describes.
 public final class MantissaTruncationCodec: ResizableCodec {
+    /// The description of `mantissa-truncation` and of its setting k.
     public static let facts = CodecFacts(
         name: "mantissa-truncation", number: 3, summary: "floats without their low k bits", section: "3.2, clipping",
         settings: [SettingFacts("k", default: "16", "bits cleared, 0 to 31")],
@@ -25,6 +26,7 @@ public final class MantissaTruncationCodec: ResizableCodec {
     private var highBits: HighBits
     private var header: CodecHeader
 
+    /// Creates a codec for vectors of `count` floats. `droppedBits` is k, from 0 to 31.
     public init(count: Int, droppedBits: Int) {
         precondition((0...31).contains(droppedBits), "\(droppedBits) bits to drop")
         self.count = count

@@ -7,6 +7,7 @@ public final class MailboxLink: Sendable {
     private let fabric: Fabric
     private let taken = Locked<Set<Int>>([])
 
+    /// Allocates the mailboxes for both directions.
     public init() throws(InputError) { fabric = try Fabric(count: 2) }
 
     /// The end with this number, 0 or 1. Each can be taken once. When an end goes away, the other one still receives
@@ -37,6 +38,7 @@ extension Mailbox {
         return result
     }
 
+    /// Sends the bytes of `value`. Waits while four messages are unread.
     @inlinable public mutating func send(_ value: some BitwiseCopyable) throws(FabricError) {
         unsafe try withUnsafeBytes(of: value) { bytes throws(FabricError) in unsafe try send(bytes: bytes) }
     }

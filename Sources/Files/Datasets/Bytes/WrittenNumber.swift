@@ -2,7 +2,9 @@
 
 /// The character before the fraction of a number.
 public enum DecimalMark: String, Sendable, CaseIterable {
+    /// A point, as in `3.14`.
     case point = "."
+    /// A comma, as in `3,14`.
     case comma = ","
 
     var byte: UInt8 { rawValue.utf8.first! }

@@ -8,5 +8,6 @@ public enum ColumnScaling: String, Codable, Sendable, CaseIterable {
     case logarithmic = "log"
     /// Categories are scaled, too.
     case all
+    /// All columns keep the values that the file gives. Its name in text is `none`.
     case unscaled = "none"
 }

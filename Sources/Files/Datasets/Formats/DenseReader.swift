@@ -9,7 +9,9 @@ public struct DenseReader: Sendable {
     public enum Header: String, Sendable, CaseIterable {
         /// The first line has names unless one of its fields is a number.
         case automatic = "auto"
+        /// The first line has the names of the columns.
         case present = "yes"
+        /// The first line is a row of data.
         case absent = "no"
 
         /// Whether the first line has column names; nil if that is to be detected.
@@ -29,6 +31,7 @@ public struct DenseReader: Sendable {
         package var usualLabel: String?
         /// The array with the rows in an NPZ file. Default: `x` or `X`.
         package var array: String?
+        /// Whether the first line of a CSV file names the columns. Default: the reader detects it.
         public var header = Header.automatic
         /// Columns of a CSV file to leave out, by name or number.
         package var ignored: [String] = []
@@ -61,6 +64,7 @@ public struct DenseReader: Sendable {
         /// How the training data were read. These rules apply where the other options and the file do not decide.
         package var earlier: ReadingRules?
 
+        /// Creates the default options, with which the reader detects how the file is written.
         public init() {}
     }
 
@@ -76,11 +80,13 @@ public struct DenseReader: Sendable {
         package let spelling: TableSpelling?
     }
 
+    /// How this reader interprets its files.
     public var options: Options
     /// The approximate number of bytes in a chunk of CSV text.
     package var chunkBytes = 256 << 10
     private let team: WorkerTeam
 
+    /// Creates a reader that parses with the threads of `team`.
     public init(team: WorkerTeam, options: Options = Options()) {
         self.team = team
         self.options = options

@@ -19,6 +19,7 @@ extension StalenessSummary {
         public struct Estimate: Codable, Sendable, Equatable {
             /// `mean`, `shape`, `trials`, `ratio`, `centre` or `nu`.
             public let parameter: String
+            /// The estimate of the parameter.
             public let value: Double
             /// The standard error if the updates are independent; nil for `trials`, and if the histogram does not
             /// determine it.

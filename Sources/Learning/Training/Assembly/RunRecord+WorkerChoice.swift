@@ -11,12 +11,15 @@ extension RunRecord {
     public struct WorkerChoice: Codable, Sendable, Equatable {
         /// The measured or estimated speed of one worker count.
         public struct Trial: Codable, Sendable, Equatable {
+            /// The worker count that this speed belongs to.
             public let workers: Int
             /// The layout of `hogwild`; nil if it was not chosen together with the workers.
             package var layout: String?
+            /// The training speed of all these workers together.
             public let rowsPerSecond: Double
         }
 
+        /// The chosen number of workers.
         public let workers: Int
         /// The layout of `hogwild`; nil if it was not chosen together with the workers.
         package var layout: String?

@@ -7,6 +7,7 @@ internal import Synchronization
 public final class StopRequest: Sendable {
     private let flag = Atomic<Bool>(false)
 
+    /// Creates a flag that is not set yet.
     public init() {}
 
     /// Asks the run to end. This is a single store, so it is safe in a signal handler. The releasing store pairs with

@@ -3,6 +3,7 @@
 /// One update of the model in a window: which worker made it, at which version its gradient was computed, and how many
 /// updates came before it.
 public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
+    /// The rank of the worker that computed the gradient.
     public let worker: Int
     /// The index of the window, if the model is split over several.
     public let chunk: Int
@@ -16,8 +17,8 @@ public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
     public let part: Int
     /// gamma, before it is adapted to the delay. Hogwild logs neither this nor the times, which are then NaN.
     public let stepSize: Float
-    /// The times of the read and of the update on a modelled clock. Under the native clock, only `writeSeconds` has a
-    /// meaning: the time at which this entry was made.
+    /// The time of the read on a modelled clock. It has no meaning under the native clock.
     public let readSeconds: Double
+    /// The time of the update on a modelled clock. Under the native clock, it is the time at which this entry was made.
     public let writeSeconds: Double
 }

@@ -63,6 +63,7 @@ public struct OptimizerFacts: Sendable {
     /// Whether it has the built-in setting `lazy`.
     var canBeLazy = false
 
+    /// Describes an optimizer. `name` selects it in text, and `settings` lists what may follow the name.
     public init(
         name: String, summary: String, settings: [SettingFacts] = [], stepSize: Double? = nil,
         decouplesWeightDecay: Bool = false

@@ -39,6 +39,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         try check()
     }
 
+    /// The name, settings and defaults of this kind of optimizer.
     public var facts: OptimizerFacts { kind.facts }
 
     /// The optimizer as on the command line, with the given settings in the order of its facts.

@@ -12,9 +12,11 @@ public struct OptimizerKind: Sendable {
     public typealias Factory =
         @Sendable (_ settings: inout NamedSettings, _ setup: OptimizerSetup) throws(InputError) -> any Optimizer
 
+    /// The optimizer's name, settings and defaults.
     public let facts: OptimizerFacts
     let makeOptimizer: Factory
 
+    /// Creates a kind whose name is that in `facts`, and whose instances come from `makeOptimizer`.
     public init(_ facts: OptimizerFacts, makeOptimizer: @escaping Factory) {
         self.facts = facts
         self.makeOptimizer = makeOptimizer

@@ -37,15 +37,18 @@ public struct RunPlan: Sendable {
 
     private let contents: Contents
 
+    /// The objective and the rows on which the run trains.
     public var problem: any MinibatchProblem { contents.problem }
     var capabilities: ProblemCapabilities { _read { yield contents.capabilities } }
     /// N, the number of workers.
     public var workers: Int { contents.workers }
+    /// All options of the run except its data and its placement.
     public var options: TrainingOptions { _read { yield contents.options } }
     /// The requested row order. After `movingRows`, `options.order` differs from it, because the rows are already in a
     /// random order.
     var order: RowOrder { contents.order }
 
+    /// Creates the plan of a run with N = `workers`. It does not check that the options suit the problem.
     public init(problem: any MinibatchProblem, workers: Int, options: TrainingOptions) {
         self.init(problem, workers, options, order: options.order, original: nil)
     }

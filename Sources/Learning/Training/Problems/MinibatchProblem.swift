@@ -211,10 +211,12 @@ public struct ProblemSummary: Sendable {
     public let l2: Double
     /// Whether the model has an intercept, a parameter that belongs to no feature.
     public let intercept: Bool
+    /// The name and size of the training data.
     public let train: Rows
     /// The test rows, if there are any. Tables then show their loss.
     public let test: Rows?
 
+    /// Describes a problem. `objective` is the name that records show. Leave out `test` if there are no test rows.
     public init(objective: String, l2: Double, intercept: Bool, train: Rows, test: Rows? = nil) {
         self.objective = objective
         self.l2 = l2

@@ -59,6 +59,7 @@ public struct ExchangeShape: Sendable {
     /// The seconds that a step spends on fetching and updating, in addition to computing the gradient.
     var stageSeconds = 0.0
 
+    /// Describes an exchange by its name in tables, its communication pattern and its size in bytes.
     public init(name: String? = nil, pattern: Pattern? = nil, bytes: Int = 0) {
         self.name = name
         self.pattern = pattern

@@ -134,10 +134,12 @@ extension MessageAlgorithm {
 
 /// A chunk of the model, with a window of its own.
 public struct ModelChunk: Sendable, Equatable {
+    /// The rank that owns the chunk's window.
     public let server: Int
     /// The parameters in the chunk.
     public let range: Range<Int>
 
+    /// Assigns the parameters in `range` to the rank `server`.
     public init(server: Int, range: Range<Int>) {
         self.server = server
         self.range = range
@@ -146,12 +148,14 @@ public struct ModelChunk: Sendable, Equatable {
 
 /// An extra window for an algorithm's own use.
 public struct OwnWindow: Sendable {
+    /// The name with which ranks open the window.
     public let name: WindowName
     /// The rank that owns the window.
     let owner: Int
     /// The number of floats.
     public let count: Int
 
+    /// Describes a window of `count` floats on the rank `owner`.
     public init(_ name: String, on owner: Int, count: Int) {
         self.name = WindowName(name)
         self.owner = owner

@@ -17,6 +17,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         case signFlip(factor: Double = 1)
         /// Independent normal numbers with mean 0.
         case gaussian(deviation: Double = 1)
+        /// A vector of zeros.
         case zero
         /// In each coordinate, the honest mean minus z honest standard deviations (Baruch et al. 2019). Default: the z
         /// of the paper for these numbers of honest and Byzantine workers.
@@ -36,10 +37,12 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
     }
 
     let liars: Int
+    /// What the Byzantine workers send.
     public let kind: Kind
     /// `COUNT:ATTACK` or `COUNT:ATTACK:NUMBER`.
     public let description: String
 
+    /// Creates an attack in which the last `liars` workers send what `kind` says.
     public init(liars: Int, _ kind: Kind) {
         self.liars = liars
         self.kind = kind

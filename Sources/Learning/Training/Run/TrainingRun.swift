@@ -9,6 +9,7 @@ public import SwitchModel
 
 /// The result of a run.
 public struct TrainingResult: Sendable {
+    /// The run's settings, evaluations, speed and staleness, as `--json` writes them.
     public package(set) var record: RunRecord
     /// The parameters of the kept model.
     public let parameters: [Float]

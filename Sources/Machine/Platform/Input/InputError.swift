@@ -12,6 +12,7 @@ public struct InputError: Error, Sendable, Equatable, CustomStringConvertible {
     /// What would have been accepted.
     public let expected: String
 
+    /// Creates an error from where it occurred, such as a file or an option, what was there, and what should be there.
     public init(at place: String, found: String, expected: String) {
         self.place = place
         self.found = found

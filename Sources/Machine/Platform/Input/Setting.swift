@@ -8,6 +8,7 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
     /// Words in lower case, joined by hyphens, such as `step-size`. Records use this name as a key.
     public let name: String
 
+    /// Creates a setting from its name without the leading hyphens, such as `step-size`.
     public init(_ name: String) { self.name = name }
     public init(stringLiteral name: String) { self.name = name }
 
@@ -42,6 +43,7 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
 }
 
 extension InputError {
+    /// Creates an error about the value of `setting`: what was given, and what it should be.
     public init(at setting: Setting, found: String, expected: String) {
         self.init(at: setting.description, found: found, expected: expected)
     }

@@ -9,6 +9,8 @@ public struct SettingFacts: Sendable {
     /// The accepted values and what they mean.
     public let summary: String
 
+    /// Describes the setting `key`. The default is written as a user would write it, or is nil if no fixed value
+    /// applies.
     public init(_ key: String, default standard: String?, _ summary: String) {
         self.key = key
         self.standard = standard

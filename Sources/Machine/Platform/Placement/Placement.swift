@@ -4,10 +4,12 @@
 public struct Placement: Sendable, Equatable, Encodable {
     /// Where one worker runs. If the worker is not pinned, everything except `rank` and `replica` is nil.
     public struct Worker: Sendable, Equatable, Codable {
+        /// The number of the worker, from 0.
         public let rank: Int
         package let cpu: Int?
         /// The kernel's number of the core. A core of another package may have the same number.
         package let core: Int?
+        /// The kernel's number of the CPU's package, which is its socket.
         public let package: Int?
         package let node: Int?
         /// The number of the CPU's last-level cache, counted from 0. Nil also if the kernel lists no caches.

@@ -11,12 +11,15 @@ public struct RunEnvironment: Codable, Sendable {
     public struct Machine: Codable, Sendable {
         /// The processor's name, or its architecture if the kernel has no name for it.
         public let processor: String
+        /// The processor's architecture, such as `x86_64`.
         public let architecture: String
         /// The number of online CPUs, including those that this process may not use.
         public let onlineCPUs: Int
+        /// The size of the machine's memory.
         public let memoryBytes: UInt64
         /// The kernel's name and release, such as `Linux 6.1.0`.
         public let kernel: String
+        /// The settings of the kernel that change measured times.
         public var kernelSettings: KernelSettings?
     }
 
@@ -35,10 +38,15 @@ public struct RunEnvironment: Codable, Sendable {
 
     /// The version of the record's format.
     public let schema: Int
+    /// The words of the command that wrote the record.
     public let commandLine: [String]
+    /// The seed of the random numbers. Nil if the command names none.
     public let seed: UInt64?
+    /// The machine that ran the command.
     public let machine: Machine
+    /// The tools that built the program.
     public let toolchain: Toolchain
+    /// The version of RelaxedSGD that wrote the record.
     public let version: String
     /// The time when the run began, as ISO 8601 in UTC. Nil in a reproducible record, because such a record has the
     /// same bytes in every run.

@@ -5,6 +5,7 @@ public import Platform
 
 /// The records of all runs of one command.
 public struct RunRecords: Encodable, Sendable {
+    /// One record for each training run.
     public let runs: [RunRecord]
     /// The means over the seeds, one entry per algorithm; nil if there is one seed.
     public let summary: [RunSummary]?

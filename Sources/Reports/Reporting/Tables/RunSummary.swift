@@ -8,6 +8,7 @@ public import Measurement
 public struct RunSummary: Codable, Sendable {
     /// One metric, averaged over all runs. If a value is not finite, the mean is not finite either.
     public struct Figure: Codable, Sendable, Equatable {
+        /// The arithmetic mean over the runs.
         public let mean: Double
         /// The standard deviation of the sample, which divides by n - 1; nil for one run.
         public let standardDeviation: Double?
@@ -56,7 +57,9 @@ public struct RunSummary: Codable, Sendable {
         }
     }
 
+    /// The algorithm that all these runs used.
     public let algorithm: String
+    /// N, the number of workers in each run.
     public let workers: Int
     /// The swept values, and the options that only this algorithm got; nil if there are none.
     let varied: [String: String]?
@@ -76,7 +79,9 @@ public struct RunSummary: Codable, Sendable {
     public let accuracy: Figure?
     /// The R2 of the kept models; nil for classification.
     public let r2: Figure?
+    /// The runs' training times, without evaluations.
     public let seconds: Figure
+    /// The runs' speeds, in updates of the model per second.
     public let updatesPerSecond: Figure
     /// The mean staleness of each run, in updates; nil if it was not recorded, or a run had replicas.
     public let meanStaleness: Figure?

@@ -23,15 +23,19 @@ public struct StalenessRequest: Sendable {
     public var data: DataPlan
     /// Your own problem, which replaces `data`.
     public private(set) var problem: (any MinibatchProblem)?
+    /// The algorithms to compare. Each is studied at each number of workers.
     public var algorithms: [Algorithm]?
     /// Whether to study the algorithm that `relaxed train` would choose, too, as with `--with-train`.
     public var includesDefaultTraining = false
     /// The numbers of workers, N.
     public var workers: [Int]?
+    /// The number of passes over the rows in each run. The default is reduced to fit the budget.
     public var epochs: Int?
+    /// The number of rows in a minibatch.
     public var batchSize: Int?
     /// Default: each algorithm and N gets its best step size.
     public var stepSize: StepSize?
+    /// The order in which workers visit their rows.
     public var order: RowOrder?
     /// The number of repeats at each N. Each compares the run with one worker, and with its twins. With 0, the study does not search for the rows needed either.
     public var repeats: Int?
@@ -39,7 +43,9 @@ public struct StalenessRequest: Sendable {
     public var isQuick = false
     /// The time to plan for, in seconds.
     public var budgetSeconds: Double?
+    /// The seeds of the runs. Default: only the seed 1.
     public var seeds: [UInt64] = [1]
+    /// The order in which workers are assigned to CPUs. Default: physical cores first.
     public var placement = PlacementPolicy.physicalFirst
     /// All other options of the runs, such as the clock, the optimizer, the codec and the stop rules. Their algorithm,
     /// epochs, batch size, step size, order and seed are ignored: the properties above set these.
@@ -57,6 +63,7 @@ public struct StalenessRequest: Sendable {
     package var now: BudgetClock = realClock
     package var freeBytes: @Sendable () -> Int? = { availableMemoryBytes() }
 
+    /// Creates a study of `data` with the defaults of `relaxed staleness`.
     public init(_ data: DataPlan) { self.data = data }
 
     /// A study of your own problem. Several threads compute its gradients at the same time.

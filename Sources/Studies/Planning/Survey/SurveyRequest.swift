@@ -22,6 +22,7 @@ public struct SurveyRequest: Sendable {
     public var data: DataPlan
     /// The largest number of workers. Default: one for each core.
     public var workers: Int?
+    /// The time to plan for. The parts of the survey are shortened to fit. Default: 5 minutes.
     public var budgetSeconds = 300.0
     /// The options of `relaxed staleness` that stand for `data`, by name. The record has a command for each part.
     package var dataOptions: [String: String] = [:]
@@ -33,6 +34,7 @@ public struct SurveyRequest: Sendable {
     /// The share of the budget that is left for the record and the page.
     private static let reserve = 0.15
 
+    /// Creates a survey whose staleness study trains on `data`.
     public init(_ data: DataPlan) { self.data = data }
 
     /// The header of the record. It has the command of this survey, not the words that the user has typed.

@@ -7,9 +7,11 @@ public import Platform
 public struct DatasetFile: Sendable {
     /// Whether to use a binary cache, and where it is stored.
     public enum Cache: Sendable, Equatable {
+        /// The text is parsed each time, and no cache is read or written.
         case none
         /// `FILE.csr` next to the source.
         case besideSource
+        /// The cache is the file at this path.
         case at(String)
     }
 
@@ -38,6 +40,7 @@ public struct DatasetFile: Sendable {
     /// The fields of libffm to keep apart, as in `FieldNumbering`. If it is nil, the rows decide.
     package var fieldCount: Int?
 
+    /// Names a file without reading it. `labels` is the label file of a SciPy sparse matrix, which stores no labels.
     public init(_ path: String, cache: Cache = .none, countsFromZero: Bool = false, labels: String? = nil) {
         self.labels = labels
         self.path = path

@@ -37,6 +37,7 @@ public struct Adam: StatefulAlgorithm, AdjustsAutomaticStep {
         return [AlgorithmFigure("optimizer", facts.name, text: facts.remarkOnWeightDecay, isRemark: true)]
     }
 
+    /// One worker's moving averages, and its buffers for averaging the gradients.
     public struct State {
         let mean: any Reduction
         let adam: AdamMoments

@@ -24,12 +24,14 @@ public final class Rounds: @unchecked Sendable {
 
     /// A client's step and buffers for one round.
     public struct Turn {
+        /// The number and the step size of this round's step.
         public let step: RankWorker.Step
         let seat: Int
         /// The vectors that the server has sent. The client overwrites them with its answer, and then encodes them.
         public let vectors: [Vector]
     }
 
+    /// The clients' local training, their uploads and the server's step.
     public let federation: Federation
     private let draw: ClientDraw
     private let seats: [[Vector]]
@@ -59,6 +61,7 @@ public final class Rounds: @unchecked Sendable {
     /// The record's entries for the server's step. Their presence marks a run as federated in tables.
     public var figures: [AlgorithmFigure] { federation.outer.figures() }
 
+    /// What the server and the sampled clients send in one round.
     public var exchange: ExchangeShape {
         var shape = federation.exchange
         shape.pairs = 2 * seatOfClient.count

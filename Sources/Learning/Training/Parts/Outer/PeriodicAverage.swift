@@ -13,11 +13,13 @@ public import Platform
 ///
 /// With momentum, each worker keeps its velocity across averages: only models are sent.
 public struct PeriodicAverage: Sendable {
+    /// The setting `period`, H, for an algorithm's list of settings. Default: 8.
     public static let setting = SettingFacts("period", default: "8", "H, steps between two averages")
 
     let period: Int
     let reducer: any Reducer
 
+    /// Reads `period` from `settings`. Throws unless it is from 1 to 1,000,000.
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try self.init(&settings, parts: 1, for: run)
     }
@@ -33,10 +35,12 @@ public struct PeriodicAverage: Sendable {
         self.reducer = reducer
     }
 
+    /// The number of ranks that `workers` workers need, including any server that computes the average.
     public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
 
     /// The ranks learn of a stop request at the next average, so an interrupted run continues for H steps.
     public var stopLatency: UInt64? { UInt64(period) }
+    /// What the ranks send for one average, and how many steps lie between two averages.
     public var exchange: ExchangeShape {
         var shape = reducer.exchange
         shape.period = period

@@ -55,10 +55,12 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         return SettingSyntax(parts: parts)
     }()
 
+    /// The algorithm's description, settings and supported options.
     public var facts: AlgorithmFacts { hosted?.facts ?? type.facts }
 
     /// Whether a host program, such as Python, runs the algorithm's loop.
     package var isHosted: Bool { hosted != nil }
+    /// The name without settings, such as `local-sgd`.
     public var name: String { facts.name }
 
     /// Whether the user gave `layout=auto`. This selects the fastest layout, even one in which tau cannot be measured.

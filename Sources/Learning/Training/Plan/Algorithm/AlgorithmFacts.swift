@@ -106,6 +106,8 @@ public struct AlgorithmFacts: Sendable {
         return facts
     }
 
+    /// Describes an algorithm. Only `name`, `summary` and `section` are required. A run supports an `AlgorithmOption`
+    /// only if `options` lists it.
     public init(
         name: String, summary: String, section: String, theorem: RateTheorem? = nil, settings: [SettingFacts] = [],
         options: Set<AlgorithmOption> = [], ownSettings: Set<Setting> = [], evaluates: EvaluatedParameters = .rank0,

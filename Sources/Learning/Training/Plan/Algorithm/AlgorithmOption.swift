@@ -4,8 +4,27 @@ public import Platform
 
 /// Settings of a run that only some algorithms support.
 public enum AlgorithmOption: Sendable, CaseIterable {
-    case collective, codec, errorFeedback, allowBias, denseMessages
-    case momentum, nesterov, weightDecay, clipGradient, warmUp
+    /// The user can choose the collective that combines the workers' vectors.
+    case collective
+    /// Messages can be compressed.
+    case codec
+    /// A message's compression error can be added to the next message.
+    case errorFeedback
+    /// The algorithm assumes an unbiased codec, but the user can permit a biased one.
+    case allowBias
+    /// Sparse gradients can be sent as dense vectors, zeros included.
+    case denseMessages
+    /// Steps can have momentum.
+    case momentum
+    /// The momentum can be Nesterov's.
+    case nesterov
+    /// Steps can shrink the parameters by weight decay.
+    case weightDecay
+    /// Gradients can be clipped to a norm.
+    case clipGradient
+    /// The step size can rise from 0 at the start of the run.
+    case warmUp
+    /// A minibatch can have several rows.
     case batchSize
     /// Each worker has its own rows, which `--partition` selects.
     case partition
@@ -13,9 +32,11 @@ public enum AlgorithmOption: Sendable, CaseIterable {
     case stalenessEvery
     /// Gradients can be older than the model, and the run records by how much.
     case stalenessOut
+    /// The run can log every update.
     case updateLog
     /// The order of updates can be recorded and replayed.
     case recordOrder
+    /// The run can record the time of each computation.
     case computeTrace
     /// The clock, and all options that belong to it.
     case clock
@@ -50,6 +71,7 @@ public enum AlgorithmOption: Sendable, CaseIterable {
     /// The setting's name, such as `error-feedback`.
     public var rawValue: String { setting.name }
 
+    /// Finds the option with this name, such as `error-feedback`. Returns nil if there is none.
     public init?(rawValue: String) {
         guard let found = Self.allCases.first(where: { $0.rawValue == rawValue }) else { return nil }
         self = found

@@ -9,7 +9,10 @@ public enum RateTheorem: String, Sendable, CaseIterable, Codable {
     case stochasticGradient = "1.2.1"
     /// Equation 3.6.
     case compression = "3.6"
+    /// Theorem 3.4.2 of the book, for compression with error feedback.
     case errorCompensation = "3.4.2"
+    /// Theorem 4.2.2 of the book, for asynchronous SGD with bounded staleness.
     case asynchrony = "4.2.2"
+    /// Theorem 5.2.6 of the book, for decentralized SGD on a graph.
     case decentralization = "5.2.6"
 }

@@ -5,6 +5,7 @@ public import Platform
 /// An algorithm: its description, and an initialiser that rejects unsupported runs. `SharedAlgorithm` and
 /// `MessageAlgorithm` add the training loop.
 public protocol TrainingAlgorithm: Sendable {
+    /// The algorithm's name, its settings and the options that it supports.
     static var facts: AlgorithmFacts { get }
 
     /// Creates the algorithm with its settings for one run.

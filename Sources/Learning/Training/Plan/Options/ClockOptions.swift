@@ -8,6 +8,7 @@ internal import SwitchModel
 
 /// The clock of a run, and the times that a modelled clock charges.
 public struct ClockOptions: Sendable {
+    /// How time passes in the run. Default: `native`, which is real time without a modelled network.
     public var kind: FabricClock = .native
     /// Seconds that a worker takes for one minibatch. With nil, a modelled clock measures them on this machine before
     /// the run. On the native clock, a busy loop pads each gradient to this time.
@@ -49,6 +50,7 @@ public struct ClockOptions: Sendable {
     /// The time to which real threads pad each gradient; nil if they do not.
     package var paddedSeconds: Double? { sendsMessages || computeSeconds == 0 ? nil : computeSeconds }
 
+    /// Creates the options of a run on the native clock.
     public init() {}
 
     /// Lets real threads compute at full speed. This suits runs that only need their loss.

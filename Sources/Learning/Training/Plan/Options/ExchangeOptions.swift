@@ -45,6 +45,7 @@ public struct ExchangeOptions: Sendable {
     /// A note for tables on the aggregation rule and the attack; nil without either.
     var robustNote: String? { robustSetting.map { _ in (aggregate ?? .mean).note(against: attack) } }
 
+    /// Creates the default options, which compress nothing.
     public init() {}
 }
 

@@ -20,6 +20,7 @@ public import Platform
 public struct RecordedOrder: Sendable, Equatable {
     /// One gradient, at its position in the order of application.
     public struct Update: Sendable, Equatable, BitwiseCopyable {
+        /// The rank of the worker that computed the gradient.
         public let worker: UInt32
         /// k, for the worker's k-th minibatch, from 0. The order omits gradients that were dropped, and those that were
         /// in flight when the run ended.
@@ -32,12 +33,16 @@ public struct RecordedOrder: Sendable, Equatable {
 
     /// Facts about the run, in the order of the file.
     public let facts: [Fact]
+    /// All gradients, in the order in which the server applied them.
     public let updates: [Update]
     /// The number of updates before each evaluation of the run.
     public let evaluations: [UInt64]
 
+    /// One line `key=value` that describes the recorded run.
     public struct Fact: Sendable, Equatable {
+        /// The text before the equals sign, which names the fact.
         public let key: String
+        /// The text after the equals sign.
         public let value: String
     }
 
@@ -80,6 +85,7 @@ public struct RecordedOrder: Sendable, Equatable {
         return bytes
     }
 
+    /// Saves the order, and replaces any file at `path` atomically. Errors name the file by `option`.
     public func write(to path: String, option: String = "\(Setting.recordOrder)") throws {
         var file = try AtomicFile(replacing: path, option: option)
         try unsafe file.write(bytes.span.bytes)

@@ -2,6 +2,7 @@
 
 /// How staleness is recorded.
 public enum StalenessRecording: Sendable, Equatable {
+    /// Records no staleness.
     case off
     /// Hogwild records time stamps for one update in `every`. The default is 127 for long runs with short updates, and
     /// 1 for other runs. ASGD always records every update.
@@ -32,6 +33,7 @@ public enum StalenessRecording: Sendable, Equatable {
 /// When to measure the cost of recording staleness. The measurement follows the run and does not count as training
 /// time.
 public enum RecordingCost: Sendable {
+    /// Does not measure the cost.
     case never
     /// Measures the cost only if this takes at most a twentieth of the training time.
     case whereCheap
@@ -41,10 +43,12 @@ public enum RecordingCost: Sendable {
 
 /// When to compute a metric that takes a pass over all training rows.
 public enum EvaluationTimes: String, CaseIterable, Sendable {
+    /// At every evaluation.
     case every
     /// For the initial model and the final one.
     case ends
     /// For the final model.
     case end
+    /// At no evaluation.
     case never
 }

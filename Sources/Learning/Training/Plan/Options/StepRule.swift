@@ -5,10 +5,12 @@ package import Platform
 
 /// How a worker, or the server of an asynchronous algorithm, steps along a gradient.
 public struct StepRule: Sendable {
+    /// The rule that turns gradients into steps. Default: plain SGD.
     public var optimizer = OptimizerConfiguration.sgd
     /// The momentum coefficient mu, between -1 and 1, for heavy-ball or Nesterov momentum. A value other than 0
     /// requires an optimizer that has the setting `momentum`.
     public var momentum = 0.0
+    /// Whether `momentum` is Nesterov's instead of the heavy ball's. Default: false.
     public var isNesterov = false
     /// The weight decay, which must be at least 0. This multiple of x is added to the gradient, for intercepts and
     /// biases, too. `adamw` differs: it subtracts gamma * weightDecay * x directly from x.
@@ -24,6 +26,7 @@ public struct StepRule: Sendable {
     /// The length of the warm-up in the unit of `TrainingOptions.steps`. If it is set, `warmUpEpochs` must be 0.
     public var warmUpSteps = 0
 
+    /// Creates the rule of plain SGD, without momentum, weight decay or clipping.
     public init() {}
 
     /// Whether a step is plain SGD: x -= gamma g.

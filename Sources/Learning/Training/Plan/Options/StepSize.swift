@@ -13,8 +13,11 @@ public import Platform
 public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// How gamma decreases with t.
     public enum Power: Sendable, Equatable {
+        /// Gamma does not depend on t: the power is 0.
         case constant
+        /// Gamma is divided by sqrt(1 + growth * t).
         case inverseSquareRoot
+        /// Gamma is divided by 1 + growth * t.
         case inverse
     }
 
@@ -47,6 +50,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 
         /// Half a period of a cosine (Loshchilov and Hutter 2017).
         public static func cosine(floor: Double = 0) -> Self { Self(.cosine, floor) }
+        /// A straight line from 1 to `floor`.
         public static func linear(floor: Double = 0) -> Self { Self(.linear, floor) }
 
         private init(_ curve: Curve, _ floor: Double) {
@@ -71,6 +75,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     public var start: Double?
     /// The factor per epoch, in (0, 1].
     public var decay: Double
+    /// How gamma decreases with the number of updates, t.
     public var power: Power
     /// The factor on t, at least 0.
     public var growth: Double
@@ -84,6 +89,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         self.annealing = annealing
     }
 
+    /// Creates a schedule without annealing. A nil `start` stands for `auto`. The defaults give a constant step size.
     public init(_ start: Double?, decay: Double = 1, power: Power = .constant, growth: Double = 1) {
         self.start = start
         self.decay = decay

@@ -9,6 +9,7 @@ package import Platform
 public struct TrainingOptions: Sendable {
     /// Default: `hogwild`.
     public var algorithm: Algorithm
+    /// The number of passes over the training rows. Default: 5.
     public var epochs = 5
     /// For algorithms with local steps: the number of rounds, each of which ends with an average or a server step. It
     /// replaces `epochs`.
@@ -21,6 +22,7 @@ public struct TrainingOptions: Sendable {
     public var steps: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
+    /// The order in which workers visit their rows. Default: shuffled once.
     public var order: RowOrder = .shuffleOnce
     /// A variant of the row order. If set, its base order overrides `order`.
     public var orderVariant: OrderVariant?
@@ -32,6 +34,7 @@ public struct TrainingOptions: Sendable {
         get { partition?.base }
         set { partition = newValue.map { PartitionRule($0) } }
     }
+    /// The step size and its schedule. Default: `auto`, and constant.
     public var stepSize = StepSize(nil)
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
@@ -40,6 +43,7 @@ public struct TrainingOptions: Sendable {
     public var startSpread: Double?
     /// For gd: whether to use a line search, which halves each step until the loss decreases enough.
     public var searchesLine = false
+    /// The seed of the run's random numbers. Default: 1.
     public var seed: UInt64 = 1
     /// Evaluations per epoch. With 0, only the initial and the final model are evaluated, and no rule stops the run by
     /// its loss.
@@ -68,12 +72,14 @@ public struct TrainingOptions: Sendable {
     public var maxSeconds: Double?
     /// Stop when the test loss has not improved for this many evaluations, and keep the best model.
     public var patience: Int?
+    /// How staleness is recorded. Default: sampled.
     public var staleness: StalenessRecording = .sampled(every: nil)
     /// Whether measuring staleness is the purpose of the run. `hogwild` then defaults to one shared model, because
     /// replicas have no tau.
     public var needsStaleness = false
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
     package var comparesStalenessMethods = false
+    /// When to measure the cost of recording staleness. Default: never.
     public var recordingCost = RecordingCost.never
     /// Whether to log every update of asgd.
     public var keepsUpdateLog = false

@@ -15,6 +15,7 @@ public final class RankWorker: @unchecked Sendable {
     // Sendable: while the run advances, only the rank's own thread uses it. Otherwise only the coordinator does. Pauses
     // and the end of the run separate these accesses.
 
+    /// The number of this rank, from 0.
     public let rank: Int
     /// The number of workers N, without servers.
     public let workers: Int
