@@ -40,6 +40,7 @@ extension Scales {
             } else if plan.scaling == nil, columns.countsFromZero != nil {
                 scaling = try Self.usualScaling(of: rows, reader)
             }
+            // The squared loss standardises the labels of sparse rows, tables included, only for a neural network.
             if loss == .squared, plan.hidden != nil { targets = Standardisation(fitting: rows.labels) }
             features = try FeatureScales(
                 fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],

@@ -6,6 +6,7 @@ internal import Platform
 internal import Reporting
 internal import Training
 
+/// Matches stored runs by their `RunIdentity`, so `--resume` compares data and other input files by checksum.
 enum FinishedRuns {
     private static let otherFile = "runs of this version; give \(Setting.json) another file"
 

@@ -32,8 +32,8 @@ final class ExperimentRun {
 
     /// The errors of files that could not be written. The other files and the tables are written anyway.
     private var failures: [any Error] = []
-    /// Whether a stop request has left work undone. A later one changes nothing, so the job still succeeds: a retry would
-    /// make a saved model learn its file twice.
+    /// Whether a stop request has left work undone. A later one changes nothing, so the job still succeeds: a retry
+    /// would make a saved model learn its file twice.
     private(set) var wasCutShort = false
 
     /// Reads the data and plans the runs. The other processes of MPI join these runs, and then get nil.
@@ -68,6 +68,7 @@ final class ExperimentRun {
                 at: "\(Options.run.jobs)",
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
         }
+        // Only one command at a time may write a record that is being resumed, or one would drop the other's runs.
         claim = try output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
         stop = console.stopRequest()
         let overrun = try planned.study.flatMap { [stop] in try experiment.begin($0, stop: stop) }
@@ -219,8 +220,8 @@ final class ExperimentRun {
         attempt { try file(experiment.series.map(\.records)).write(environment, to: console.file(json)) }
     }
 
-    /// Throws if a file could not be written, or else the exit code if the command has failed. A sweep fails only if all
-    /// its runs do, because finding values that fail is part of its purpose.
+    /// Throws if a file could not be written, or else the exit code if the command has failed. A sweep fails only if
+    /// all its runs do, because finding values that fail is part of its purpose.
     func end() throws {
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }

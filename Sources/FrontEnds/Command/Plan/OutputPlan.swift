@@ -96,8 +96,8 @@ struct OutputPlan {
         }
     }
 
-    /// The number of a run's events to keep. It is the same for --svg and --trace, so that asking for one file does not
-    /// change the other.
+    /// The number of a run's events to keep, so a trace holds about 100,000. It is the same for --svg and --trace, so
+    /// that asking for one file does not change the other.
     var keptEvents: Int { given.svg != nil || given.trace != nil ? 100_000 : 0 }
     /// The maximum number of events in a drawing. More would be unreadable.
     private static let drawnEvents = 300

@@ -108,7 +108,8 @@ struct StepSizeTuner {
 
     /// The schedules to search. With a large constant step size, the final loss is mostly luck and does not carry over
     /// to other rows. So a search on held-out rows only uses the last schedule, which is the decaying one if there is
-    /// one.
+    /// one. With `by=training` or a target, no rows are held out by default, so `--tune` also tries a constant
+    /// schedule.
     private var searched: Range<Int> { heldOut == nil ? schedules.indices : schedules.indices.suffix(1) }
 
     private func all(_ candidate: Candidate) -> [StepSizeTuning.Trial] {

@@ -65,7 +65,8 @@ public struct SurveyRequest: Sendable {
         return try SurveyResult(record, environment, name: "survey.json")
     }
 
-    /// `save` gets the record so far after each part, and `progress` gets what runs.
+    /// `save` gets the record so far after each part, so a crash loses only the unfinished parts. `progress` gets
+    /// what runs.
     package func measure(
         stop: StopRequest, noted: (Note) -> Void, progress: (String, _ share: Double) -> Void = { _, _ in },
         save: (SurveyRecord) -> Void
