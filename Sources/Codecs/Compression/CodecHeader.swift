@@ -1,6 +1,8 @@
 // Writes and checks the eight-byte header of every encoded vector.
 
-/// The header of every message, little-endian:
+/// The eight bytes that begin an encoded vector, and name its codec and its length.
+///
+/// The header is little-endian:
 ///
 /// | byte | holds |
 /// | --- | --- |

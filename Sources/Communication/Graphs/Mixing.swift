@@ -18,7 +18,9 @@ public enum MixingRule: String, CaseIterable, Sendable {
     case fastest
 }
 
-/// A graph with weights. In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes
+/// A communication graph with the weights by which neighbours average their models.
+///
+/// In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes
 /// the row sum to 1.
 ///
 /// If A is doubly stochastic, the mean over all ranks does not change. `init` makes sure of that, except for a graph's

@@ -1,6 +1,6 @@
 public import Platform
 
-/// A network file. It gives the latency and bandwidth within groups of ranks, between groups, and for single pairs
+/// The latency and bandwidth within groups of ranks, between groups, and for single pairs, as a network file gives them
 /// (sections 2.3 and 6.6 of the book).
 ///
 /// ```text

@@ -1,4 +1,4 @@
-/// An estimated number.
+/// An estimate of one constant of a problem, such as the variance of its gradients.
 public struct EstimatedConstant: Codable, Sendable, Equatable {
     /// The estimate, in the unit of the constant.
     public var value: Double

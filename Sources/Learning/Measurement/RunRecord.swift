@@ -92,7 +92,7 @@ public enum RunStatus: String, CaseIterable, Codable, Sendable {
     case timeLimit
     /// A signal or a stop request ended the run.
     case interrupted
-    /// The loss grew without bound, or was no longer finite.
+    /// The loss grew far too large, or the model was no longer finite.
     case diverged
     /// The steps were so small that none changed the model, or the messages of gossip were empty.
     case unchanged
@@ -508,7 +508,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     package var rival: RivalResult?
     /// The trials behind `race`, `rival` and the step size. If lines share a table, only the first run has it.
     package var lossTables: [LossTable] = []
-    /// The share of the workers' cores that other programs took just before and after the run; nil if it was not probed.
+    /// The share of the workers' cores that other programs took just before and after the run; nil if it was not
+    /// probed.
     package var loadOfOthers: Double?
     /// What the study of this run lacks; nil if it is complete.
     package var unfinished: String?

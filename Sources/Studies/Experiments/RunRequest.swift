@@ -79,7 +79,8 @@ public struct RunRequest {
     /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
     /// step size by this factor.
     package var pilotStepFactor: Double?
-    /// The length of the runs that trained a blended model, and their share of all rows. See `Continuation.earlierRuns`.
+    /// The length of the runs that trained a blended model, and their share of all rows. See
+    /// `Continuation.earlierRuns`.
     package var earlierRuns: (length: Double, share: Double)?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?

@@ -4,7 +4,7 @@
 internal import Kernels
 public import Platform
 
-/// The orders of rows. The raw values are their names on the command line.
+/// The order in which workers visit their training rows. The raw values are the names on the command line.
 public enum RowOrder: String, CaseIterable, Codable, Sendable {
     /// A new permutation of the rows in each epoch.
     case shuffled

@@ -1,6 +1,8 @@
 // Reads and checks the settings of a component, such as the codec `quantize:bits=4,bucket=512`.
 
-/// A name and its settings. The caller takes the settings one by one; `finish` then refuses any that are left.
+/// The name of a component and its settings, as in `quantize:bits=4`.
+///
+/// The caller takes the settings one by one; `finish` then refuses any that are left.
 public struct NamedSettings: Sendable {
     /// The text before the colon.
     public let name: String

@@ -37,7 +37,8 @@ public struct StalenessRequest: Sendable {
     public var stepSize: StepSize?
     /// The order in which workers visit their rows.
     public var order: RowOrder?
-    /// The number of repeats at each N. Each compares the run with one worker, and with its twins. With 0, the study does not search for the rows needed either.
+    /// The number of repeats at each N. Each compares the run with one worker, and with its twins. With 0, the study
+    /// does not search for the rows needed either.
     public var repeats: Int?
     /// Whether to measure only tau and the speeds, with short runs and without tuning, as `--quick` does.
     public var isQuick = false
@@ -52,8 +53,8 @@ public struct StalenessRequest: Sendable {
     public var options = TrainingOptions()
     /// Changes the options for each N. Stragglers and faults need this, because they name ranks.
     public var adjust: (@Sendable (_ options: inout TrainingOptions, _ workers: Int) throws(InputError) -> Void)?
-    /// For a study over MPI: the most ranks in each process. Every process must run the same request, and only process 0
-    /// gets records. The launcher places the processes, so `placement` is not used.
+    /// For a study over MPI: the most ranks in each process. Every process must run the same request, and only process
+    /// 0 gets records. The launcher places the processes, so `placement` is not used.
     public var ranksPerProcess: Int?
     /// For a sweep: the values that distinguish this request from the others, by name.
     public var swept: [String: String] = [:]
@@ -78,8 +79,8 @@ public struct StalenessRequest: Sendable {
         try Self.run([self], stop: stop)
     }
 
-    /// Makes the studies of a sweep as one. The first request sets the budget. `planned` gets the notes before the first
-    /// run starts, such as that the study will take longer than its budget.
+    /// Makes the studies of a sweep as one. The first request sets the budget. `planned` gets the notes before the
+    /// first run starts, such as that the study will take longer than its budget.
     public static func run(
         _ requests: [StalenessRequest], stop: StopRequest = StopRequest(), planned: ([String]) -> Void = { _ in }
     ) throws -> StalenessResult {

@@ -6,6 +6,8 @@ public import Measurement
 public import Messaging
 public import Platform
 
+/// The rounds of a federated algorithm, in which a server trains with a sample of its clients.
+///
 /// In each round the server, rank N, samples m clients and sends them its vectors. Each client answers with the same
 /// number of vectors. It borrows a set of buffers for that, called a seat. The other clients do nothing, and have no
 /// buffers.

@@ -4,7 +4,9 @@ internal import Measurement
 public import Platform
 
 /// The outer step after a round of local steps: an optimizer and its step size eta, which move the model along the
-/// workers' mean change (Reddi et al. 2021).
+/// workers' mean change.
+///
+/// See Reddi et al. 2021.
 public struct OuterStep: Sendable {
     /// The settings of every outer step.
     public static let settings = [

@@ -3,7 +3,10 @@
 internal import Glibc
 public import Platform
 
-/// The schedule gamma(t, epoch) = start * decay^epoch / (1 + growth * t)^power, where t = 0, 1, … counts updates.
+/// The step size gamma and how it changes during a run.
+///
+/// The schedule is gamma(t, epoch) = start * decay^epoch / (1 + growth * t)^power, where t = 0, 1, … counts
+/// updates.
 ///
 /// On the command line it is written `0.5`, `0.5*0.8^epoch`, `2/t`, `2/(1+0.01t)`, `2/sqrt(t)` or `2/sqrt(1+0.01t)`. In
 /// the short forms `2/t` and `2/sqrt(t)`, t starts at 1. So `2/t` is the same as `2/(1+1t)`, where t starts at 0.

@@ -215,8 +215,8 @@ public final class RankWorker: @unchecked Sendable {
         fileprivate var endVersion: UInt64 = 0
     }
 
-    /// Like `nextStep()`, but also hands out the following steps, so that there are at most `count` in all. Their number
-    /// never depends on time. Only for a model in a window, and for steps that nothing logs.
+    /// Like `nextStep()`, but also hands out the following steps, so that there are at most `count` in all. Their
+    /// number never depends on time. Only for a model in a window, and for steps that nothing logs.
     func nextSteps(atMost count: Int) throws -> Steps? {
         guard try nextStep() != nil else { return nil }
         return Steps(count: min(UInt64(count - 1), min(run.endsBefore, horizon) - begun), endVersion: pauses.next)
