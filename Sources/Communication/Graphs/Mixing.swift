@@ -18,7 +18,9 @@ public enum MixingRule: String, CaseIterable, Sendable {
     case fastest
 }
 
-/// A graph with weights. In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes
+/// A communication graph with the weights by which neighbours average their models.
+///
+/// In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes
 /// the row sum to 1.
 ///
 /// If A is doubly stochastic, the mean over all ranks does not change. `init` makes sure of that, except for a graph's
@@ -123,7 +125,9 @@ public struct Mixing: Sendable {
         }
     }
 
+    /// N, the number of workers in the graph.
     public var workers: Int { graph.workers }
+    /// The number of rounds after which the edges repeat. It is 1 for a fixed graph.
     public var period: Int { graph.period }
 
     /// The weights that `rank` gives to `graph.sources(of:round:)`, in the same order.

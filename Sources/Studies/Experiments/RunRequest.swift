@@ -8,9 +8,11 @@ public import Training
 
 /// One series of an experiment: a run that is repeated with each seed.
 public struct RunRequest {
+    /// The objective and the rows on which all runs of the series train.
     public var problem: any MinibatchProblem
     /// N, the number of workers.
     public var workers: Int
+    /// The algorithm and all other options. The runs differ only in their seeds.
     public var options: TrainingOptions
     /// The seeds, of which there must be at least one. One run is made per seed. That seed replaces all seeds in
     /// `options`, including the seeds of faults and stragglers.
@@ -77,7 +79,8 @@ public struct RunRequest {
     /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
     /// step size by this factor.
     package var pilotStepFactor: Double?
-    /// The length of the runs that trained a blended model, and their share of all rows. See `Continuation.earlierRuns`.
+    /// The length of the runs that trained a blended model, and their share of all rows. See
+    /// `Continuation.earlierRuns`.
     package var earlierRuns: (length: Double, share: Double)?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?

@@ -15,6 +15,7 @@ public final class RankWorker: @unchecked Sendable {
     // Sendable: while the run advances, only the rank's own thread uses it. Otherwise only the coordinator does. Pauses
     // and the end of the run separate these accesses.
 
+    /// The number of this rank, from 0.
     public let rank: Int
     /// The number of workers N, without servers.
     public let workers: Int
@@ -214,8 +215,8 @@ public final class RankWorker: @unchecked Sendable {
         fileprivate var endVersion: UInt64 = 0
     }
 
-    /// Like `nextStep()`, but also hands out the following steps, so that there are at most `count` in all. Their number
-    /// never depends on time. Only for a model in a window, and for steps that nothing logs.
+    /// Like `nextStep()`, but also hands out the following steps, so that there are at most `count` in all. Their
+    /// number never depends on time. Only for a model in a window, and for steps that nothing logs.
     func nextSteps(atMost count: Int) throws -> Steps? {
         guard try nextStep() != nil else { return nil }
         return Steps(count: min(UInt64(count - 1), min(run.endsBefore, horizon) - begun), endVersion: pauses.next)
