@@ -18,21 +18,21 @@ extension Communicator {
             // last sum ends up in `vector`.
             var own = unsafe vector
             var sum = try unsafe scratch(byteCount: 4 * vector.count).bindMemory(to: Float.self)
-            var last: Posted?
+            var previousSend: Posted?
             for round in 0..<position.bits {
                 let peer = position.peer(inRound: round)
-                if round == position.bits - 1 && position.bits & 1 == 1, let target = sum.baseAddress, vector.count > 0
-                {
-                    // Waits for the previous round's peer, which may still be reading the buffer that is overwritten
-                    // next.
-                    if let last { try complete(last) }
+                // After an odd number of swaps, the result would lie in the scratch buffer. One more swap prevents that.
+                let needsExtraSwap = round == position.bits - 1 && !position.bits.isMultiple(of: 2)
+                if needsExtraSwap, let target = sum.baseAddress, vector.count > 0 {
+                    // The previous round's peer may still be reading the buffer that the copy overwrites.
+                    if let previousSend { try complete(previousSend) }
                     unpriced { unsafe copy(into: target, from: own.baseAddress!, count: vector.count) }
                     unsafe swap(&own, &sum)
                 }
                 let posted = try unsafe lend(own, to: peer)
-                if let last { try complete(last) }
+                if let previousSend { try complete(previousSend) }
                 try unsafe receiveSum(of: own, into: sum, from: peer)
-                last = posted
+                previousSend = posted
                 unsafe swap(&own, &sum)
             }
             try completeAll()
@@ -58,6 +58,7 @@ struct DoublingPosition {
     /// The number of ranks that take no part in the rounds.
     let foldedCount: Int
 
+    /// The rank whose index differs from this one in bit `round`.
     func peer(inRound round: Int) -> Int {
         let other = index ^ 1 << round
         return other < foldedCount ? 2 * other + 1 : other + foldedCount

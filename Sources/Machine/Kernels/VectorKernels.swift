@@ -12,6 +12,7 @@ public import CPlatformShims
 @usableFromInline enum Ahead {
     @usableFromInline static let bytes = 16 << 10...4 << 20
 
+    /// Prefetches two cache lines of each vector, 1,024 bytes after the byte offset `at`.
     @inlinable @inline(__always) static func ask(_ to: UnsafeMutableRawPointer, _ from: UnsafeRawPointer, _ at: Int) {
         unsafe relaxed_prefetch(from + (at &+ 1_024))
         unsafe relaxed_prefetch(from + (at &+ 1_088))
@@ -27,9 +28,9 @@ package func add(into target: UnsafeMutablePointer<Float>, from source: UnsafePo
     let from = unsafe UnsafeRawPointer(source)
     let bytes = 4 &* count
     var at = 0
-    let isAhead = Ahead.bytes.contains(bytes)
+    let prefetches = Ahead.bytes.contains(bytes)
     while at &+ 128 <= bytes {
-        if isAhead { unsafe Ahead.ask(to, from, at) }
+        if prefetches { unsafe Ahead.ask(to, from, at) }
         let a = unsafe from.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
         let b = unsafe from.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
         let c = unsafe from.loadUnaligned(fromByteOffset: at &+ 64, as: SIMD8<Float>.self)
@@ -71,11 +72,12 @@ package func copy(into target: UnsafeMutablePointer<Float>, from source: UnsafeP
     let to = UnsafeMutableRawPointer(target)
     let from = unsafe UnsafeRawPointer(source)
     let bytes = 4 * count
-    var at = bytes > 2 << 10 && bytes < 512 << 10 ? bytes : 0
-    if at > 0 { unsafe to.copyMemory(from: from, byteCount: bytes) }
-    let isAhead = Ahead.bytes.contains(bytes)
+    let isLibraryFaster = bytes > 2 << 10 && bytes < 512 << 10
+    if isLibraryFaster { return unsafe to.copyMemory(from: from, byteCount: bytes) }
+    var at = 0
+    let prefetches = Ahead.bytes.contains(bytes)
     while at &+ 128 <= bytes {
-        if isAhead { unsafe Ahead.ask(to, from, at) }
+        if prefetches { unsafe Ahead.ask(to, from, at) }
         let a = unsafe from.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
         let b = unsafe from.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
         let c = unsafe from.loadUnaligned(fromByteOffset: at &+ 64, as: SIMD8<Float>.self)
@@ -100,15 +102,15 @@ package func addBoth(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer
     let right = UnsafeMutableRawPointer(b)
     let bytes = 4 &* count
     let ahead = 1_024
-    let isNear = bytes <= 4 << 20
+    let fitsInCaches = bytes <= 4 << 20
     var at = 0
-    while isNear && at < min(bytes, ahead) {
+    while fitsInCaches && at < min(bytes, ahead) {
         unsafe relaxed_prefetch_for_writing(right + at)
         at &+= 64
     }
     at = 0
     while at &+ 64 <= bytes {
-        if isNear && at &+ ahead < bytes { unsafe relaxed_prefetch_for_writing(right + (at &+ ahead)) }
+        if fitsInCaches && at &+ ahead < bytes { unsafe relaxed_prefetch_for_writing(right + (at &+ ahead)) }
         let low =
             unsafe left.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
             + right.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)

@@ -25,46 +25,46 @@ struct EncodedFile: JSONRecord {
             [("\(Options.output.out)", out), ("\(Options.output.json)", given.json)], from: checkpoint.paths)
         let floats = try checkpoint.floats(matching: given.tensors).tensors
         let largest = floats.max { $0.count < $1.count }!
-        let (tensors, others) = try checkpoint.selection(matching: given.tensors)
+        let (tensors, nonNumeric) = try checkpoint.selection(matching: given.tensors)
         try Self.requireMemory(for: largest.shape, at: checkpoint.file(of: largest).place(of: largest.name))
         let buffer = try PageBuffer<Float>(count: largest.count, hugePages: true)
         let metadata = try checkpoint.layout == CheckpointLayout() ? nil : checkpoint.layout.bytes()
         var writer = try ContainerWriter(
             tensorCount: tensors.count, metadata: metadata, to: Self.create(out, from: checkpoint.paths))
-        var line = ProgressLine(isQuiet: given.quiet != nil)
-        var faults: [(tensor: String, error: InputError)] = []
+        var progressLine = ProgressLine(isQuiet: given.quiet != nil)
+        var refusals: [(tensor: String, error: InputError)] = []
         for (index, tensor) in tensors.enumerated() {
-            line.update(Self.progress(index, of: tensors))
+            progressLine.update(Self.progress(index, of: tensors))
             let name = tensor.name
             let type = tensor.type.description
             let shape = tensor.shape
             let file = try checkpoint.file(of: tensor)
             if tensor.isEncodable {
                 var values = unsafe MutableSpan(_unsafeStart: buffer.pointer, count: tensor.count)
-                var fault = try file.convert(tensor, into: &values)
-                if fault == nil {
-                    fault = try codec.refusal(at: file.place(of: name)) {
+                var refusal = try file.convert(tensor, into: &values)
+                if refusal == nil {
+                    refusal = try codec.refusal(at: file.place(of: name)) {
                         let draw = CodecDraw(seed: given.seed ?? 1, step: UInt64(index))
                         try writer.append(values.span, name: name, type: type, shape: shape, codec: codec, draw: draw)
                     }
                 }
-                guard let fault else { continue }
-                faults.append((name, fault))
+                guard let refusal else { continue }
+                refusals.append((name, refusal))
             }
             try file.withBytes(of: tensor) { try writer.append(unencoded: $0, name: name, type: type, shape: shape) }
         }
         _ = consume buffer
-        line.clear()
-        if faults.count == floats.count { throw faults[0].error }
+        progressLine.clear()
+        if refusals.count == floats.count { throw refusals[0].error }
         entries = writer.entries
         try writer.finish().commit()
         for (names, what) in [
             (tensors.filter { !$0.isEncodable }.map(\.name), "without the codec"),
-            (faults.map(\.tensor), "unchanged, because of numbers that are infinite, NaN or too large"),
+            (refusals.map(\.tensor), "unchanged, because of numbers that are infinite, NaN or too large"),
         ] where !names.isEmpty {
             given.note("stored \(Quantity.plural(names.count, "tensor")) \(what): \(names.abridged)")
         }
-        if !others.isEmpty { given.note("skipped what is not an array of numbers: \(others.abridged)") }
+        if !nonNumeric.isEmpty { given.note("skipped what is not an array of numbers: \(nonNumeric.abridged)") }
     }
 
     /// Decodes the tensors that `--tensors` selects from the container at `path`, and writes them to `out`. If `out`
@@ -96,43 +96,44 @@ struct EncodedFile: JSONRecord {
         try OutputTargets.requireDistinct(
             targets.map { (option, $0.path) } + [("\(Options.output.json)", given.json)],
             from: [path] + given.inputFiles)
-        for target in targets where hasShards && !FileManager.default.fileExists(atPath: out) {
-            guard FileManager.default.fileExists(atPath: target.path) else { continue }
+        // Existing shards may be replaced only together with their index.
+        let createsIndex = hasShards && !FileManager.default.fileExists(atPath: out)
+        for target in targets where createsIndex && FileManager.default.fileExists(atPath: target.path) {
             throw InputError(at: target.path, "exists without the index \(out); give \(option) another name")
         }
         let largest = entries.filter { $0.codec != nil }.max { $0.count < $1.count }
         if let largest { try Self.requireMemory(for: largest.shape, at: container.place(of: largest)) }
         let buffer = try PageBuffer<Float>(count: largest?.count ?? 0, hugePages: true)
-        var line = ProgressLine(isQuiet: given.quiet != nil)
+        var progressLine = ProgressLine(isQuiet: given.quiet != nil)
         let tensors = targets.flatMap(\.tensors)
         var done = 0
         var files = FileSet()
         for target in targets {
             let header = try format.header(of: target.tensors, metadata: target.metadata, at: option)
-            var written = try Self.create(target.path, from: [path])
-            try unsafe written.write(header.span.bytes)
+            var output = try Self.create(target.path, from: [path])
+            try unsafe output.write(header.span.bytes)
             for (entry, tensor) in target.parts {
-                line.update(Self.progress(done, of: tensors))
+                progressLine.update(Self.progress(done, of: tensors))
                 try file.withBytes { bytes in
-                    guard entry.codec != nil else { return try written.write(bytes.extracting(entry.payload)) }
+                    guard entry.codec != nil else { return try output.write(bytes.extracting(entry.payload)) }
                     var values = unsafe MutableSpan(_unsafeStart: buffer.pointer, count: entry.count)
                     try container.decode(entry, from: bytes, into: &values)
-                    guard let narrow = tensor.type.byteFloat else { return try unsafe written.write(values.span.bytes) }
+                    guard let narrow = tensor.type.byteFloat else { return try unsafe output.write(values.span.bytes) }
                     let codes = narrow.codes(of: values.span)
-                    try unsafe written.write(codes.span.bytes)
+                    try unsafe output.write(codes.span.bytes)
                 }
                 file.releasePages()
                 done += 1
             }
             try file.checkUnchanged()
-            try files.add(written)
+            try files.add(output)
         }
-        line.clear()
+        progressLine.clear()
         if hasShards {
-            var written = try Self.create(out, from: [path])
-            try written.write(
+            var output = try Self.create(out, from: [path])
+            try output.write(
                 String(decoding: layout.index(of: targets.map { (baseName($0.path), $0.tensors) }), as: UTF8.self))
-            try files.add(written)
+            try files.add(output)
         }
         try files.commit()
     }
@@ -189,6 +190,7 @@ struct EncodedFile: JSONRecord {
     /// Throws unless a tensor fits into memory with its message and the codec's buffers.
     private static func requireMemory(for shape: [Int], at place: String) throws(InputError) {
         var memory = MemoryEstimate()
+        // Allows three floats of 4 bytes for each element.
         memory.add(3 * 4, times: shape.reduce(1, *))
         try memory.requireFit(at: place, "the shape \(shape)")
     }

@@ -26,6 +26,7 @@ final class HostedMembership: @unchecked Sendable {
     private(set) var newestStep: UInt64 = 0
     /// The number of workers that have not ended and are not waiting in `skip`.
     private var active: Int
+    /// The ranks that wait in `skip`.
     private var skipping: [Int] = []
     /// The number of messages so far, by sender and receiver.
     private var messages: [SIMD2<Int>: UInt64] = [:]
@@ -46,11 +47,16 @@ final class HostedMembership: @unchecked Sendable {
     /// Throws if one of `peers` takes no part in this step.
     func require(_ peers: some Sequence<Int>, at step: UInt64, for rank: Int) throws(MissedMessage) {
         if faults.isNone && departureSteps.isEmpty { return }
-        if let peer = peers.first(where: { departureSteps[$0] ?? .max < step || faults.isStopped($0, round: step) }) {
+        func isAbsent(_ peer: Int) -> Bool {
+            if let departure = departureSteps[peer], departure < step { return true }
+            return faults.isStopped(peer, round: step)
+        }
+        if let peer = peers.first(where: isAbsent) {
             throw MissedMessage(rank: rank, peer: peer, step: step)
         }
     }
 
+    /// Records that a rank begins `step`. If it is the first to do so, wakes the workers that wait in `skip`.
     func begin(_ step: UInt64, on link: VirtualRank) {
         guard step > newestStep else { return }
         newestStep = step
@@ -69,6 +75,7 @@ final class HostedMembership: @unchecked Sendable {
         begin(step + 1, on: link)
     }
 
+    /// Records that the rank of `link` has finished its program.
     func end(on link: VirtualRank) {
         members[link.communicator.rank] = nil
         active -= 1

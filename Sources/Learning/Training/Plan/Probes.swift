@@ -17,7 +17,8 @@ package enum Probing: Sendable {
     var comparesTimesToLoss: Bool { self == .forSpeedUp || self == .besideSpeedUp }
 }
 
-/// The probes of a run of ranks. Each probe splits a regular segment in two.
+/// The probes of a run whose ranks exchange messages. A segment is the steps between two pauses of the run. Each probe
+/// adds a pause, and so splits a regular segment in two.
 struct Probes: Sendable {
     private var all: [(segment: Int, step: Int)] = []
 
@@ -46,6 +47,7 @@ struct Probes: Sendable {
         return (segment - before, before < count && all[before].segment == segment ? all[before].step : nil)
     }
 
+    /// The first index at which `holds` is true, or `count` if there is none. It must be true for all later indices.
     private static func first(below count: Int, where holds: (Int) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
@@ -76,7 +78,10 @@ extension RunPlan {
         guard probing == .forSpeedUp, workers == 1, !options.clock.sendsMessages else { return 0 }
         // A host program's evaluations may be slow. So its run gets probes only if a time limit may end the other runs
         // early.
-        return options.maxSeconds != nil || options.attached.maxComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
+        let hasTimeLimit = options.maxSeconds != nil
+        let isComparedWithMoreWorkers = options.attached.maxComparedWorkers > 1
+        let needsProbes = hasTimeLimit || (isComparedWithMoreWorkers && !capabilities.isHosted)
+        return needsProbes ? 5 : 0
     }
 
     /// The steps after which the run makes probes. `total` is the run's length in steps. In virtual time, the probes do
@@ -85,8 +90,9 @@ extension RunPlan {
         guard options.clock.kind.isVirtual, probing != .off else {
             return (0..<halvingsOfFirstSegment).reversed().map { firstSegment >> ($0 + 1) }
         }
-        let parts = probing == .forTrial ? 4 : 25
-        let steps = sequence(first: 1) { $0 + max(1, $0 / parts) }.prefix { $0 < total }
+        // The gap after a probe is a quarter or 4 percent of the steps so far, which bounds the error of the time.
+        let gapDivisor = probing == .forTrial ? 4 : 25
+        let steps = sequence(first: 1) { $0 + max(1, $0 / gapDivisor) }.prefix { $0 < total }
         // The target loss of a speed-up is reached late, so early probes are skipped, unless a time limit can shorten
         // the runs.
         return steps.filter { probing != .forSpeedUp || options.maxSeconds != nil || $0 >= total / 32 }

@@ -8,8 +8,8 @@ public import Platform
 /// The server collects B gradients that were computed at its current x, from any workers, and steps along their mean.
 /// It drops gradients of an older x, and their workers read the model again. So tau is always 0.
 ///
-/// An epoch has enough updates to use all rows. A dropped gradient does not count as a sample. Gradients that are still
-/// collected when the run ends count as dropped.
+/// An epoch has enough updates to use all rows. A dropped gradient does not count as a sample. Gradients that still
+/// wait in the sum when the run ends count as dropped.
 package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     package static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",
@@ -19,7 +19,7 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma (mean of the first `batch` gradients at the current x)")
 
-    /// The parameters of the sparse gradients that wait in the sum.
+    /// Remembers which parameters the collected sparse gradients touch, so that the step visits only those.
     private final class Journal: @unchecked Sendable {
         // Sendable: only the thread that holds the server's lock uses it.
         var runs: [ParameterRun] = []
@@ -63,6 +63,7 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()
+            // The server accepts only a gradient with tau < 1.
             try server.push(below: 1)
         }
     }
@@ -83,6 +84,8 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         sum.fill(with: 0)
     }
 
+    /// Adds the sparse gradient in `slot` to the sum. If it is the last of B, makes the step. `sum[d]` counts the
+    /// collected gradients.
     func apply(
         _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
         tau: UInt64
@@ -109,6 +112,7 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
                 unsafe sum[run.first &+ k] = 0
             }
         }
+        // A step clears its part of the sum, so a parameter that several gradients touch moves only once.
         unsafe rows.forEachRun(slot) { run, _ in step(run) }
         unsafe sum[d] = 0
         if journal.runs.isEmpty { return }

@@ -27,10 +27,11 @@ struct ConsensusStep: Sendable {
     init(_ settings: inout NamedSettings, for compressed: CompressedNeighbours) throws(InputError) {
         let given = settings.word("step", "auto") ? nil : try settings.positiveNumber("step", upTo: 1)
         let distortion = try compressed.codec.distortion(count: compressed.elements)
-        let kept = distortion.shrink < 1 ? distortion.kept : max(0.005, distortion.kept)
+        // The lower bound keeps eta above 0 for a codec that keeps almost nothing.
+        let omega = distortion.shrink < 1 ? distortion.kept : max(0.005, distortion.kept)
         let mixing = compressed.graph.mixing
-        let toOthers = (0..<mixing.workers).map { 1 - mixing.own($0, round: 0) }.max() ?? 0
-        size = Float(given ?? kept / (kept + 3 * toOthers * (1 - kept)))
+        let neighbourWeight = (0..<mixing.workers).map { 1 - mixing.own($0, round: 0) }.max() ?? 0
+        size = Float(given ?? omega / (omega + 3 * neighbourWeight * (1 - omega)))
         scale = Float(distortion.shrink)
         isDefault = given == nil
     }

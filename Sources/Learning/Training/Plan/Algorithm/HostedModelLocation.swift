@@ -2,7 +2,14 @@
 
 /// Where a host program's algorithm keeps its model. The cases are in the order of `relaxed_home` in relaxed.h.
 package enum HostedModelLocation: Sendable, CaseIterable {
-    case mean, rankZero, window, server
+    /// Each worker has its own model, and the run evaluates their mean.
+    case mean
+    /// All workers keep the same model, and the run evaluates that of rank 0.
+    case rankZero
+    /// The model is in a server's window, which the workers pull from and push to.
+    case window
+    /// The model belongs to a server that runs a loop of the host program.
+    case server
 
     var evaluates: EvaluatedParameters {
         if self == .mean { return .mean }
@@ -18,7 +25,7 @@ package enum HostedModelLocation: Sendable, CaseIterable {
     var options: Set<AlgorithmOption> {
         let own: Set<AlgorithmOption> =
             if hasWindow { [.updateLog] } else if hasServerProgram { [] } else { [.collective] }
-        return own.union(Set<AlgorithmOption>.steps).union([.clock, .faults, .stalenessOut]).subtracting([.computeTrace]
-        )
+        let common = Set<AlgorithmOption>.steps.union([.clock, .faults, .stalenessOut])
+        return own.union(common).subtracting([.computeTrace])
     }
 }
