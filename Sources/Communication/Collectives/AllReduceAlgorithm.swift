@@ -1,5 +1,5 @@
 public import Messaging
-public import SwitchModel
+package import SwitchModel
 
 /// Algorithms that replace every rank's vector by the sum of all. They are named after the switch model's patterns.
 public enum AllReduceAlgorithm: String, Sendable, CaseIterable, Encodable {

@@ -1,8 +1,8 @@
-public import Compression
+package import Compression
 internal import Kernels
-public import Messaging
-public import Platform
-public import SwitchModel
+package import Messaging
+package import Platform
+package import SwitchModel
 
 /// How compressed vectors are averaged. In the formulas, Q is the codec and v_n is the vector of worker n.
 package enum CompressedCollective: String, CaseIterable, Sendable, Encodable {

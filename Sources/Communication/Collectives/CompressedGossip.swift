@@ -1,6 +1,6 @@
-public import Compression
-public import Messaging
-public import Platform
+package import Compression
+package import Messaging
+package import Platform
 
 /// One rank's part in sending compressed vectors to its neighbours, step after step.
 ///

@@ -1,5 +1,5 @@
 internal import Compression
-public import SwitchModel
+package import SwitchModel
 
 /// A compressed average as the switch model sees it. Each rank has a sequence of sends and receives with the codec's
 /// message lengths, and of times for encoding and decoding.

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// The Base-(k+1) graph: each rank has at most k neighbours per round, and after one period all ranks have the exact
 /// mean, for any N.

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// All N - 1 other ranks are neighbours, so one round is an AllReduce.
 package struct Complete: Graph {

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// All ranks but the last are connected to each other, and the last is alone: rho is 1, and no training reaches
 /// consensus.

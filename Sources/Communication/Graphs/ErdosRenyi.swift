@@ -1,6 +1,6 @@
 internal import Glibc
 internal import Kernels
-public import Platform
+package import Platform
 
 /// The random graph G(N, p), in which each edge exists with probability p (Gilbert 1959). It is redrawn until it is
 /// connected.

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// Rank n sends to n + 2^j mod N for each 2^j < N, about log2 N targets. Edges go one way. The matrix is doubly
 /// stochastic but not symmetric.

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// A graph from a file with one edge per line: `rank,rank` or `rank,rank,weight` for an edge both ways, `rank>rank` for
 /// an edge from the first rank to the second.

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// For N = 2^m, the neighbours of rank n are n XOR 2^j for each j < m.
 package struct Hypercube: Graph {

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// The neighbours of rank n are n - 1 and n + 1, if they exist.
 package struct Path: Graph {

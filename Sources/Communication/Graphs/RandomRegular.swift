@@ -1,5 +1,5 @@
 internal import Kernels
-public import Platform
+package import Platform
 
 /// A connected random graph in which each rank has `degree` neighbours.
 ///

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// The neighbours of rank n are n - 1 and n + 1, mod N. With N = 2 there is only one edge.
 package struct Ring: Graph {

@@ -1,5 +1,5 @@
 internal import Glibc
-public import Platform
+package import Platform
 
 /// The eigenvalues of a mixing matrix, and how fast the ranks reach consensus.
 package struct Spectrum: Sendable {

@@ -1,5 +1,5 @@
 internal import COpenBLAS
-public import Platform
+package import Platform
 
 /// An N x N matrix of doubles, row by row.
 package struct SquareMatrix: Sendable, Equatable {

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// The neighbours of rank 0 are all other ranks; their only neighbour is rank 0.
 package struct Star: Graph {

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// N = rows x columns ranks, row by row. Each has one neighbour above, below, left and right, mod rows and mod columns.
 ///

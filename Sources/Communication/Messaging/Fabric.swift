@@ -1,5 +1,5 @@
 internal import CPlatformShims
-public import Platform
+package import Platform
 public import SwitchModel
 internal import Synchronization
 

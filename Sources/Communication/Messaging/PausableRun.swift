@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 internal import Synchronization
 
 /// A run that pauses where its ranks call `Communicator.pause`, and continues with `advance`.

@@ -1,5 +1,5 @@
 internal import FoundationEssentials
-public import Platform
+package import Platform
 
 /// Parses a file of messages, such as `[{"at": 5, "from": 1, "to": 2, "megabytes": 1}, …]`. Times are in seconds and
 /// sizes in 10^6 bytes. Other keys are ignored.

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// The layer sizes of a multilayer perceptron. They determine when backpropagation finishes each layer's gradient
 /// (section 2.3 of the book).

@@ -1,6 +1,6 @@
-public import Datasets
+package import Datasets
 internal import FoundationEssentials
-public import Platform
+package import Platform
 
 /// A trained perceptron with everything needed to apply it to raw rows.
 package struct DenseModel: Sendable, Equatable {

@@ -1,6 +1,6 @@
-public import Datasets
+package import Datasets
 internal import Kernels
-public import Platform
+internal import Platform
 
 /// A trained matrix factorisation with the names of its users and items.
 package struct RatingsModel: Sendable {

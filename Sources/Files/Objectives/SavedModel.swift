@@ -1,5 +1,5 @@
 package import Datasets
-public import Platform
+package import Platform
 
 /// A model that `train` saved. Models for sparse rows use LIBLINEAR's text format. Perceptrons and matrix
 /// factorisations use safetensors.

@@ -1,8 +1,8 @@
 // Holds the preprocessing that was fitted to the training rows, and stores it in a model's file.
 
-public import Datasets
-public import Objectives
-public import Platform
+package import Datasets
+package import Objectives
+internal import Platform
 
 /// How a file becomes the rows of a model: its columns, categories, classes and scales.
 ///

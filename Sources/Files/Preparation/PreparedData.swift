@@ -4,9 +4,9 @@
 package import Datasets
 internal import Measurement
 internal import Objectives
-public import Platform
+package import Platform
 internal import Reporting
-public import Training
+package import Training
 
 /// Training and test rows as `relaxed train` prepares them, and the model to train on them.
 ///

@@ -1,6 +1,6 @@
 // Holds rows that are either dense or sparse.
 
-public import Datasets
+package import Datasets
 internal import Platform
 
 /// Dense or sparse rows.

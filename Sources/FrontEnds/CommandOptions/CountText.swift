@@ -1,6 +1,6 @@
 // Parses counts as people write them, such as `25M`.
 
-public import Platform
+package import Platform
 
 /// A count such as `64`, `100k`, `25M`, `25e6` or `1_000_000`.
 package enum CountText {

@@ -1,6 +1,6 @@
 // Declares an option of the command: its name, value, help and verbs.
 
-public import Platform
+package import Platform
 
 /// An option of the command line. Help, errors and documents take the option's name from this declaration.
 ///

@@ -1,6 +1,6 @@
 // Lists all options of the command, and stores those given on one command line.
 
-public import Platform
+package import Platform
 
 /// A group of options under one heading of the help. Its stored properties are the options, in the order of the help.
 ///

@@ -1,6 +1,6 @@
 // Reads --workers, which is a single count, or lists and ranges of counts.
 
-public import Platform
+package import Platform
 
 extension GivenOptions {
     /// Parses --workers as counts and ranges, separated by commas. Returns nil if the option was not given.

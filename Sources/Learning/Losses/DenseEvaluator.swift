@@ -1,5 +1,5 @@
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Computes the loss, accuracy or R2, and the full gradient of a dense objective on one set of rows.
 ///

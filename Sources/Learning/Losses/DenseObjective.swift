@@ -1,5 +1,5 @@
 public import DataRows
-public import Platform
+package import Platform
 
 /// A loss over rows plus a penalty: f(x) = (1/M) sum_m F(x; row m) + penalty(x). This is equation 1.1 of the book, for
 /// dense models.

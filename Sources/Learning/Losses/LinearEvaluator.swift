@@ -1,6 +1,6 @@
-public import DataRows
-public import Kernels
-public import Platform
+package import DataRows
+package import Kernels
+package import Platform
 
 /// Computes the loss, accuracy, AUC or R2, and the full gradient of a linear model on one data set.
 ///

@@ -1,6 +1,6 @@
-public import DataRows
-public import Kernels
-public import Platform
+package import DataRows
+package import Kernels
+package import Platform
 
 /// A linear model: weights, an intercept, the loss that it was trained for, and the labels of its two classes.
 package struct LinearModel: Sendable, Equatable {

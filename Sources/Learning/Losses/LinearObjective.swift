@@ -1,6 +1,6 @@
 public import DataRows
 public import Kernels
-public import Platform
+package import Platform
 public import Synchronization
 
 /// The objective of a linear model (equation 1.1 of the book):

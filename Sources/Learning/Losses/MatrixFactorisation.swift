@@ -17,7 +17,7 @@
 
 public import DataRows
 public import Kernels
-public import Platform
+package import Platform
 public import Synchronization
 
 /// The layout of x: the rows p_u of all users, the rows q_i of all items, K floats each, then all b_u, then all c_i.

@@ -1,5 +1,5 @@
 package import Kernels
-public import Platform
+package import Platform
 
 /// The nonlinearity between layers, with its name on the command line.
 public enum Activation: String, CaseIterable, Codable, Sendable {

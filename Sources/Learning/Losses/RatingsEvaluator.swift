@@ -1,6 +1,6 @@
-public import DataRows
+package import DataRows
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Computes the loss, the root mean squared error, R2 and the full gradient of a matrix factorisation.
 ///

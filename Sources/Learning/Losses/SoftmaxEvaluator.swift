@@ -1,6 +1,6 @@
-public import DataRows
+package import DataRows
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Computes the loss, the accuracy, the scores and the full gradient of a softmax over sparse rows.
 ///

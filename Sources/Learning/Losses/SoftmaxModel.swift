@@ -1,4 +1,4 @@
-public import DataRows
+package import DataRows
 internal import Kernels
 internal import Platform
 

@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// One worker's log of time stamps, from which its staleness is computed. The log covers one stretch of training, and
 /// is then evaluated and cleared. Each log has its own memory, so recording touches no cache line of another worker.

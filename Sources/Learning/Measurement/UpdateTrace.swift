@@ -1,4 +1,4 @@
-public import Platform
+package import Platform
 
 /// Records the updates that one worker makes to one window of the model during a segment, with their staleness. Each
 /// update takes 8 bytes, in memory that no other worker touches.

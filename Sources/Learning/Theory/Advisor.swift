@@ -1,9 +1,9 @@
 internal import Collectives
 package import Compression
-public import Messaging
-public import Platform
-public import SwitchModel
-public import Training
+package import Messaging
+package import Platform
+package import SwitchModel
+package import Training
 
 /// Compares all candidates (ways to train) on a network, to choose between relaxations as in section 6.5 of the book.
 package struct Advisor {

@@ -1,8 +1,8 @@
 internal import Collectives
-public import Compression
-public import Platform
-public import SwitchModel
-public import Training
+package import Compression
+package import Platform
+package import SwitchModel
+package import Training
 
 /// The relaxations of synchronous SGD, from the mildest to the strongest.
 package enum Relaxation: String, Sendable, CaseIterable, Codable {

@@ -1,5 +1,5 @@
 internal import Measurement
-public import Platform
+package import Platform
 internal import Training
 
 /// The loss along the negative gradient from the starting point x_1, and the parabola that bounds this loss from above

@@ -3,9 +3,9 @@ internal import DataRows
 internal import Losses
 internal import Measurement
 internal import Messaging
-public import Platform
+package import Platform
 internal import SwitchModel
-public import Training
+package import Training
 
 /// The time and traffic of an iteration, which is one step of the model. All workers contribute to it, or only one if
 /// they run asynchronously.

@@ -2,10 +2,10 @@ internal import Collectives
 internal import Compression
 internal import Glibc
 internal import Measurement
-public import Messaging
-public import Platform
-public import SwitchModel
-public import Training
+package import Messaging
+package import Platform
+package import SwitchModel
+package import Training
 
 /// Predicts the cost of candidates for a model of a given size.
 package struct NetworkAdvice {

@@ -1,10 +1,10 @@
-public import Compression
+package import Compression
 internal import Glibc
 internal import Kernels
 internal import Losses
-public import Measurement
-public import Platform
-public import Training
+package import Measurement
+package import Platform
+package import Training
 
 /// Measures the constants of a problem that convergence theorems need, such as L and sigma. It measures them at two
 /// points: the starting point x_1, and the point that gradient descent reaches from there.

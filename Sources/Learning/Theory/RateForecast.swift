@@ -1,11 +1,11 @@
 internal import Compression
 internal import Glibc
 internal import Graphs
-public import Measurement
+package import Measurement
 internal import Messaging
-public import Platform
+package import Platform
 internal import SwitchModel
-public import Training
+package import Training
 
 /// The step size, rate and time that a theorem of the book gives for an algorithm.
 package struct RateForecast: Sendable {

@@ -2,10 +2,10 @@ internal import Collectives
 internal import Compression
 internal import DataRows
 internal import Measurement
-public import Messaging
-public import Platform
+internal import Messaging
+package import Platform
 internal import SwitchModel
-public import Training
+package import Training
 
 /// Trains a problem to the same target loss with different candidates, each with its own best step size.
 ///

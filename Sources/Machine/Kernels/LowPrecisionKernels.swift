@@ -5,7 +5,7 @@
 // Codes are read and written one by one; the arithmetic in between handles eight at a time.
 
 public import CPlatformShims
-public import Platform
+package import Platform
 public import Synchronization
 
 /// The integer type that stores a parameter, as a multiple of the model's unit.

@@ -1,7 +1,7 @@
 // Stores a shared model with 8 or 16 bits per parameter. Worker threads access its codes. All other functions run while
 // no worker trains.
 
-public import Platform
+package import Platform
 public import Synchronization
 
 /// A model of d parameters, each an integer code times a common unit.

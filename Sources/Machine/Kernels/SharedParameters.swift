@@ -1,7 +1,7 @@
 // Stores the model that worker threads share. Any thread may access its coordinates. Only the coordinator copies whole
 // models, between runs.
 
-public import Platform
+package import Platform
 internal import Synchronization
 
 /// A model of d parameters, stored as relaxed atomic floats in pages of its own. Initially zero.

@@ -3,7 +3,7 @@
 import Measurement
 import Platform
 package import Reporting
-public import SwitchModel
+package import SwitchModel
 
 /// The times of all contestants at all sizes. Its description is what `relaxed bench` prints.
 ///

@@ -4,7 +4,7 @@ internal import Collectives
 internal import DataRows
 internal import Glibc
 internal import Losses
-public import Measurement
+package import Measurement
 internal import Messaging
 package import Platform
 internal import Reporting

@@ -1,7 +1,7 @@
 // Chooses elements of a vector independently, each with the same probability.
 
-public import Kernels
-public import Platform
+package import Kernels
+package import Platform
 
 #if arch(x86_64)
     internal import KernelsAVX512

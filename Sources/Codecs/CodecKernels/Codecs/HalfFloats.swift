@@ -2,8 +2,8 @@
 // time; the code here handles overflow and the floats that are left over.
 
 internal import CPlatformShims
-public import Kernels
-public import Platform
+package import Kernels
+package import Platform
 
 #if arch(x86_64)
     internal import KernelsAVX512

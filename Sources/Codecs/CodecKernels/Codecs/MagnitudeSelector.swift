@@ -1,7 +1,7 @@
 // Chooses the floats of a vector that are largest in magnitude, or that reach a threshold. Only one thread at a time
 // uses an instance.
 
-public import Platform
+package import Platform
 
 #if arch(x86_64)
     internal import KernelsAVX512

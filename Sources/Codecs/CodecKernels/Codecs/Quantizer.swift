@@ -2,8 +2,8 @@
 // each bucket. It also encodes the end of a bucket, which may be too short for the SIMD kernels.
 
 internal import CPlatformShims
-public import Kernels
-public import Platform
+package import Kernels
+package import Platform
 
 #if arch(x86_64)
     internal import KernelsAVX512

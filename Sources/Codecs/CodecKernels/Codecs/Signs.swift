@@ -2,7 +2,7 @@
 // thread uses meanwhile.
 
 internal import CPlatformShims
-public import Platform
+package import Platform
 
 #if arch(x86_64)
     internal import KernelsAVX512

@@ -1,7 +1,7 @@
 // Stores elements that were chosen from a vector, and writes received elements into a vector. Only one thread at a time
 // uses an instance.
 
-public import Platform
+package import Platform
 
 /// Chosen elements of a vector of `count` floats: their values and places, in order.
 ///

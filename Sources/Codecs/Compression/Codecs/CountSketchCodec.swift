@@ -3,7 +3,7 @@
 
 internal import CodecKernels
 internal import Kernels
-public import Platform
+package import Platform
 
 /// The count sketch, which compresses a vector into a table of `rows` x `width` floats. In each row, a hash assigns
 /// every element a column and a sign. The element times its sign is added to that column.

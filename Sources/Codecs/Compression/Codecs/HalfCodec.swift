@@ -2,8 +2,8 @@
 // an instance.
 
 internal import CodecKernels
-public import Kernels
-public import Platform
+package import Kernels
+package import Platform
 
 /// IEEE float16 (`fp16`) or bfloat16 (`bf16`), 2 bytes per float.
 ///

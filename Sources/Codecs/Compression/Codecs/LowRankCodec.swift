@@ -3,7 +3,7 @@
 
 internal import CodecKernels
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Arranges the vector as a matrix, and approximates it with rank r by one step of subspace iteration.
 ///

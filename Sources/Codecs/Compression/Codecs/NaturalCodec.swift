@@ -3,7 +3,7 @@
 
 internal import CodecKernels
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Rounds every float at random to one of the two nearest powers of two, and keeps its sign.
 ///

@@ -1,7 +1,7 @@
 // Compresses sparse vectors without loss. Only one thread at a time uses an instance.
 
 internal import CodecKernels
-public import Platform
+package import Platform
 
 /// Sends the nonzero elements and their indices, or all elements if that takes fewer bytes. Lossless, but a negative
 /// zero may become positive.

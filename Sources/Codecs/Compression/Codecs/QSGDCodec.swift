@@ -2,7 +2,7 @@
 // Vojnovic 2017). Only one thread at a time uses an instance.
 
 internal import CodecKernels
-public import Platform
+package import Platform
 
 /// Rounds every float x of a bucket at random up or down to a multiple of norm / s, so that the mean is x. norm is the
 /// bucket's l2 norm. The result is l * norm / s: the level l has the sign of x, and |l| is one of the two integers next

@@ -3,7 +3,7 @@
 
 internal import CodecKernels
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Rounds every float of a bucket to one of 2^bits evenly spaced values from the bucket's smallest float to its largest
 /// (eq. 3.1). The book calls these values knobs.

@@ -1,7 +1,7 @@
 // Sends the signs of floats, with one scale per bucket. Only one thread at a time uses an instance.
 
 internal import CodecKernels
-public import Platform
+package import Platform
 
 /// Sends scale * sign(x), with one scale per bucket. This is the book's 1-bit quantization (section 3.1.1), which is
 /// biased.

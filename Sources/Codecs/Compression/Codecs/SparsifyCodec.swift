@@ -2,7 +2,7 @@
 // instance.
 
 internal import CodecKernels
-public import Platform
+package import Platform
 
 /// Keeps each element z with a probability p, independently of the others, and sends z/p. This is unbiased
 /// (Wangni et al., 2018).

@@ -2,7 +2,7 @@
 // Only one thread at a time uses an instance.
 
 internal import CodecKernels
-public import Platform
+package import Platform
 
 /// Rounds every float x of a bucket to m sign(x) with probability |x| / m, and otherwise to 0. m is the largest
 /// magnitude of the bucket.

@@ -2,7 +2,7 @@
 
 internal import CodecKernels
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Keeps the elements of at least a given magnitude, unchanged. The codec is biased, and the length of messages varies.
 ///

@@ -2,7 +2,7 @@
 
 internal import CodecKernels
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Keeps exactly the k elements of largest magnitude, unchanged. Ties go to the lowest index. The codec is biased.
 ///

@@ -2,7 +2,7 @@
 // is used by only one thread at a time.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Compresses gradients with error feedback: the compression error of each message is added to the next gradient.
 ///

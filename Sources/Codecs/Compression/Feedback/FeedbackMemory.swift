@@ -2,7 +2,7 @@
 // uses an instance.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 /// A codec for error feedback, together with its `FusedFeedbackCodec` interface if it has one.
 package struct FeedbackCodec {

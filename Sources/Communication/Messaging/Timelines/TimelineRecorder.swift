@@ -1,6 +1,6 @@
 // Records the events of a run in virtual time. Only the running rank uses the recorder.
 
-public import SwitchModel
+package import SwitchModel
 
 /// The first messages and computations of a run, for drawings of its timeline, and the log of each rank.
 final class TimelineRecorder {

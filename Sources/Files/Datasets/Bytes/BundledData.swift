@@ -2,7 +2,7 @@
 
 internal import CBundledData
 internal import FoundationEssentials
-public import Platform
+package import Platform
 
 /// The flights-late data: flights from New York in 2013, labelled +1 if they were more than 15 minutes late. There are
 /// 263,149 training rows, 64,197 test rows and 9,983 binary features.

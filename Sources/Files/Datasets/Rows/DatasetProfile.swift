@@ -1,6 +1,6 @@
 // Describes a data set, and how often its rows collide under Hogwild. One thread at a time uses this code.
 
-public import Platform
+package import Platform
 
 /// The size and the labels of a data set, and the features that most updates change.
 package struct DatasetProfile: Sendable {

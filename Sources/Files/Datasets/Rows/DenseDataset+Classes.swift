@@ -1,6 +1,6 @@
 // Converts labels to classes. One thread calls it before a run, and all cores work.
 
-public import Platform
+package import Platform
 
 extension DenseDataset {
     /// The same rows with labels 0, 1, … that index `classNames`.

@@ -1,6 +1,6 @@
 // Parses labels from text.
 
-public import Platform
+package import Platform
 
 extension Label {
     /// Parses a finite number; nil for any other text, and for integers of more than 64 bits.

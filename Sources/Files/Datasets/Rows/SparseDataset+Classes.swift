@@ -1,6 +1,6 @@
 // Converts the labels of sparse rows to classes. The coordinator calls it before a run.
 
-public import Platform
+package import Platform
 
 extension SparseDataset {
     /// The same rows with labels 0, 1, … that index `classLabels`, sharing the nonzeros.

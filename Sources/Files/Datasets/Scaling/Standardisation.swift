@@ -1,6 +1,6 @@
 // Scales the values of a dense data set before training. One thread calls it before a run, and all cores work.
 
-public import Platform
+package import Platform
 
 /// The scaling of each column, or of the targets of a regression: (value - offset) / scale.
 ///

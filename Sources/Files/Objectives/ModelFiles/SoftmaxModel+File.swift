@@ -1,7 +1,7 @@
 // Writes and reads softmax models in LIBLINEAR's format.
 
 internal import Datasets
-public import Platform
+internal import Platform
 
 extension SoftmaxModel {
     /// The lines after the weights in the model's file.

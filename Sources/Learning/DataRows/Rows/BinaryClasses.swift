@@ -1,6 +1,6 @@
 // Maps the labels of a binary objective to -1 and +1, and records which labels became -1 and which +1.
 
-public import Platform
+package import Platform
 
 /// Which raw labels count as positive.
 package enum PositiveRule: Sendable, Equatable {

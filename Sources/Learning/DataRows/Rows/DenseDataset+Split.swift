@@ -1,7 +1,7 @@
 // Holds out rows for testing if there is no test file. One thread calls it before a run, and all cores work.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 extension DenseDataset {
     /// Holds out a share of the rows, drawn at random, for testing. The others are for training. Both keep the order of

@@ -2,7 +2,7 @@
 // after loading.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 /// A pointer to the values of dense rows. The values do not change while they are in use.
 @usableFromInline @frozen @unsafe package enum DenseNumbers: @unchecked Sendable {

@@ -1,6 +1,6 @@
 // Places rows on memory nodes. The coordinator calls it before a run.
 
-public import Platform
+package import Platform
 
 extension SparseDataset {
     /// Moves the pages of ranges of rows to memory nodes; does nothing without NUMA.

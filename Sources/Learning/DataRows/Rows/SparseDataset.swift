@@ -2,7 +2,7 @@
 // to it after loading.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 /// Plain pointers to the compressed sparse rows of a data set, for hot loops; valid while the data set is alive.
 ///

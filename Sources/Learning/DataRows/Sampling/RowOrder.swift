@@ -2,7 +2,7 @@
 // an epoch.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 /// The order in which workers visit their training rows. The raw values are the names on the command line.
 public enum RowOrder: String, CaseIterable, Codable, Sendable {

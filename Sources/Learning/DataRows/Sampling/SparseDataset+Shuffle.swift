@@ -2,7 +2,7 @@
 // before a run.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 extension SparseDataset {
     /// A copy with the rows in a random order, which depends only on `seed` and on the order of the file.

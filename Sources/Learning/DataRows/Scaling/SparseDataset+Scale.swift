@@ -1,7 +1,7 @@
 // Finds sparse features that differ much in size. The coordinator calls it before a run.
 
 internal import Kernels
-public import Platform
+package import Platform
 
 extension SparseDataset {
     /// A feature counts as large if its maximum magnitude is at least this many times the median feature's maximum.

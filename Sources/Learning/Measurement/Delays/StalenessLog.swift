@@ -1,6 +1,6 @@
 // Summarises the logs and the plain files of delays that other programs write.
 
-public import Platform
+package import Platform
 
 extension StalenessSummary {
     /// The format of a line.

@@ -1,7 +1,7 @@
 // Measures how long a cache line takes to move from one CPU to another. The main thread starts the measurement, and
 // pairs of pinned workers pass the lines back and forth.
 
-public import Platform
+package import Platform
 import Synchronization
 
 /// Two workers take turns to change a counter, so that each change has to fetch its cache line from the other CPU.

@@ -1,7 +1,7 @@
 // Computes step sizes that depend on the staleness of a gradient. The thread that applies the gradient uses this code.
 
 internal import DataRows
-public import Platform
+internal import Platform
 
 /// A factor on the step size gamma that depends on the staleness tau: the setting `step` of asynchronous algorithms.
 ///

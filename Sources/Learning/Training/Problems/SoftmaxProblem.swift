@@ -1,11 +1,11 @@
 // Defines the problem of softmax regression on sparse rows, and its steps in shared memory. All workers share one
 // instance of the problem. Each worker has its own step.
 
-public import DataRows
+package import DataRows
 internal import Kernels
-public import Losses
+package import Losses
 internal import Measurement
-public import Platform
+package import Platform
 internal import Synchronization
 
 /// Multiclass softmax regression on sparse rows. Its gradients contain all coordinates, most of them zero.

@@ -3,9 +3,9 @@
 
 internal import Collectives
 internal import DataRows
-public import Graphs
+package import Graphs
 internal import Messaging
-public import Platform
+package import Platform
 
 /// Predicted properties of a run's steps, such as their time and the bytes that they send.
 package struct StepForecast: Sendable {

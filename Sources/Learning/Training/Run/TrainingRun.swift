@@ -5,7 +5,7 @@ internal import DataRows
 package import Losses
 public import Measurement
 public import Platform
-public import SwitchModel
+package import SwitchModel
 
 /// The result of a run.
 public struct TrainingResult: Sendable {

@@ -1,6 +1,6 @@
 // Defines a counter that has cache lines of its own, to avoid false sharing.
 
-public import Synchronization
+package import Synchronization
 
 /// An atomic counter that has 128 bytes to itself. One cache line is not enough: processors prefetch adjacent lines in
 /// pairs.

@@ -1,7 +1,7 @@
 // Draws the machines of a timeline and the switch between them.
 
-public import Platform
-public import SwitchModel
+package import Platform
+package import SwitchModel
 import Writers
 
 extension Timeline {

@@ -2,7 +2,7 @@
 
 import FoundationEssentials
 internal import Glibc
-public import Platform
+internal import Platform
 
 /// Writes values as JSON with sorted keys, line breaks and indentation. Slashes are not escaped, and infinity and NaN
 /// become null.

@@ -1,7 +1,7 @@
 // Checks that no two outputs of one command go to the same place. The thread that reads the arguments uses this code.
 
 internal import Glibc
-public import Platform
+package import Platform
 
 /// The output files that the options of one command name.
 package enum OutputTargets {

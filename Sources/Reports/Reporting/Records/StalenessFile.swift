@@ -1,7 +1,7 @@
 // Writes the staleness of runs to a separate file.
 
-public import Measurement
-public import Platform
+package import Measurement
+package import Platform
 import Writers
 
 /// Writes a file with only the staleness data, as CSV or as the JSON object that run records contain.

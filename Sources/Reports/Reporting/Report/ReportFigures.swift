@@ -1,7 +1,7 @@
 // Chooses the figures that `relaxed report` draws.
 
 internal import Measurement
-public import Platform
+package import Platform
 package import SwitchModel
 
 /// All figures of some records.

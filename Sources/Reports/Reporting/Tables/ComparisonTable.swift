@@ -1,6 +1,6 @@
 // Formats a table that compares training runs.
 
-public import Measurement
+package import Measurement
 
 /// A table with one line per run.
 package typealias ComparisonTable = RowTable<RunRecord>

@@ -1,6 +1,6 @@
 // Formats the table of one run's evaluations, which is printed during the run.
 
-public import Measurement
+package import Measurement
 
 /// A table with one line per evaluation of a run. Each line can be printed while the run continues.
 package typealias EvaluationTable = RowTable<TrainingPoint>

@@ -1,6 +1,6 @@
 // Turns training runs into rows of a CSV file, for `CSVText`.
 
-public import Measurement
+package import Measurement
 
 /// The run that a row belongs to.
 private struct RunKey: Encodable {

@@ -1,6 +1,6 @@
 // Computes means and standard deviations of runs that differ only in their seeds.
 
-public import Measurement
+package import Measurement
 
 /// The combined metrics of runs that differ only in their seeds. All tables, pages and files take them from here.
 ///

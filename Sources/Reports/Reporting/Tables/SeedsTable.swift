@@ -1,6 +1,6 @@
 // Formats the table of runs that differ only in their seeds.
 
-public import Measurement
+package import Measurement
 
 /// A table of runs with several seeds. Each line can be printed while later runs continue.
 ///

@@ -1,6 +1,6 @@
 // Formats the table of staleness against the number of workers. It is at most 80 characters wide.
 
-public import Measurement
+package import Measurement
 internal import Platform
 
 /// A table with one line per worker count. A line describes one run, or several that differ only in their seeds.

@@ -1,7 +1,7 @@
 // Offers the formats in which a timeline is shown or saved. The module Writers implements them.
 
-public import Platform
-public import SwitchModel
+internal import Platform
+package import SwitchModel
 import Writers
 
 extension Timeline {

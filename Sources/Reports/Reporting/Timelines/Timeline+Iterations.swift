@@ -1,6 +1,6 @@
 // Shortens a timeline, so that a drawing has room for the names of its stages.
 
-public import SwitchModel
+package import SwitchModel
 
 extension Timeline {
     /// The part of the timeline until all workers have finished `count` iterations. A timeline without stages is

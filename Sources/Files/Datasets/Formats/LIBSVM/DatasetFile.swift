@@ -1,7 +1,7 @@
 // Loads a data set from text or from its binary cache. The reading thread uses this code.
 
 internal import Glibc
-public import Platform
+package import Platform
 
 /// A file of LIBSVM text, plain or compressed, or standard input, with an optional cache.
 public struct DatasetFile: Sendable {

@@ -1,6 +1,6 @@
 // Reads LIBSVM text into a data set. The reading thread fetches the text in portions, and the workers parse them.
 
-public import Platform
+package import Platform
 
 /// Reads LIBSVM text, plain or compressed, from a file or standard input, with all workers of a team.
 ///

@@ -1,6 +1,6 @@
 // Reads ratings from a file into memory. The reading thread uses it, and has the workers parse the text.
 
-public import Platform
+package import Platform
 internal import Synchronization
 
 /// Reads lines with a user, an item and a rating, with all workers of a team. The result does not depend on the number

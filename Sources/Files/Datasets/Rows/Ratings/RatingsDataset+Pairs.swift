@@ -1,6 +1,6 @@
 // Counts pairs of a user and an item that occur more than once. One thread calls it, and all cores count.
 
-public import Platform
+package import Platform
 
 extension RatingsDataset {
     /// A note on the first user or item whose name differs from another one only in no-break spaces; nil if there is

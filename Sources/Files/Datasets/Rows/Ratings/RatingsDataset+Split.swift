@@ -1,6 +1,6 @@
 // Holds out ratings for testing if there is no test file. One thread calls it before a run, and all cores work.
 
-public import Platform
+package import Platform
 internal import Synchronization
 
 extension RatingsDataset {

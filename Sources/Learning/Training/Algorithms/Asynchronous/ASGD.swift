@@ -1,8 +1,8 @@
 // asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1 of the book). Runs on the thread of
 // each worker.
 
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 internal import SwitchModel
 
 /// Workers pull the model from a server and push gradients to it, without waiting for each other: x_(t+1) = x_t - gamma

@@ -5,7 +5,7 @@ internal import DataRows
 internal import Kernels
 internal import Losses
 internal import Measurement
-public import Platform
+package import Platform
 
 /// Coordinate descent updates one feature j at a time: x_j -= (gamma / L_j) df/dx_j, where L_j bounds the curvature
 /// along x_j. With several classes, a step changes the weights of a feature for all of them.

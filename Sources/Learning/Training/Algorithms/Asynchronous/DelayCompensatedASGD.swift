@@ -2,8 +2,8 @@
 // this code.
 
 internal import Kernels
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 internal import SwitchModel
 
 /// ASGD that corrects each gradient for its delay: it steps along g + lambda g g (x_now - x_read), element by element.

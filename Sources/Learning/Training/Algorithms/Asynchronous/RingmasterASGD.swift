@@ -1,8 +1,8 @@
 // ringmaster-asgd: asynchronous SGD that drops gradients which are too stale (arXiv 2501.16168). The thread of each
 // worker runs this code.
 
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// asgd whose server drops gradients with tau >= R; the worker then reads again. Every update has tau < R, however slow
 /// a worker is.

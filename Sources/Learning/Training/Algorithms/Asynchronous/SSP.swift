@@ -1,7 +1,7 @@
 // ssp: asynchronous SGD with bounded staleness (Ho et al. 2013). The thread of each worker runs this code.
 
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Stale synchronous parallel: ASGD in which no worker gets more than s updates ahead. A worker that has made c updates
 /// may only read the model when every other worker has made at least c - s.

@@ -3,9 +3,9 @@
 internal import Collectives
 internal import Graphs
 internal import Kernels
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Asynchronous decentralized SGD (AD-PSGD, Lian et al. 2018, Algorithm 1). Each worker repeats three steps without
 /// waiting for others. It computes g = g_n(x_n). It sets both its model x_n and a random neighbour's x_j to (x_n + x_j)

@@ -1,9 +1,9 @@
 // choco-sgd: gossip of compressed differences (Koloskova et al. 2019). The thread of each rank runs this code.
 
 internal import Collectives
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// CHOCO-SGD: neighbours keep an estimate x^ of each other's models, and send compressed corrections to it.
 ///

@@ -1,9 +1,9 @@
 // d2: decentralized SGD for workers with different data (Tang et al. 2018). The thread of each rank runs this code.
 
 internal import Collectives
-public import Graphs
-public import Messaging
-public import Platform
+package import Graphs
+package import Messaging
+package import Platform
 
 /// D2 is decentralized SGD that corrects for differences between the workers' data.
 ///

@@ -1,8 +1,8 @@
 // dsgd: decentralized SGD (section 5.1 of the book). Runs on the thread of each rank.
 
-public import Graphs
-public import Messaging
-public import Platform
+package import Graphs
+package import Messaging
+package import Platform
 
 /// Every worker makes its own step and then averages its model with its neighbours' models: X_(t+1) = (X_t - gamma
 /// G(X_t)) W (equation 5.2 of the book).

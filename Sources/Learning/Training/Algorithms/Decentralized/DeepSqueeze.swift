@@ -3,9 +3,9 @@
 
 internal import Collectives
 internal import Compression
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Decentralized SGD with compressed models and error feedback, where delta is the compression error.
 ///

@@ -3,8 +3,8 @@
 
 internal import Collectives
 internal import Compression
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Decentralized SGD in which workers send a compressed extrapolation z of their model. Neighbours use it to update
 /// their estimate x~ of that model.

@@ -2,9 +2,9 @@
 // this code.
 
 internal import Collectives
-public import Graphs
-public import Messaging
-public import Platform
+package import Graphs
+package import Messaging
+package import Platform
 
 /// Decentralized SGD in three steps, which the paper calls adapt, correct and combine: psi_(t+1) = x_t - gamma g(x_t);
 /// phi_(t+1) = psi_(t+1) + x_t - psi_t; x_(t+1) = A' phi_(t+1) with A' = (W + I)/2 and psi_0 = x_0 (Yuan et al. 2019,

@@ -2,9 +2,9 @@
 // runs this code.
 
 internal import Collectives
-public import Graphs
-public import Messaging
-public import Platform
+package import Graphs
+package import Messaging
+package import Platform
 
 /// Decentralized SGD in which each worker steps along y_n, its estimate of the mean gradient of all workers.
 ///

@@ -3,8 +3,8 @@
 internal import Collectives
 internal import Compression
 internal import Graphs
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Decentralized SGD in which workers send only their models modulo a period B, quantised.
 ///

@@ -3,8 +3,8 @@
 
 internal import Collectives
 internal import Graphs
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Decentralized SGD with momentum, which steps along g_n + beta v_n (QG-DSGDm, Lin et al. 2021, Algorithm 1): y_n =
 /// x_n - gamma (g_n(x_n) + beta v_n), x_n = sum_j W_nj y_j, v_n = mu v_n + (1 - mu) (x_n before - x_n after) / gamma,

@@ -1,9 +1,9 @@
 // fedavg: randomly sampled clients train locally, and a server averages their changes (McMahan et al. 2017). The thread
 // of each rank runs this code.
 
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// In each round the server draws m clients. Client n downloads x, makes local steps from it to y_n, and uploads
 /// y_n - x. The server adds the mean of these changes, weighted by the clients' rows, to x.

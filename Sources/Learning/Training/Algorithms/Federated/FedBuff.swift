@@ -1,9 +1,9 @@
 // fedbuff: clients never wait, and the server steps after some of their changes (Nguyen et al. 2022). The thread of
 // each client runs this code.
 
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Each client downloads x, makes local steps from it to y, uploads y - x, and begins again. The server collects K such
 /// changes, each times 1 / sqrt(1 + tau), and adds eta times their mean to x.

@@ -1,9 +1,9 @@
 // scaffold: fedavg with control variates against the drift of clients (Karimireddy et al. 2020). The thread of each
 // rank runs this code.
 
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// SCAFFOLD corrects each client's local steps with control variates: c_n estimates the client's gradient, and c is the
 /// mean of all c_n.

@@ -1,8 +1,8 @@
 // easgd: elastic averaging SGD (Zhang et al. 2015). The thread of each worker runs this code.
 
 internal import Collectives
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 internal import SwitchModel
 
 /// Every worker trains its own model x_n. In every tau-th step, x_n and a centre variable c on the server move towards

@@ -1,8 +1,8 @@
 // slow-momentum: local-sgd with momentum at each average (SlowMo, Wang et al. 2020). The thread of each rank runs this
 // code.
 
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Local SGD with a momentum u on the averaged model. After every H-th step, u = beta u + (x_0 - x_H) / gamma, then x =
 /// x_0 - alpha gamma u on every worker (SlowMo, Wang et al. 2020, Algorithm 1). x_0 is the model after the previous

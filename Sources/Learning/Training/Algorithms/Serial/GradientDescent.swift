@@ -5,7 +5,7 @@ internal import DataRows
 internal import Kernels
 internal import Losses
 internal import Measurement
-public import Platform
+package import Platform
 
 /// Gradient descent.
 package struct GradientDescent: SharedAlgorithm {

@@ -2,8 +2,8 @@
 // worker's thread.
 
 internal import DataRows
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Serial minibatch SGD: computes B derivatives at the same x_t, then makes one update. The last batch of an epoch may
 /// be smaller. Its step is then smaller, too, so that all rows have the same weight.

@@ -1,8 +1,8 @@
 // serial-reference: data-parallel SGD by a single worker, with batches of N B rows (section 1.2.3 of the book). Runs on
 // the thread of a single rank.
 
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), where one worker computes the gradients of all N workers, on the rows
 /// that they would take.

@@ -2,7 +2,7 @@
 // worker's thread.
 
 internal import DataRows
-public import Platform
+package import Platform
 
 /// Serial SGD on single rows.
 package struct StochasticGradientDescent: InPlaceAlgorithm {

@@ -2,8 +2,8 @@
 // this code.
 
 import Measurement
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Synchronous SGD that waits only for the first m of N gradients: x_(t+1) = x_t - gamma (1/m) sum g_n(x_t).
 ///

@@ -2,9 +2,9 @@
 
 internal import Collectives
 internal import Compression
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// x_(t+1) = x_t - gamma v_t on every worker, where v_t is the mean gradient after compression.
 ///

@@ -1,9 +1,9 @@
 // ec-sgd: error-compensated SGD (section 3.3 of the book). Runs on the thread of each rank.
 
 internal import Collectives
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Compressed SGD with error feedback. Every worker or server that compresses a vector first adds the error of its
 /// previous message, delta_(t-1), and keeps the new error (equations 3.8 to 3.12 of the book). The iterates therefore

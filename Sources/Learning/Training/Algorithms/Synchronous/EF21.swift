@@ -3,8 +3,8 @@
 
 internal import Collectives
 internal import Compression
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Each worker keeps an estimate e_n of its gradient, and sends only the compressed change: e_n += Q(g_n - e_n). All
 /// workers step along the mean of the estimates.

@@ -2,8 +2,8 @@
 // on the thread of each rank.
 
 internal import Collectives
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 internal import SwitchModel
 
 /// Synchronous SGD with parameter servers. One server holds the model, or several hold a chunk each, and they compute

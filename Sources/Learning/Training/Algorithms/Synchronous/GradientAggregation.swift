@@ -2,8 +2,8 @@
 // the thread of each rank.
 
 internal import Collectives
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Synchronous data-parallel SGD: every worker computes x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t). Any collective can
 /// make the sum. The workers' models stay equal, bit for bit.

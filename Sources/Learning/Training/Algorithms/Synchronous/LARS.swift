@@ -2,8 +2,8 @@
 // thread of each rank.
 
 internal import Kernels
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 internal import SwitchModel
 
 /// Data-parallel SGD in which the step of each layer is proportional to the norm of that layer, however large its

@@ -3,8 +3,8 @@
 
 internal import Collectives
 internal import Compression
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Synchronous SGD that averages models instead of gradients: x_(t+1/2) = x_t - gamma g_n(x_t) on worker n, then
 /// x_(t+1) = (1/N) sum_n x_(t+1/2) on every worker, with the sum by any collective.

@@ -3,9 +3,9 @@
 
 internal import Collectives
 internal import Compression
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Adam during a warm-up. After it, the mean square v is frozen, and workers average their momentum through a codec
 /// with error feedback.

@@ -3,9 +3,9 @@
 
 internal import DataRows
 internal import Kernels
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// SGD along the sign of the momentum: m = beta m + (1 - beta) g, then x -= gamma sign(m), with sign(0) = 0.
 ///

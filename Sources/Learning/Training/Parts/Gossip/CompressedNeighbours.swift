@@ -1,11 +1,11 @@
 // Combines a graph with a codec, for algorithms whose neighbours exchange compressed messages. The coordinator's thread
 // prepares the messages, and the thread of each rank uses them.
 
-public import Collectives
-public import Compression
+package import Collectives
+internal import Compression
 package import Graphs
 internal import Messaging
-public import Platform
+internal import Platform
 package import SwitchModel
 
 /// A fixed graph, and the codec for the messages between neighbours.

@@ -1,9 +1,9 @@
 // Reads the graph and its weights from an algorithm's settings.
 
-public import Graphs
+package import Graphs
 internal import Messaging
-public import Platform
-public import SwitchModel
+package import Platform
+package import SwitchModel
 
 /// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from
 /// them.

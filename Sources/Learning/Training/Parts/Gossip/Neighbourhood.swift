@@ -1,9 +1,9 @@
 // Defines the neighbours of each worker and their weights, for all algorithms on a graph.
 
-public import Collectives
-public import Compression
-public import Graphs
-public import Messaging
+package import Collectives
+package import Compression
+package import Graphs
+package import Messaging
 internal import Platform
 internal import SwitchModel
 
@@ -137,12 +137,15 @@ package struct Neighbourhood: Sendable {
         }
     }
 
+    /// Why a message of a neighbour cannot be decoded.
+    package typealias DecodingFailure = CodecError
+
     /// Sends `vector` through a codec to the targets of step `t`. Calls `decode` with this rank's own message, for
     /// which `place` is nil, and with the message of each source. `weight` is the message's weight in sum_j W_nj (Q_j -
     /// Q_n).
     package func exchange(
         _ vector: Vector, through messages: CompressedGossip, step t: UInt64, over communicator: Communicator,
-        _ decode: (_ place: Int?, _ weight: Float, _ message: CodedMessage) throws(CodecError) -> Void
+        _ decode: (_ place: Int?, _ weight: Float, _ message: CodedMessage) throws(DecodingFailure) -> Void
     ) throws {
         let round = round(t)
         try messages.exchange(vector, step: t, in: round.peers, over: communicator) {

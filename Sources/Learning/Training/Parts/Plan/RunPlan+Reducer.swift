@@ -1,6 +1,6 @@
 // Chooses how the workers' vectors are combined. The coordinator's thread uses this code.
 
-public import Collectives
+package import Collectives
 internal import Compression
 internal import Messaging
 internal import Platform

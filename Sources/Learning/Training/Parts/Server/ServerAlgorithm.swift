@@ -3,7 +3,7 @@
 internal import DataRows
 internal import Messaging
 public import Platform
-public import SwitchModel
+package import SwitchModel
 
 /// An asynchronous algorithm whose model is in a window on a server. The run evaluates that window.
 ///

@@ -1,10 +1,10 @@
 // Defines the problem of fitting linear models and multi-layer perceptrons to dense rows. All workers share it.
 
-public import DataRows
+package import DataRows
 internal import Kernels
-public import Losses
+package import Losses
 internal import Measurement
-public import Platform
+package import Platform
 
 /// A dense model on dense rows.
 package final class DenseProblem: MinibatchProblem {

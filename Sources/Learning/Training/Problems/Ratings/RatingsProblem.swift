@@ -1,10 +1,10 @@
 // Defines the problem of fitting a matrix factorisation to ratings. All workers share one instance.
 
-public import DataRows
+package import DataRows
 internal import Kernels
-public import Losses
+package import Losses
 internal import Measurement
-public import Platform
+package import Platform
 
 /// A matrix factorisation on ratings. Its gradients contain all coordinates, most of them zero.
 package final class RatingsProblem: MinibatchProblem {

@@ -3,7 +3,7 @@
 
 internal import DataRows
 public import Measurement
-public import Platform
+package import Platform
 
 /// Asynchronous SGD without locks on low-precision parameters, with unbiased rounding of the updates.
 package struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {

@@ -5,7 +5,7 @@ internal import DataRows
 internal import Kernels
 internal import Losses
 public import Measurement
-public import Platform
+package import Platform
 internal import Synchronization
 
 /// SGD on single rows without races. Rows of a batch that share a feature belong to one worker, and workers wait for

@@ -37,7 +37,7 @@
 
 internal import DataRows
 internal import Measurement
-public import Platform
+package import Platform
 
 /// The Hogwild loop: read the model, compute one row's gradient, and write the update. All workers run it on the same
 /// model, and none takes a lock.

@@ -2,10 +2,10 @@
 // thread of each rank.
 
 internal import Collectives
-public import Graphs
-public import Measurement
-public import Messaging
-public import Platform
+package import Graphs
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Every worker keeps a sum u_n and its weight w_n, and trains at z_n = u_n / w_n (Assran et al. 2019, Algorithm 1):
 /// u_n = u_n - gamma g_n(z_n), then u = P u and w = P w, from u_n = x_0 and w_n = 1.

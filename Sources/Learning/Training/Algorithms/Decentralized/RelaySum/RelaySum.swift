@@ -2,8 +2,8 @@
 
 internal import Collectives
 internal import Graphs
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Every worker relays the models that it receives along the links of a tree. Each model reaches each worker once, with
 /// a delay that grows with the length of its path (Vogels et al. 2021, Algorithm 1). With y_n = x_n - gamma g_n(x_n)

@@ -1,7 +1,7 @@
 // diloco: local-sgd with an outer optimizer (Douillard et al. 2023). The thread of each rank runs this code.
 
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// Local SGD with an outer optimizer. After every H-th step, Delta = x_0 - x_H, v = mu v + Delta, and x = x_0 - eta
 /// (Delta + mu v) on every worker, which is a step with Nesterov momentum (DiLoCo, Douillard et al. 2023, Algorithm 1).

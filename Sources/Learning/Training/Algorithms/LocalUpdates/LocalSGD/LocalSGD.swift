@@ -2,9 +2,9 @@
 // each rank.
 
 internal import Collectives
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// Local SGD: each worker n makes steps x_n = x_n - gamma g_n(x_n) on its own model. After every H-th step, each x_n
 /// becomes (1/N) sum_n x_n (Stich 2019): see `PeriodicAverage`.

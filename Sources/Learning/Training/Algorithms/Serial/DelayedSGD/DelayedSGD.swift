@@ -3,9 +3,9 @@
 
 internal import DataRows
 internal import Kernels
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// SGD with prescribed delays: x_(t+1) = x_t - gamma g(x_(t - tau_t)). One worker keeps its past models, and so
 /// reproduces exactly what asgd would do with these delays.

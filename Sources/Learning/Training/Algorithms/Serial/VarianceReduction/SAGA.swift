@@ -2,8 +2,8 @@
 // share one model, or on the thread of each rank.
 
 internal import DataRows
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// SAGA reduces the variance of SGD with a table of past gradients: x -= gamma (g_i(x) - t_i + mean of all t), then t_i
 /// = g_i(x). The table t has the latest gradient of each row's loss, zero at first. The noise vanishes near the

@@ -2,8 +2,8 @@
 // that share one model, or on the thread of each rank.
 
 internal import DataRows
-public import Messaging
-public import Platform
+package import Messaging
+package import Platform
 
 /// SVRG reduces the variance of SGD with a snapshot s, the model at the start of the epoch: x -= gamma (g(x) - g(s) +
 /// f'(s)). Both gradients g use the same rows. The noise vanishes near the optimum, so a constant step size converges.

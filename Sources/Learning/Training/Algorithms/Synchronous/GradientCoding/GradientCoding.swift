@@ -1,9 +1,9 @@
 // gradient-coding: the exact gradient of all workers without the slowest ones (Tandon et al. 2017). The thread of each
 // rank runs this code.
 
-public import Measurement
-public import Messaging
-public import Platform
+package import Measurement
+package import Messaging
+package import Platform
 
 /// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), as in data-parallel SGD, even if any k of the N workers are late or
 /// dead.
