@@ -98,7 +98,7 @@ package func factorStep(
 
 /// Casts a pointer to ordinary floats to the pointer type that these loops expect. No thread may write to the floats
 /// while a loop reads them.
-package func parameterPointer(_ memory: UnsafePointer<Float>) -> ParameterPointer {
+@inlinable package func parameterPointer(_ memory: UnsafePointer<Float>) -> ParameterPointer {
     // Atomic<Float> has the layout of a Float.
     unsafe UnsafeMutableRawPointer(mutating: memory).assumingMemoryBound(to: Atomic<Float>.self)
 }

@@ -2,7 +2,7 @@
 // models, between runs.
 
 package import Platform
-internal import Synchronization
+public import Synchronization
 
 /// A model of d parameters, stored as relaxed atomic floats in pages of its own. Initially zero.
 ///
@@ -12,7 +12,7 @@ internal import Synchronization
     // Sendable: the buffer never moves or changes size, and its elements are only accessed as relaxed atomics.
 
     /// d, the number of coordinates.
-    package let count: Int
+    @usableFromInline package let count: Int
     /// The model's own memory; nil if `reading` has borrowed the caller's.
     private let buffer: PageBuffer<Float>?
     /// The first coordinate; valid while this object is alive.
@@ -42,7 +42,7 @@ internal import Synchronization
     }
 
     /// One coordinate.
-    package subscript(index: Int) -> Float {
+    @inlinable package subscript(index: Int) -> Float {
         get {
             precondition(index >= 0 && index < count, "coordinate \(index) of \(count)")
             return unsafe pointer[index].load(ordering: .relaxed)

@@ -8,7 +8,7 @@ internal import CPlatformShims
 public import Synchronization
 
 /// The number of floats in a cache line. `LineMerge` merges whole cache lines.
-package let lineFloats = 16
+@inlinable package var lineFloats: Int { 16 }
 
 /// The factors, called shares, by which a replica's changes are multiplied before they are added to the common copy of
 /// N replicas. Each coordinate has its own share.
