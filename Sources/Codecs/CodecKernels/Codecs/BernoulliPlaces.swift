@@ -15,7 +15,7 @@ package struct BernoulliPlaces: Sendable {
     private let instructions: InstructionSet
     /// 1 / log(1 - p).
     private let perLogarithm: Double
-    /// The number of distances drawn at a time.
+    /// The number of gaps drawn at a time.
     private static let batch = 64
 
     /// `probability` must be in 1e-9 ... 1.
@@ -32,15 +32,15 @@ package struct BernoulliPlaces: Sendable {
         // The series below converges fast only for small p, so a larger p is reduced first: log(1 - p) = 2 log(1 - q)
         // with q = 1 - sqrt(1 - p). The loop computes q as p / (1 + sqrt(1 - p)), because the subtraction would lose
         // digits.
-        var rest = p
+        var q = p
         var doublings = 1.0
-        while rest > 0.25 {
-            rest = rest / (1 + (1 - rest).squareRoot())
+        while q > 0.25 {
+            q = q / (1 + (1 - q).squareRoot())
             doublings *= 2
         }
-        // log(1 - rest) = log((1 + f) / (1 - f)), which has a power series in f. The series converges fast, because |f|
+        // log(1 - q) = log((1 + f) / (1 - f)), which has a power series in f. The series converges fast, because |f|
         // is at most 1/7.
-        let f = -rest / (2 - rest)
+        let f = -q / (2 - q)
         var sum = 0.0
         for n in stride(from: 21, through: 1, by: -2) { sum = sum * f * f + 1 / Double(n) }
         return doublings * 2 * f * sum
@@ -54,6 +54,7 @@ package struct BernoulliPlaces: Sendable {
             let state = unsafe space.baseAddress! + Self.batch
             unsafe bits.store(to: state)
             let end = UInt64(count)
+            // Stands for -1: the first addition wraps around.
             var place: UInt64 = .max
             var block: UInt64 = 0
             var index = 0
@@ -63,14 +64,15 @@ package struct BernoulliPlaces: Sendable {
                 for k in 0..<Self.batch {
                     place = unsafe place &+ skips[k] &+ 1
                     guard place < end else { return index }
-                    let goesOn = body(index, Int(truncatingIfNeeded: place))
+                    let continues = body(index, Int(truncatingIfNeeded: place))
                     index &+= 1
-                    if !goesOn { return index }
+                    if !continues { return index }
                 }
             }
         }
     }
 
+    /// Draws `batch` gaps from the random blocks that begin at `block`. Each block yields two gaps.
     private func draw(_ state: UnsafePointer<UInt64>, _ block: UInt64, into skips: UnsafeMutablePointer<UInt64>) {
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -96,15 +98,16 @@ package struct BernoulliPlaces: Sendable {
     package func scatter(
         _ values: UnsafeRawPointer, kept: Int, factor: Float, into y: UnsafeMutablePointer<Float>
     ) -> Bool {
+        // Stays 0 while all values are finite: infinity * 0 and NaN * 0 are NaN.
         var check: Float = 0
-        let found = forEach {
+        let visited = forEach {
             guard $0 < kept else { return false }
             let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* $0, as: Float.self)
             check += value * 0
             unsafe y[$1] = value
             return true
         }
-        return found == kept && check == 0
+        return visited == kept && check == 0
     }
 
     /// Adds scale * (factor * values[j]) to the j-th chosen element of y. Returns whether exactly `kept` elements are
@@ -113,13 +116,13 @@ package struct BernoulliPlaces: Sendable {
         _ values: UnsafeRawPointer, kept: Int, factor: Float, adding scale: Float, to y: UnsafeMutablePointer<Float>
     ) -> Bool {
         var check: Float = 0
-        let found = forEach {
+        let visited = forEach {
             guard $0 < kept else { return false }
             let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* $0, as: Float.self)
             check += value * 0
             unsafe y[$1] += scale * value
             return true
         }
-        return found == kept && check == 0
+        return visited == kept && check == 0
     }
 }

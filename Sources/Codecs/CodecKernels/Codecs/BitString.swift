@@ -4,28 +4,28 @@
 /// Appends codes of 1 ... 32 bits.
 @unsafe struct BitStringWriter {
     private var out: UnsafeMutableRawPointer
-    private var string: UInt64 = 0
-    private var filled = 0
+    private var pending: UInt64 = 0
+    private var pendingBits = 0
 
     init(_ out: UnsafeMutableRawPointer) { unsafe self.out = out }
 
     mutating func put(_ code: UInt32, bits: Int) {
-        unsafe string |= UInt64(code) << UInt64(filled)
-        unsafe filled += bits
-        while unsafe filled >= 8 { unsafe writeByte() }
+        unsafe pending |= UInt64(code) << UInt64(pendingBits)
+        unsafe pendingBits += bits
+        while unsafe pendingBits >= 8 { unsafe writeByte() }
     }
 
     /// Pads the last byte with zeros and returns the end.
     mutating func finish() -> UnsafeMutableRawPointer {
-        if unsafe filled > 0 { unsafe writeByte() }
+        if unsafe pendingBits > 0 { unsafe writeByte() }
         return unsafe out
     }
 
     private mutating func writeByte() {
-        unsafe out.storeBytes(of: UInt8(truncatingIfNeeded: string), as: UInt8.self)
+        unsafe out.storeBytes(of: UInt8(truncatingIfNeeded: pending), as: UInt8.self)
         unsafe out += 1
-        unsafe string >>= 8
-        unsafe filled -= 8
+        unsafe pending >>= 8
+        unsafe pendingBits -= 8
     }
 }
 
@@ -33,23 +33,23 @@
 @unsafe struct BitStringReader {
     /// The first byte that has not been read.
     private(set) var from: UnsafeRawPointer
-    private var string: UInt64 = 0
-    private var left = 0
+    private var buffered: UInt64 = 0
+    private var bufferedBits = 0
 
     init(_ from: UnsafeRawPointer) { unsafe self.from = from }
 
     mutating func next(bits: Int) -> UInt32 {
-        while unsafe left < bits {
-            unsafe string |= UInt64(from.load(as: UInt8.self)) << UInt64(left)
+        while unsafe bufferedBits < bits {
+            unsafe buffered |= UInt64(from.load(as: UInt8.self)) << UInt64(bufferedBits)
             unsafe from += 1
-            unsafe left += 8
+            unsafe bufferedBits += 8
         }
-        let code = unsafe UInt32(truncatingIfNeeded: string & (1 << UInt64(bits) - 1))
-        unsafe string >>= UInt64(bits)
-        unsafe left -= bits
+        let code = unsafe UInt32(truncatingIfNeeded: buffered & (1 << UInt64(bits) - 1))
+        unsafe buffered >>= UInt64(bits)
+        unsafe bufferedBits -= bits
         return code
     }
 
     /// Whether the unread bits of the last byte are zeros.
-    var restIsZero: Bool { unsafe string == 0 }
+    var restIsZero: Bool { unsafe buffered == 0 }
 }

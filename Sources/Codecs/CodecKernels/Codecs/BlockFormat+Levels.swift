@@ -63,6 +63,7 @@ extension BlockFormat {
             return Double(Float(exact)) > exact ? Float(exact).nextDown : Float(exact)
         }
         func slope(above code: Int) -> Float { 0x1p16 / (levels[code + 1] - levels[code]) }
+        // `nf4` is rounded in two steps: first to one of eight pairs of codes, and then within the pair.
         table[BlockTable.ends + 7] = .infinity
         for pair in 0..<8 {
             let odd = 2 * pair + 1

@@ -35,6 +35,7 @@ enum ByteCodes {
     /// Unpacks `count` codes, a multiple of 32.
     static func unpack(_ string: UnsafeRawPointer, count: Int, bits: Int, into codes: UnsafeMutableRawPointer) {
         let gap = UInt64(8 - bits)
+        // Masks for the lower part of each group, as eight codes are split into fours, pairs and single codes.
         let fours: UInt64 = 1 << (4 * bits) - 1
         let pairs: UInt64 = (1 << (2 * bits) - 1) * 0x0000_0001_0000_0001
         let singles: UInt64 = (1 << bits - 1) * 0x0001_0001_0001_0001

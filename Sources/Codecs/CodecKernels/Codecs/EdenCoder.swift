@@ -44,6 +44,7 @@ package import Platform
         self.instructions = instructions
         tables = NormalLevels.all[bits - 1]
         capacity = min(bucket, Self.padded(count))
+        // Six bytes per element: four in `floats`, one in `codes`, and at most one in `packed`.
         let memory = UnsafeMutableRawPointer.allocate(byteCount: 6 * capacity + ByteCodes.slack, alignment: 64)
         unsafe memory.initializeMemory(as: UInt8.self, repeating: 0, count: 6 * capacity + ByteCodes.slack)
         unsafe floats = memory.bindMemory(to: Float.self, capacity: capacity)
@@ -59,6 +60,7 @@ package import Platform
     /// The number of encoded bytes.
     package var encodedBytes: Int {
         let padded = Self.padded(count)
+        // Each block has a scale. After the whole buckets, there is one block for each set bit of the remainder.
         return 4 * (padded / bucket + (padded % bucket).nonzeroBitCount) + padded / 8 * bits
     }
 
@@ -124,6 +126,7 @@ package import Platform
         return unsafe UnsafePointer(floats)
     }
 
+    /// Writes y = H D x to `floats`, and returns |x|^2.
     private func rotate(_ x: UnsafePointer<Float>, _ size: Int, _ signs: UInt64) -> Float {
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -133,6 +136,7 @@ package import Platform
         return unsafe wideRotate(x, count: size, signs: signs, into: floats)
     }
 
+    /// Rounds y times `factor` to levels q, writes their codes to `codes`, and returns <y, q>.
     private func round(_ size: Int, factor: Float, ahead: UnsafePointer<Float>) -> Float {
         #if arch(x86_64)
             if instructions == .avx512 {

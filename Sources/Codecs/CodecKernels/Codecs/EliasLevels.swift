@@ -19,7 +19,7 @@ package enum EliasLevels {
         defer { unsafe output = writer }
         // The distance from the last written level to the start of the current group of 64. It wraps below zero once a
         // level of this group has been written.
-        var next = distance
+        var groupDistance = distance
         var i = 0
         while i < count {
             // Find the nonzero levels with a bit mask, 64 at a time. Testing each level with a branch would cause a
@@ -27,28 +27,29 @@ package enum EliasLevels {
             let length = min(64, count &- i)
             var nonzero = unsafe nonzeroBits(levels + i, count: length)
             while nonzero != 0 {
-                let at = nonzero.trailingZeroBitCount
+                let bit = nonzero.trailingZeroBitCount
                 nonzero &= nonzero &- 1
-                let level = unsafe levels[i &+ at]
-                let ahead = next &+ UInt64(at)
-                next = 0 &- UInt64(at)
+                let level = unsafe levels[i &+ bit]
+                let gap = groupDistance &+ UInt64(bit)
+                groupDistance = 0 &- UInt64(bit)
                 let magnitude = UInt64(UInt32(abs(level)))
                 let sign = UInt64(level.bitPattern &>> 31)
-                if ahead | magnitude < 256 {
-                    let a = unsafe UInt64(tables.codes[Int(ahead)])
-                    let b = unsafe UInt64(tables.codes[Int(magnitude)])
-                    let bits = ((a & 0xFFFF) << 1 | sign) &<< (b >> 16) | b & 0xFFFF
-                    unsafe writer.append(bits, Int(a >> 16 &+ b >> 16 &+ 1))
+                // Both numbers are in the table, whose entries have a code in the low 16 bits and its length above.
+                if gap | magnitude < 256 {
+                    let gapEntry = unsafe UInt64(tables.codes[Int(gap)])
+                    let magnitudeEntry = unsafe UInt64(tables.codes[Int(magnitude)])
+                    let bits = ((gapEntry & 0xFFFF) << 1 | sign) &<< (magnitudeEntry >> 16) | magnitudeEntry & 0xFFFF
+                    unsafe writer.append(bits, Int(gapEntry >> 16 &+ magnitudeEntry >> 16 &+ 1))
                 } else {
-                    unsafe writer.appendElias(ahead)
+                    unsafe writer.appendElias(gap)
                     unsafe writer.append(sign, 1)
                     unsafe writer.appendElias(magnitude)
                 }
             }
-            next &+= UInt64(length)
+            groupDistance &+= UInt64(length)
             i &+= 64
         }
-        distance = next
+        distance = groupDistance
     }
 
     /// Returns a mask in which bit i is set if level i is not zero. `count` must be at most 64.
@@ -81,28 +82,29 @@ package enum EliasLevels {
             let sign: UInt64
             let level: UInt64
             var window: UInt64 = 0
-            var first: UInt64 = 0
-            var second: UInt64 = 0
+            // Entries of `tables.numbers`: 16 * number + code length, or 0 if the slow path must read the code.
+            var gapEntry: UInt64 = 0
+            var levelEntry: UInt64 = 0
             if unsafe reader.hasWindow {
                 window = unsafe reader.window
-                first = unsafe UInt64(tables.numbers[Int(window &>> 52)])
-                window = window &<< (first & 15)
-                second = unsafe UInt64(tables.numbers[Int((window &<< 1) &>> 52)])
+                gapEntry = unsafe UInt64(tables.numbers[Int(window &>> 52)])
+                window = window &<< (gapEntry & 15)
+                levelEntry = unsafe UInt64(tables.numbers[Int((window &<< 1) &>> 52)])
             }
-            if first != 0 && second != 0 && place &+ Int(first &>> 4) <= count {
-                place &+= Int(first &>> 4)
+            if gapEntry != 0 && levelEntry != 0 && place &+ Int(gapEntry &>> 4) <= count {
+                place &+= Int(gapEntry &>> 4)
                 sign = window &>> 63
-                level = second &>> 4
+                level = levelEntry &>> 4
                 guard level <= limit else { return false }
-                unsafe reader.skip(Int(first & 15 &+ second & 15 &+ 1))
+                unsafe reader.skip(Int(gapEntry & 15 &+ levelEntry & 15 &+ 1))
             } else {
                 guard let distance = unsafe reader.elias(upTo: UInt64(count - place + 1)) else { return false }
                 place += Int(distance)
                 if place > count { return true }
-                guard let next = unsafe reader.bit(), let number = unsafe reader.elias(upTo: UInt64(limit)) else {
+                guard let signBit = unsafe reader.bit(), let number = unsafe reader.elias(upTo: UInt64(limit)) else {
                     return false
                 }
-                sign = next
+                sign = signBit
                 level = number
             }
             let magnitude = Float(UInt32(truncatingIfNeeded: level)) * step

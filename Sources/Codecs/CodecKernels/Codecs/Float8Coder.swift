@@ -28,6 +28,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
     }
 
     func isValid(scale: Float) -> Bool { scale >= .leastNormalMagnitude && (scale * largest).isFinite }
+    /// Whether the magnitude's code is at most that of `largest`.
     func isFinite(_ byte: UInt8) -> Bool { byte & 0x7F <= (self == .e4m3 ? 0x7E : 0x7B) }
 }
 
@@ -97,9 +98,9 @@ package enum Float8Format: String, Sendable, CaseIterable {
         var out = unsafe out
         for start in stride(from: 0, to: count, by: bucket) {
             let size = min(bucket, count - start)
-            let (pairs, rest) = size.quotientAndRemainder(dividingBy: Self.group)
+            let (groups, rest) = size.quotientAndRemainder(dividingBy: Self.group)
             let whole = size - rest
-            var pattern = unsafe largestPattern(x + start, pairs)
+            var pattern = unsafe largestPattern(x + start, groups)
             if rest > 0 {
                 for i in 0..<Self.group { unsafe floats[i] = i < rest ? x[start + whole + i] : 0 }
                 pattern = unsafe max(pattern, largestPattern(floats, 1))
@@ -112,7 +113,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
                 unsafe out += 4
                 factor = 1 / scale
             }
-            unsafe narrow(x + start, pairs, factor, state, start: start, into: out)
+            unsafe narrow(x + start, groups, factor, state, start: start, into: out)
             if rest > 0 {
                 unsafe narrow(floats, 1, factor, state, start: start + whole, into: bytes)
                 unsafe (out + whole).copyMemory(from: bytes, byteCount: rest)
@@ -122,15 +123,17 @@ package enum Float8Format: String, Sendable, CaseIterable {
         return true
     }
 
-    private func largestPattern(_ x: UnsafePointer<Float>, _ pairs: Int) -> UInt32 {
+    /// The largest magnitude of `groups` groups of floats, as a bit pattern.
+    private func largestPattern(_ x: UnsafePointer<Float>, _ groups: Int) -> UInt32 {
         #if arch(x86_64)
-            if instructions == .avx512 { return unsafe KernelsAVX512.wideLargestPattern(x, pairs: pairs) }
+            if instructions == .avx512 { return unsafe KernelsAVX512.wideLargestPattern(x, pairs: groups) }
         #endif
-        return unsafe wideLargestPattern(x, pairs: pairs)
+        return unsafe wideLargestPattern(x, pairs: groups)
     }
 
+    /// Converts `groups` groups of floats, times `factor`, to bytes. `start` selects the random bits.
     private func narrow(
-        _ x: UnsafePointer<Float>, _ pairs: Int, _ factor: Float, _ draw: UnsafePointer<UInt64>?, start: Int,
+        _ x: UnsafePointer<Float>, _ groups: Int, _ factor: Float, _ draw: UnsafePointer<UInt64>?, start: Int,
         into out: UnsafeMutableRawPointer
     ) {
         let e5m2 = format == .e5m2
@@ -138,10 +141,10 @@ package enum Float8Format: String, Sendable, CaseIterable {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideFloat8s(
-                    e5m2: e5m2, x, pairs: pairs, factor: factor, draw: draw, block: block, into: out)
+                    e5m2: e5m2, x, pairs: groups, factor: factor, draw: draw, block: block, into: out)
             }
         #endif
-        unsafe wideFloat8s(e5m2: e5m2, x, pairs: pairs, factor: factor, draw: draw, block: block, into: out)
+        unsafe wideFloat8s(e5m2: e5m2, x, pairs: groups, factor: factor, draw: draw, block: block, into: out)
     }
 
     // MARK: Decoding
@@ -164,7 +167,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
         var offset = 0
         for start in stride(from: 0, to: count, by: bucket) {
             let size = min(bucket, count - start)
-            let (pairs, rest) = size.quotientAndRemainder(dividingBy: Self.group)
+            let (groups, rest) = size.quotientAndRemainder(dividingBy: Self.group)
             let whole = size - rest
             var unit: Float = 1
             if scaling != .unscaled {
@@ -173,7 +176,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
                 offset += 4
             }
             let codes = unsafe (from + offset).assumingMemoryBound(to: UInt8.self)
-            var areFinite = unsafe widen(codes, pairs, unit, streaming: streaming, adding: adding, scale, y + start)
+            var areFinite = unsafe widen(codes, groups, unit, streaming: streaming, adding: adding, scale, y + start)
             if rest > 0, areFinite {
                 for i in 0..<Self.group { unsafe bytes[i] = i < rest ? codes[whole + i] : 0 }
                 areFinite = unsafe widen(bytes, 1, unit, streaming: false, adding: false, 1, floats)
@@ -188,19 +191,20 @@ package enum Float8Format: String, Sendable, CaseIterable {
         return nil
     }
 
+    /// Converts `groups` groups of bytes to floats, times `unit`. Returns whether all are finite.
     private func widen(
-        _ from: UnsafeRawPointer, _ pairs: Int, _ unit: Float, streaming: Bool, adding: Bool, _ scale: Float,
+        _ from: UnsafeRawPointer, _ groups: Int, _ unit: Float, streaming: Bool, adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> Bool {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideFloatsOfFloat8s(
-                    e5m2: format == .e5m2, from, pairs: pairs, unit: unit, streaming: streaming, adding: adding,
+                    e5m2: format == .e5m2, from, pairs: groups, unit: unit, streaming: streaming, adding: adding,
                     scale: scale, into: y)
             }
         #endif
         return unsafe wideFloatsOfFloat8s(
-            e5m2: format == .e5m2, from, pairs: pairs, unit: unit, streaming: streaming, adding: adding, scale: scale,
+            e5m2: format == .e5m2, from, pairs: groups, unit: unit, streaming: streaming, adding: adding, scale: scale,
             into: y)
     }
 }

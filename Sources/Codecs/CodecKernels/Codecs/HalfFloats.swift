@@ -42,8 +42,8 @@ package import Platform
     /// - `draws`: random bits for unbiased rounding, or nil to round to nearest, ties to even.
     package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Int? {
         let random = unsafe stored(draws)
-        let usual = unsafe magnitudeIfSmall(x).map { self.exponent(forMagnitude: $0) } ?? 0
-        if unsafe run(x, random, exponent: usual, clamped: false, out) { return usual }
+        let firstExponent = unsafe magnitudeIfSmall(x).map { self.exponent(forMagnitude: $0) } ?? 0
+        if unsafe run(x, random, exponent: firstExponent, clamped: false, out) { return firstExponent }
         guard unsafe firstNonFinite(x, count: count) == count else { return nil }
         let exponent = unsafe self.exponent(forMagnitude: largestMagnitude(x, count: count))
         if unsafe !run(x, random, exponent: exponent, clamped: false, out) {
@@ -66,6 +66,7 @@ package import Platform
         return x == 0 ? Self.smallestExponent : max(Self.smallestExponent, Int(x.exponent) + 1)
     }
 
+    /// Stores the random state in the form that the kernels read, and returns its address.
     private func stored(_ draws: DrawBits?) -> UnsafePointer<UInt64>? {
         guard let draws else { return nil }
         unsafe draws.store(to: draw)
@@ -77,9 +78,9 @@ package import Platform
         guard format == .fp16 else { return nil }
         var largest: Float = 0
         for start in stride(from: 0, to: count, by: 256) {
-            let found = unsafe largestMagnitude(x + start, count: min(256, count - start))
-            guard found < Self.smallestUnscaled else { return nil }
-            largest = max(largest, found)
+            let largestOfPiece = unsafe largestMagnitude(x + start, count: min(256, count - start))
+            guard largestOfPiece < Self.smallestUnscaled else { return nil }
+            largest = max(largest, largestOfPiece)
         }
         return largest
     }
@@ -92,6 +93,7 @@ package import Platform
         let power = Float(sign: .plus, exponent: exponent, significand: 1)
         let largest = format.largest * power / (clamped ? 1 : headroom)
         // With nearest rounding, numbers up to half a step above the format's largest number still round down to it.
+        // `ulp` is the step at that number.
         let ulp: Float = format == .fp16 ? 32 : 0x1p120
         let limit = unsafe draw == nil && headroom == 1 ? (largest + ulp / 2 * power).nextDown : largest
         let whole = clamped ? 0 : count / 32 * 32
@@ -155,6 +157,7 @@ package import Platform
         }
     }
 
+    /// Calls `wideHalves` for 32 * `pairs` floats. Returns whether all were within `limit`.
     private func write(
         _ x: UnsafePointer<Float>, _ pairs: Int, _ scale: Float, _ limit: UInt32, _ draw: UnsafePointer<UInt64>?,
         _ block: UInt64, _ out: UnsafeMutableRawPointer
@@ -170,6 +173,7 @@ package import Platform
             bf16: format == .bf16, x, pairs: pairs, scale: scale, limit: limit, draw: draw, block: block, into: out)
     }
 
+    /// Calls `wideFloats` for 16 * `rows` floats. Returns whether all are finite.
     private func read(
         _ from: UnsafeRawPointer, _ rows: Int, _ unit: Float, _ streaming: Bool, _ adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>

@@ -20,8 +20,11 @@ package struct HighBits: Sendable {
     }
 
     package var encodedBytes: Int { (width * count + 7) / 8 }
+    /// The number of low bits that are not sent.
     private var dropped: UInt32 { UInt32(32 - width) }
+    /// The number of floats in a unit.
     private var unitCount: Int { 512 >> min(5, width.trailingZeroBitCount) }
+    /// The number of floats in whole units.
     private var packedCount: Int { count / unitCount * unitCount }
     private static let infinity: UInt32 = 0x7F80_0000
 
@@ -94,17 +97,18 @@ package struct HighBits: Sendable {
         return unsafe string.restIsZero ? nil : count
     }
 
+    /// The index of the first float that is not finite. Reads the message bit by bit, so it is only for errors.
     private func firstNotFinite(_ bytes: UnsafeRawPointer) -> Int? {
         (0..<count).first { i in
             var code: UInt32 = 0
             for bit in 0..<width {
-                var at = width * i + bit
+                var bitOffset = width * i + bit
                 if i < packedCount {
-                    let inLane = i % unitCount / 16 * width + bit
-                    at = i / unitCount * unitCount * width + inLane / 32 * 512 + i % 16 * 32 + inLane % 32
+                    let bitInLane = i % unitCount / 16 * width + bit
+                    bitOffset = i / unitCount * unitCount * width + bitInLane / 32 * 512 + i % 16 * 32 + bitInLane % 32
                 }
-                let byte = unsafe bytes.load(fromByteOffset: at / 8, as: UInt8.self)
-                code |= UInt32(byte >> UInt8(at % 8) & 1) << UInt32(bit)
+                let byte = unsafe bytes.load(fromByteOffset: bitOffset / 8, as: UInt8.self)
+                code |= UInt32(byte >> UInt8(bitOffset % 8) & 1) << UInt32(bit)
             }
             return !Float(bitPattern: code << dropped).isFinite
         }

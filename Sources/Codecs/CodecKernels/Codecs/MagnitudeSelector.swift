@@ -83,12 +83,15 @@ package import Platform
             let expected = Double(size) * Double(k) / Double(count)
             let rank = Int(expected + 4 * expected.squareRoot()) + 2
             let guess = max(1, roughMagnitude(atRank: rank, size))
-            let found = unsafe collect(atLeast: guess, x, feedback)
-            if found >= k { return unsafe filter(cut(at: k, of: selection.values, count: found)) }
-            if found >= 0 && guess == 1 { return unsafe choose(Cut(magnitude: 0, ties: k - found), of: values) }
+            let collected = unsafe collect(atLeast: guess, x, feedback)
+            if collected >= k { return unsafe filter(cut(at: k, of: selection.values, count: collected)) }
+            // The pattern 1 is the smallest nonzero magnitude. Fewer than k floats are nonzero, so zeros fill up.
+            if collected >= 0 && guess == 1 { return unsafe choose(Cut(magnitude: 0, ties: k - collected), of: values) }
             // Too many floats reached the estimated threshold. This can happen if many floats are equal, so check
             // whether the sample's value at `rank` is the exact threshold.
-            if found < 0, let cut = unsafe cut(at: k, of: values, amongTiesOf: cut(at: rank, of: sample, count: size)) {
+            if collected < 0,
+                let cut = unsafe cut(at: k, of: values, amongTiesOf: cut(at: rank, of: sample, count: size))
+            {
                 return unsafe choose(cut, of: values)
             }
         } else if let feedback = unsafe feedback {
@@ -107,7 +110,7 @@ package import Platform
 
     // MARK: Error feedback
 
-    /// The number of floats in the state of error feedback.
+    /// The number of floats in the state of error feedback: the vector, then 12 bytes for threshold and boundary.
     package var feedbackCount: Int { selection.count + 3 }
 
     /// Converts the state of error feedback to the residual itself. The residual is in the first `count` floats, and
@@ -228,13 +231,13 @@ package import Platform
     /// The k-th largest magnitude.
     private func cut(at k: Int, of x: UnsafePointer<Float>, count: Int) -> Cut {
         @inline(__always) func magnitude(_ i: Int) -> UInt32 { unsafe x[i].bitPattern & (UInt32.max >> 1) }
-        var least = UInt32.max >> 1
-        var most = UInt32(0)
+        var smallest = UInt32.max >> 1
+        var largest = UInt32(0)
         for i in 0..<count {
-            least = min(least, magnitude(i))
-            most = max(most, magnitude(i))
+            smallest = min(smallest, magnitude(i))
+            largest = max(largest, magnitude(i))
         }
-        var search = Search(low: min(least, most), high: most + 1, reachingLow: count)
+        var search = Search(low: min(smallest, largest), high: largest + 1, reachingLow: count)
         while search.reachingLow != k {
             if search.high - search.low == 1 { return Cut(magnitude: search.low, ties: k - search.reachingHigh) }
             unsafe narrow(&search, around: k, x, count)
@@ -364,21 +367,21 @@ package import Platform
         let room = selection.capacity + 64 - selection.kept
         let places = unsafe selection.places.pointer + selection.kept
         let values = unsafe selection.values + selection.kept
-        var found = 0
+        var appended = 0
         #if arch(x86_64)
             if instructions == .avx512 {
-                found = unsafe KernelsAVX512.wideCollectMagnitudes(
+                appended = unsafe KernelsAVX512.wideCollectMagnitudes(
                     x + range.lowerBound, count: range.count, threshold: threshold, first: first, capacity: room,
                     places: places, values: values)
-                selection.kept += max(0, found)
-                return found >= 0
+                selection.kept += max(0, appended)
+                return appended >= 0
             }
         #endif
-        found = unsafe wideCollectMagnitudes(
+        appended = unsafe wideCollectMagnitudes(
             x + range.lowerBound, count: range.count, threshold: threshold, first: first, capacity: room,
             places: places, values: values)
-        selection.kept += max(0, found)
-        return found >= 0
+        selection.kept += max(0, appended)
+        return appended >= 0
     }
 
     private func countMagnitudes(_ x: UnsafePointer<Float>, _ count: Int) {

@@ -23,6 +23,7 @@ package import Platform
     package var count: Int
     private let instructions: InstructionSet
     private let draw: UnsafeMutablePointer<UInt64>
+    /// The bit pattern of the largest magnitude, and one less than that of the smallest nonzero magnitude.
     private let extremes: UnsafeMutablePointer<UInt32>
     private let scaled: UnsafeMutablePointer<Float>
     private static let blockBytes = 576
@@ -67,9 +68,8 @@ package import Platform
         let largest = unsafe extremes[0]
         let smallest = unsafe extremes[1]
         guard largest < Float.infinity.bitPattern else { return .notFinite }
-        guard smallest < Float.leastNormalMagnitude.bitPattern - 1 && largest <= Float(0x1p104).bitPattern else {
-            return .plain
-        }
+        let hasSubnormals = smallest < Float.leastNormalMagnitude.bitPattern - 1
+        guard hasSubnormals && largest <= Float(0x1p104).bitPattern else { return .plain }
         for n in 0..<blocks {
             let start = n * Self.block
             for i in 0..<Self.block { unsafe scaled[i] = x[start + i] * 0x1p23 }
@@ -90,6 +90,7 @@ package import Platform
         unsafe wideNaturalEncode(x, blocks: blocks, draw: draw, block: block, extremes: extremes, into: out)
     }
 
+    /// Encodes the floats after the last whole block, times `factor`, one at a time.
     private func encodeRest(_ x: UnsafePointer<Float>, _ draws: DrawBits, factor: Float, _ out: UnsafeMutableRawPointer)
     {
         let start = blocks * Self.block
@@ -103,6 +104,7 @@ package import Platform
                 unsafe extremes[0] = max(extremes[0], magnitude)
                 unsafe extremes[1] = min(extremes[1], magnitude &- 1)
                 let drawn = draws.block(UInt64(j / 4))[j % 4]
+                // Adding 23 random bits carries into the exponent with a probability that equals the fraction.
                 let exponent = UInt8(truncatingIfNeeded: (magnitude &+ drawn >> 9) >> 23)
                 unsafe exponents.storeBytes(of: exponent, toByteOffset: j - start, as: UInt8.self)
                 byte |= UInt8(bits >> 31) << UInt8(j - i)
@@ -124,10 +126,10 @@ package import Platform
         let factor: Float = isScaled ? 0x1p-23 : 1
         let exponents = unsafe bytes + blocks * Self.blockBytes
         let signs = unsafe exponents + (count - start)
-        let used = (count - start) % 8
-        if used > 0 {
-            let last = unsafe signs.load(fromByteOffset: (count - start) / 8, as: UInt8.self)
-            guard last >> UInt8(used) == 0 else { return false }
+        let signsInLastByte = (count - start) % 8
+        if signsInLastByte > 0 {
+            let lastByte = unsafe signs.load(fromByteOffset: (count - start) / 8, as: UInt8.self)
+            guard lastByte >> UInt8(signsInLastByte) == 0 else { return false }
         }
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         unsafe decodeBlocks(bytes, factor, streaming, adding, scale, y)

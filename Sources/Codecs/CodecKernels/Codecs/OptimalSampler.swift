@@ -39,16 +39,16 @@ package import Platform
     /// it. Each iteration is one pass over the vector. It reduces (`expected` - sum) * slope to a quarter or less, and
     /// the last iteration hits the scale exactly. Typical vectors take three to six passes.
     package func scale(of x: UnsafePointer<Float>, expected: Double) -> Float {
-        var large = unsafe sumSmaller(x, than: .infinity)
-        guard unsafe large == 0 && sum.pointee < .infinity else { return .nan }
+        var certainCount = unsafe sumSmaller(x, than: .infinity)
+        guard unsafe certainCount == 0 && sum.pointee < .infinity else { return .nan }
         // The scale is clamped to the range of a float. If the upper limit applies, more elements are kept than
         // expected, but the result is still unbiased.
         var scale = unsafe min(max(Float(sum.pointee / expected), .leastNonzeroMagnitude), .greatestFiniteMagnitude)
         while true {
-            let before = large
-            large = unsafe sumSmaller(x, than: scale)
-            let missing = expected - Double(large)
-            guard unsafe large > before && missing > 0 && sum.pointee > 0 else { return scale }
+            let previousCount = certainCount
+            certainCount = unsafe sumSmaller(x, than: scale)
+            let missing = expected - Double(certainCount)
+            guard unsafe certainCount > previousCount && missing > 0 && sum.pointee > 0 else { return scale }
             let next = unsafe max(Float(sum.pointee / missing), .leastNonzeroMagnitude)
             // The scale falls in every iteration. If rounding keeps it from falling, stop here.
             guard next < scale else { return scale }
@@ -63,18 +63,19 @@ package import Platform
         for block in 0..<selection.keptOfBlock.count {
             let start = block * SparseSelection.block
             let size = min(SparseSelection.block, selection.count - start)
-            let found = unsafe append(x + start, size, scale, UInt64(start / 4))
-            for i in selection.kept..<selection.kept + found {
+            let sampled = unsafe append(x + start, size, scale, UInt64(start / 4))
+            for i in selection.kept..<selection.kept + sampled {
                 let value = unsafe selection.values[i]
                 unsafe selection.values[i] = value.magnitude < scale ? (value < 0 ? -scale : scale) : value
             }
-            unsafe selection.keptOfBlock.pointer[block] = UInt32(found)
-            selection.kept += found
+            unsafe selection.keptOfBlock.pointer[block] = UInt32(sampled)
+            selection.kept += sampled
         }
     }
 
     // MARK: Dispatch by instruction set
 
+    /// Returns how many magnitudes reach `threshold`, and stores the sum of the others in `sum`.
     private func sumSmaller(_ x: UnsafePointer<Float>, than threshold: Float) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -84,6 +85,7 @@ package import Platform
         return unsafe wideSumSmaller(x, count: selection.count, threshold: threshold, sum: sum)
     }
 
+    /// Samples from `size` floats, writes the kept ones after the end of `selection`, and returns their number.
     private func append(_ x: UnsafePointer<Float>, _ size: Int, _ scale: Float, _ block: UInt64) -> Int {
         let places = unsafe selection.places.pointer + selection.kept
         let values = unsafe selection.values + selection.kept

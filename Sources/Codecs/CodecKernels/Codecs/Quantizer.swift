@@ -163,26 +163,30 @@ package import Platform
             }
             unsafe out += scaling.headerBytes
 
+            // A bucket has up to three parts: whole units, a string of codes for the SIMD kernels, and a tail.
             let units = size &>> unitShift
-            let error = unsafe residual.map { unsafe $0 + start }
+            let bucketResidual = unsafe residual.map { unsafe $0 + start }
             if units > 0 {
                 let finishedBuckets = unsafe encodeUnits(
-                    values + start, 1, units, constants, random, block, error, feedback, x + start, findsRangeEarly, out
+                    values + start, 1, units, constants, random, block, bucketResidual, feedback, x + start,
+                    findsRangeEarly, out
                 )
                 if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
                 unsafe out += units &* floatsPerUnit &* bits / 8
             }
-            let done = units &* floatsPerUnit
-            let string = stringFloats(of: size &- done)
-            if string > 0 {
+            let inUnits = units &* floatsPerUnit
+            let inString = stringFloats(of: size &- inUnits)
+            if inString > 0 {
                 let finishedBuckets = unsafe encodeStrings(
-                    values + start + done, 1, string, constants, random, block &+ UInt64(done / 8),
-                    error?.advanced(by: done), out)
+                    values + start + inUnits, 1, inString, constants, random, block &+ UInt64(inUnits / 8),
+                    bucketResidual?.advanced(by: inUnits), out)
                 if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
-                unsafe out += string &* bits / 8
+                unsafe out += inString &* bits / 8
             }
-            if done &+ string < size {
-                guard let tailEnd = unsafe encodeTail(values + start, done &+ string, size, draws, block, error, out)
+            if inUnits &+ inString < size {
+                guard
+                    let tailEnd = unsafe encodeTail(
+                        values + start, inUnits &+ inString, size, draws, block, bucketResidual, out)
                 else {
                     return unsafe firstNaN(values, from: start)
                 }
@@ -205,17 +209,17 @@ package import Platform
     ) -> (low: Float, high: Float, limit: Double) {
         let size = min(bucket, count &- start)
         var values = unsafe x + start
-        var found: (low: Float, high: Float) = (0, 0)
+        var bounds: (low: Float, high: Float) = (0, 0)
         if let residual = unsafe residual {
-            found = unsafe feedbackRange(x + start, residual + start, feedback, size)
+            bounds = unsafe feedbackRange(x + start, residual + start, feedback, size)
             unsafe values = UnsafePointer(residual) + start
         } else if !scaling.isNorm {
-            found = unsafe range(x + start, size)
+            bounds = unsafe range(x + start, size)
         }
         if scaling.isNorm { return unsafe (0, 0, sumOfSquares(values, count: size).squareRoot()) }
         // Adding 0 turns -0.0 into 0.0. Otherwise the sign of a zero would depend on the order of the comparisons.
-        let low = found.low + 0
-        let high = found.high + 0
+        let low = bounds.low + 0
+        let high = bounds.high + 0
         return (low, high, scaling == .range ? 0 : Double(max(abs(low), abs(high))))
     }
 
@@ -275,6 +279,7 @@ package import Platform
         for i in from..<size {
             let row = i / 16
             let lane = i % 16
+            // Two rows share their random words. Without draws, both halves of the word stand for 1/2.
             var randomBits: UInt32 = 0x8000_0000 | 1 << UInt32(fractionBits - 1)
             if let draws { randomBits = draws.block(block + UInt64(4 * (row / 2) + lane / 4))[lane % 4] }
             let dither =
@@ -334,11 +339,11 @@ package import Platform
                 unsafe constants[BucketConstant.step] = from.loadUnaligned(as: Float.self)
                 unsafe constants[BucketConstant.low] = -Float(scaling.levels) * constants[BucketConstant.step]
             }
-            let last = decoded(UInt32(lastCode))
+            let high = decoded(UInt32(lastCode))
             // These comparisons also fail for a NaN.
             let low = unsafe constants[BucketConstant.low]
             let step = unsafe constants[BucketConstant.step]
-            guard abs(low) <= .greatestFiniteMagnitude, abs(last) <= .greatestFiniteMagnitude, last >= low,
+            guard abs(low) <= .greatestFiniteMagnitude, abs(high) <= .greatestFiniteMagnitude, high >= low,
                 bits == 1 || step >= 0
             else { return unsafe from - bytes }
             unsafe from += scaling.headerBytes
@@ -384,7 +389,7 @@ package import Platform
     ///
     /// - `bytes`: the codes of the bucket, after its step.
     /// - `size`: the number of floats in the bucket.
-    /// - `from`: the index of the first level to decode, a multiple of 512.
+    /// - `first`: the index of the first level to decode, a multiple of 512.
     /// - `count`: 512, or fewer at the end of the bucket.
     package func levels(
         _ bytes: UnsafeRawPointer, bucket size: Int, from first: Int, count: Int,

@@ -67,8 +67,8 @@ extension Quantizer {
             let nearest = Float(value)
             let pattern = nearest.bitPattern + (Double(nearest) < value ? 1 : 0)
             let significant = pattern < Float.leastNormalMagnitude.bitPattern ? 32 - pattern.leadingZeroBitCount : 24
-            let rest = UInt32(1) << UInt32(max(0, significant - bits)) - 1
-            return Float(bitPattern: (pattern + rest) & ~rest)
+            let droppedBits = UInt32(1) << UInt32(max(0, significant - bits)) - 1
+            return Float(bitPattern: (pattern + droppedBits) & ~droppedBits)
         }
     }
 }

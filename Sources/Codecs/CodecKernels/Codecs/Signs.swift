@@ -23,17 +23,17 @@ package enum Signs {
         _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
         factor: Float, into out: UnsafeMutableRawPointer, instructions: InstructionSet
     ) -> Int? {
-        var bad = 0
+        var failedStart = 0
         #if arch(x86_64)
             if instructions == .avx512 {
-                bad = unsafe KernelsAVX512.wideEncodeSigns(
+                failedStart = unsafe KernelsAVX512.wideEncodeSigns(
                     x, count: count, bucket: bucket, l2: l2, feedback: feedback, factor: factor, into: out)
-                return bad < 0 ? nil : bad
+                return failedStart < 0 ? nil : failedStart
             }
         #endif
-        bad = unsafe wideEncodeSigns(
+        failedStart = unsafe wideEncodeSigns(
             x, count: count, bucket: bucket, l2: l2, feedback: feedback, factor: factor, into: out)
-        return bad < 0 ? nil : bad
+        return failedStart < 0 ? nil : failedStart
     }
 
     /// Converts the state of error feedback to the residual itself: `count` floats, followed by scales of zero.
@@ -58,16 +58,16 @@ package enum Signs {
     ) -> Int? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         defer { if streaming { relaxed_store_fence() } }
-        var bad = 0
+        var invalidOffset = 0
         #if arch(x86_64)
             if instructions == .avx512 {
-                bad = unsafe KernelsAVX512.wideDecodeSigns(
+                invalidOffset = unsafe KernelsAVX512.wideDecodeSigns(
                     bytes, count: count, bucket: bucket, streaming: streaming, adding: adding, scale: scale, into: y)
-                return bad < 0 ? nil : bad
+                return invalidOffset < 0 ? nil : invalidOffset
             }
         #endif
-        bad = unsafe wideDecodeSigns(
+        invalidOffset = unsafe wideDecodeSigns(
             bytes, count: count, bucket: bucket, streaming: streaming, adding: adding, scale: scale, into: y)
-        return bad < 0 ? nil : bad
+        return invalidOffset < 0 ? nil : invalidOffset
     }
 }

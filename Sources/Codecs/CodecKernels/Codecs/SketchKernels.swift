@@ -120,21 +120,21 @@ package func largestMagnitudes(
     _ values: UnsafePointer<Float>, count: Int, k: Int, histogram: UnsafeMutablePointer<UInt32>
 ) -> (threshold: Float, ties: Int) {
     var prefix: UInt32 = 0
-    var known: UInt32 = 0
-    var wanted = k
+    var prefixMask: UInt32 = 0
+    var rankInPrefix = k
     for (shift, digits) in [(20, 2_048), (10, 1_024), (0, 1_024)] as [(UInt32, Int)] {
         unsafe histogram.update(repeating: 0, count: digits)
         for i in 0..<count {
             let bits = unsafe values[i].bitPattern & 0x7FFF_FFFF
-            if bits & known == prefix { unsafe histogram[Int(bits &>> shift) & (digits - 1)] += 1 }
+            if bits & prefixMask == prefix { unsafe histogram[Int(bits &>> shift) & (digits - 1)] += 1 }
         }
         var digit = digits - 1
-        while unsafe Int(histogram[digit]) < wanted {
-            unsafe wanted -= Int(histogram[digit])
+        while unsafe Int(histogram[digit]) < rankInPrefix {
+            unsafe rankInPrefix -= Int(histogram[digit])
             digit -= 1
         }
         prefix |= UInt32(digit) &<< shift
-        known |= UInt32(digits - 1) &<< shift
+        prefixMask |= UInt32(digits - 1) &<< shift
     }
-    return (Float(bitPattern: prefix), wanted)
+    return (Float(bitPattern: prefix), rankInPrefix)
 }

@@ -70,20 +70,20 @@ package import Platform
     /// Checks a received list of indices, which must ascend and lie within the vector. Returns the offset of the first
     /// invalid block, or nil if all are valid. `bytes` must hold as many indices as its counts claim.
     package static func firstBadPlace(in bytes: UnsafeRawPointer, count: Int) -> Int? {
-        var at = 4 * blockCount(of: count)
+        var offset = 4 * blockCount(of: count)
         for block in 0..<blockCount(of: count) {
             let size = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
             guard size > 0 else { continue }
-            let places = unsafe bytes + at
+            let places = unsafe bytes + offset
             var isBad = false
             for i in 1..<max(1, size) {
-                let before = unsafe place(places, i &- 1)
-                let this = unsafe place(places, i)
-                isBad = isBad || before >= this
+                let previous = unsafe place(places, i &- 1)
+                let current = unsafe place(places, i)
+                isBad = isBad || previous >= current
             }
             let last = unsafe place(places, size - 1)
-            if isBad || Int(last) >= count - block * Self.block { return at }
-            at += 2 * size
+            if isBad || Int(last) >= count - block * Self.block { return offset }
+            offset += 2 * size
         }
         return nil
     }
@@ -102,6 +102,7 @@ package import Platform
     ) -> Bool {
         var places = unsafe bytes + 4 * blockCount(of: count)
         var from = unsafe values
+        // Stays 0 while all values are finite: infinity * 0 and NaN * 0 are NaN.
         var check: Float = 0
         for block in 0..<blockCount(of: count) {
             let size = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))

@@ -22,14 +22,15 @@ package struct StratifiedPlaces: Sendable {
     /// Calls `body` for each chosen position, with its running number in 0 ..< kept.
     @inline(__always) func forEach(_ body: (_ index: Int, _ place: Int) -> Void) {
         guard kept > 0 else { return }
-        let length = UInt64(count / kept)
-        let longer = count % kept
+        let shortLength = UInt64(count / kept)
+        let longStrata = count % kept
         var words = bits.cursor(at: 0)
+        // The high word of a random word times n is a random integer in 0 ..< n.
         var start = words.next4().x.multipliedFullWidth(by: UInt64(count)).high
         let end = UInt64(count)
         var i = 0
         @inline(__always) func draw(_ word: UInt64) {
-            let size = length &+ (i < longer ? 1 : 0)
+            let size = shortLength &+ (i < longStrata ? 1 : 0)
             var place = start &+ word.multipliedFullWidth(by: size).high
             place = place >= end ? place &- end : place
             body(i, Int(truncatingIfNeeded: place))
@@ -54,6 +55,7 @@ package struct StratifiedPlaces: Sendable {
 
     /// Sets the j-th chosen element of y to factor * values[j]. Returns whether all products are finite.
     package func scatter(_ values: UnsafeRawPointer, factor: Float, into y: UnsafeMutablePointer<Float>) -> Bool {
+        // Stays 0 while all values are finite: infinity * 0 and NaN * 0 are NaN.
         var check: Float = 0
         forEach {
             let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* $0, as: Float.self)

@@ -4,6 +4,7 @@ package import Platform
 
 /// Starts with evenly spaced knobs, and moves one at a time so that the mean squared error falls.
 @safe package final class KnobFitter {
+    /// The largest number of passes over the knobs.
     private static var sweeps: Int { 8 }
 
     /// The numbers of sorted floats that are below a knob, and that are at most equal to it.
@@ -48,6 +49,7 @@ package import Platform
 
     // MARK: Stochastic rounding
 
+    /// Fills `sums` and `places`, which `moveToQuantiles` needs.
     private func prepareQuantiles(_ knobs: UnsafePointer<Float>, _ x: UnsafeBufferPointer<Float>) {
         let sums = unsafe sums.pointer
         var sum = 0.0

@@ -121,9 +121,9 @@ package func wideEncodeBlocks(
         if format.isMicroscaling {
             // Adding this carries into the exponent if the fraction exceeds that of the largest level.
             let carry = roundsUp ? ~largestLevel.bitPattern & 0x7F_FFFF : 0
-            let top = Words(repeating: largestLevel.bitPattern &>> 23 &- 127)
+            let levelExponent = Words(repeating: largestLevel.bitPattern &>> 23 &- 127)
             let exponents = relaxed_min_words16(
-                relaxed_max_words16(relaxed_shift_right16(patterns &+ carry, 23), top) &- top,
+                relaxed_max_words16(relaxed_shift_right16(patterns &+ carry, 23), levelExponent) &- levelExponent,
                 relaxed_shift_right16(bits(of: largestScale), 23))
             unsafe storeFloats(floats(of: exponents), to: stored)
             unsafe storeFloats(floats(of: relaxed_shift_left16(254 &- exponents, 23)), to: operands)
@@ -292,7 +292,8 @@ package func wideDecodeBlocks(
         let scales = unsafe Floats(repeating: scale)
         var from = unsafe from
         var y = unsafe y
-        // The keys of the bytes are largest for the codes that have no level: infinities, NaNs and -128.
+        // The key of a byte is (byte ^ flip) & mask. Keys are largest for the codes that have no level: infinities,
+        // NaNs and -128. So the largest key shows at the end whether all codes were valid.
         let (flip, mask): (UInt8, UInt8) = format.isMicroscaling ? (0, 0x7F) : (0x7F, 0xFF)
         var largestKeys = SIMD32<UInt8>()
         var bucket = 0

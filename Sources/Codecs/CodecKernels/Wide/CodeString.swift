@@ -32,16 +32,16 @@ enum CodeString {
         fours = fours & 0x0000_FFFF | relaxed_shift_right8(fours & 0xFFFF_0000, 16 &- 2 &* bits)
         var out = unsafe out
         var string: UInt64 = 0
-        var filled: UInt32 = 0
+        var pendingBits: UInt32 = 0
         var lane = 0
         while lane < 8 {
-            string = string | UInt64(fours[lane]) &<< UInt64(filled)
-            filled &+= 4 &* bits
-            if filled >= 32 {
+            string = string | UInt64(fours[lane]) &<< UInt64(pendingBits)
+            pendingBits &+= 4 &* bits
+            if pendingBits >= 32 {
                 unsafe out.storeBytes(of: UInt32(truncatingIfNeeded: string), as: UInt32.self)
                 unsafe out += 4
                 string = string &>> 32
-                filled &-= 32
+                pendingBits &-= 32
             }
             lane &+= 1
         }
@@ -52,17 +52,17 @@ enum CodeString {
         var fours = SIMD8<UInt32>()
         var from = unsafe from
         var string: UInt64 = 0
-        var left: UInt32 = 0
+        var bufferedBits: UInt32 = 0
         var lane = 0
         while lane < 8 {
-            if left < 4 &* bits {
-                string = unsafe string | UInt64(from.loadUnaligned(as: UInt32.self)) &<< UInt64(left)
+            if bufferedBits < 4 &* bits {
+                string = unsafe string | UInt64(from.loadUnaligned(as: UInt32.self)) &<< UInt64(bufferedBits)
                 unsafe from += 4
-                left &+= 32
+                bufferedBits &+= 32
             }
             fours[lane] = UInt32(truncatingIfNeeded: string)
             string = string &>> UInt64(4 &* bits)
-            left &-= 4 &* bits
+            bufferedBits &-= 4 &* bits
             lane &+= 1
         }
         let pair: UInt32 = 1 &<< (2 &* bits) &- 1

@@ -31,6 +31,7 @@ package func wideRoundToLevels(
     }
 }
 
+/// The arguments of `wideRoundToLevels`, and its loops.
 @unsafe private struct RoundedRows {
     let y: UnsafePointer<Float>
     let count: Int

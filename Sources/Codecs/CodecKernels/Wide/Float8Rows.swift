@@ -72,6 +72,7 @@ struct SmallFloat {
     }
 }
 
+/// The arguments of `wideFloat8s`, and its loops.
 @unsafe private struct NarrowedRows {
     let x: UnsafePointer<Float>
     let pairs: Int
@@ -124,6 +125,7 @@ package func wideFloatsOfFloat8s(
     return e5m2 ? bytes &<< 8 : bytes &<< 7 & 0xBFFF
 }
 
+/// The arguments of `wideFloatsOfFloat8s`, and its loops.
 @unsafe private struct WidenedRows {
     let from: UnsafeRawPointer
     let count: Int
@@ -152,6 +154,7 @@ package func wideFloatsOfFloat8s(
             unsafe sink.put(relaxed_float_of_fp16(halves) * units, at: y + i, scale: scales)
             i &+= 16
         }
+        // The limits are the largest finite numbers of the formats, as `halvesOfFloat8s` returns them.
         return relaxed_largest_word16(relaxed_widen16(largest)) <= (e5m2 ? 0x7B00 : 0x3F00)
     }
 }

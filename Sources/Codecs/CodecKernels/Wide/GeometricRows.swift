@@ -15,27 +15,29 @@ package func wideGeometric(
     perLogarithm: Double, rows: Int, draw: UnsafePointer<UInt64>, block: UInt64, into out: UnsafeMutablePointer<UInt64>
 ) {
     var drawn = unsafe RandomWords(draw, block: block)
-    let one = SIMD8<UInt64>(repeating: 0x3FF0_0000_0000_0000)
-    let low = SIMD8<UInt64>(repeating: 0x000F_FFFF_FFFF_FFFF)
-    let top = SIMD8<UInt64>(repeating: 0x4330_0000_0000_0000)
+    let bitsOfOne = SIMD8<UInt64>(repeating: 0x3FF0_0000_0000_0000)
+    let fractionMask = SIMD8<UInt64>(repeating: 0x000F_FFFF_FFFF_FFFF)
+    // An integer in the fraction bits of 2^52 gives the double 2^52 + integer. This converts the exponent field.
+    let bitsOf2To52 = SIMD8<UInt64>(repeating: 0x4330_0000_0000_0000)
     let bias = SIMD8<Double>(repeating: 0x1p52 + 1023)
     let half = SIMD8<Double>(repeating: 0.5)
     // To round down, subtract this constant and round to the nearest integer. It is 2^-40 less than 1/2, so that a
     // result which is slightly negative because of rounding errors becomes 0 and not -1.
-    let down = SIMD8<Double>(repeating: 0.5 - 0x1p-40)
-    let root = SIMD8<Double>(repeating: 1.414_213_562_373_095_1)
+    let almostHalf = SIMD8<Double>(repeating: 0.5 - 0x1p-40)
+    let sqrt2 = SIMD8<Double>(repeating: 1.414_213_562_373_095_1)
     // Adding this number rounds to an integer, which is then in the low bits.
     let magic = SIMD8<Double>(repeating: 0x1.8p52)
     var row = 0
     while row < rows {
         let words = unsafe unsafeBitCast(drawn.next(), to: SIMD8<UInt64>.self)
-        let uniform = unsafe SIMD8<Double>(repeating: 2) - unsafeBitCast(words &>> 12 | one, to: SIMD8<Double>.self)
+        let uniform =
+            unsafe SIMD8<Double>(repeating: 2) - unsafeBitCast(words &>> 12 | bitsOfOne, to: SIMD8<Double>.self)
         let bits = unsafe unsafeBitCast(uniform, to: SIMD8<UInt64>.self)
         // u = 2^(exponent + 1/2) m with m between sqrt(1/2) and sqrt(2). log m = log((1 + f) / (1 - f)) is computed as
         // a series in f.
-        let mantissa = unsafe unsafeBitCast(bits & low | one, to: SIMD8<Double>.self)
-        let exponent = unsafe unsafeBitCast(bits &>> 52 | top, to: SIMD8<Double>.self) - bias + half
-        let f = (mantissa - root) / (mantissa + root)
+        let mantissa = unsafe unsafeBitCast(bits & fractionMask | bitsOfOne, to: SIMD8<Double>.self)
+        let exponent = unsafe unsafeBitCast(bits &>> 52 | bitsOf2To52, to: SIMD8<Double>.self) - bias + half
+        let f = (mantissa - sqrt2) / (mantissa + sqrt2)
         let s = f * f
         // |f| is at most 0.172, and the first omitted term is 2 f^19/19.
         var sum = SIMD8<Double>(repeating: 1.0 / 17)
@@ -48,8 +50,9 @@ package func wideGeometric(
         sum = sum * s + SIMD8<Double>(repeating: 1.0 / 3)
         sum = sum * s + SIMD8<Double>(repeating: 1.0)
         let logarithm = exponent * SIMD8<Double>(repeating: 0.693_147_180_559_945_3) + (f + f) * sum
-        let place = logarithm * SIMD8<Double>(repeating: perLogarithm) - down + magic
-        let number = unsafe unsafeBitCast(place, to: SIMD8<UInt64>.self) &- unsafeBitCast(magic, to: SIMD8<UInt64>.self)
+        let roundedDown = logarithm * SIMD8<Double>(repeating: perLogarithm) - almostHalf + magic
+        let number =
+            unsafe unsafeBitCast(roundedDown, to: SIMD8<UInt64>.self) &- unsafeBitCast(magic, to: SIMD8<UInt64>.self)
         unsafe UnsafeMutableRawPointer(out + 8 &* row).storeBytes(of: number, as: SIMD8<UInt64>.self)
         row &+= 1
     }

@@ -19,6 +19,7 @@ package func wideHalves(
     return unsafe draw == nil ? rows.writeFP16() : rows.writeFP16Stochastic()
 }
 
+/// The arguments of `wideHalves`, and its loops.
 @unsafe private struct HalfRows {
     let x: UnsafePointer<Float>
     let pairs: Int
@@ -102,6 +103,7 @@ package func wideFloats(
     return unsafe bf16 ? floats.readBF16(sink) : floats.readFP16(sink)
 }
 
+/// The arguments of `wideFloats`, and its loops.
 @unsafe private struct FloatRows {
     let from: UnsafeRawPointer
     let rows: Int
@@ -132,7 +134,7 @@ package func wideFloats(
             unsafe sink.put(values, at: y + row &* 16, scale: factors)
             row &+= 1
         }
-        let last: UInt32 = bf16 ? 0x7F7F : 0x7BFF
-        return relaxed_is_zero16(relaxed_less16(Words(repeating: last), relaxed_widen16(largest))) != 0
+        let largestFinite: UInt32 = bf16 ? 0x7F7F : 0x7BFF
+        return relaxed_is_zero16(relaxed_less16(Words(repeating: largestFinite), relaxed_widen16(largest))) != 0
     }
 }

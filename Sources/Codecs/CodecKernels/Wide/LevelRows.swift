@@ -9,64 +9,67 @@ package func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last
     var largest = Words()
     var from = unsafe codes
     let words = units &* (bits &>> bits.trailingZeroBitCount)
-    var n = 0
+    var loaded = 0
     switch bits {
     case 2:
-        while n < units {
+        // The only invalid code is 3, which has both bits set.
+        while loaded < units {
             let word = unsafe from.loadUnaligned(as: Words.self)
             largest = largest | word & relaxed_shift_right16(word, 1)
             unsafe from += 64
-            n &+= 1
+            loaded &+= 1
         }
         return relaxed_is_zero16(largest & 0x5555_5555) != 0
     case 4:
-        while n < units {
+        // Here and below: no code exceeds the limit if and only if max(largest, limit) equals the limit.
+        while loaded < units {
             let word = unsafe from.loadUnaligned(as: Words.self)
             let low = word & 0x0F0F_0F0F
             let high = relaxed_shift_right16(word, 4) & 0x0F0F_0F0F
             largest = relaxed_max_word_bytes16(largest, relaxed_max_word_bytes16(low, high))
             unsafe from += 64
-            n &+= 1
+            loaded &+= 1
         }
-        let lasts = Words(repeating: last &* 0x0101_0101)
-        return relaxed_is_zero16(relaxed_max_word_bytes16(largest, lasts) ^ lasts) != 0
+        let limits = Words(repeating: last &* 0x0101_0101)
+        return relaxed_is_zero16(relaxed_max_word_bytes16(largest, limits) ^ limits) != 0
     case 8:
-        while n < units {
+        while loaded < units {
             largest = unsafe relaxed_max_word_bytes16(largest, from.loadUnaligned(as: Words.self))
             unsafe from += 64
-            n &+= 1
+            loaded &+= 1
         }
-        let lasts = Words(repeating: last &* 0x0101_0101)
-        return relaxed_is_zero16(relaxed_max_word_bytes16(largest, lasts) ^ lasts) != 0
+        let limits = Words(repeating: last &* 0x0101_0101)
+        return relaxed_is_zero16(relaxed_max_word_bytes16(largest, limits) ^ limits) != 0
     case 16:
-        while n < units {
+        while loaded < units {
             largest = unsafe relaxed_max_word_halves16(largest, from.loadUnaligned(as: Words.self))
             unsafe from += 64
-            n &+= 1
+            loaded &+= 1
         }
-        let lasts = Words(repeating: last &* 0x0001_0001)
-        return relaxed_is_zero16(relaxed_max_word_halves16(largest, lasts) ^ lasts) != 0
+        let limits = Words(repeating: last &* 0x0001_0001)
+        return relaxed_is_zero16(relaxed_max_word_halves16(largest, limits) ^ limits) != 0
     default:
         // A code may begin in one word and end in the next.
         let width = UInt32(truncatingIfNeeded: bits)
         var word = Words()
-        var left: UInt32 = 0
-        while n < words || left >= width {
+        var bitsLeft: UInt32 = 0
+        // Continue until all words are loaded, and the last one has no whole code left.
+        while loaded < words || bitsLeft >= width {
             var code = word
-            if left < width {
+            if bitsLeft < width {
                 word = unsafe from.loadUnaligned(as: Words.self)
                 unsafe from += 64
-                n &+= 1
-                code = code | relaxed_shift_left16(word, left)
-                word = relaxed_shift_right16(word, width &- left)
-                left &+= 32 &- width
+                loaded &+= 1
+                code = code | relaxed_shift_left16(word, bitsLeft)
+                word = relaxed_shift_right16(word, width &- bitsLeft)
+                bitsLeft &+= 32 &- width
             } else {
                 word = relaxed_shift_right16(word, width)
-                left &-= width
+                bitsLeft &-= width
             }
             largest = relaxed_max_words16(largest, code & (1 &<< width &- 1))
         }
-        let lasts = Words(repeating: last)
-        return relaxed_is_zero16(relaxed_max_words16(largest, lasts) ^ lasts) != 0
+        let limits = Words(repeating: last)
+        return relaxed_is_zero16(relaxed_max_words16(largest, limits) ^ limits) != 0
     }
 }

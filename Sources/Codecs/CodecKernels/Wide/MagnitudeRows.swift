@@ -82,7 +82,7 @@ package func wideCollectMagnitudes(
     places: UnsafeMutablePointer<UInt16>, values: UnsafeMutablePointer<Float>
 ) -> Int {
     let least = below(threshold)
-    var found = 0
+    var appended = 0
     var i = 0
     @inline(__always) func row(_ from: UnsafePointer<Float>) -> Words {
         unsafe relaxed_above16(magnitudes(from), least)
@@ -90,46 +90,46 @@ package func wideCollectMagnitudes(
     while i &+ 64 <= count {
         let from = unsafe x + i
         let mask = unsafe relaxed_top_bits64(row(from), row(from + 16), row(from + 32), row(from + 48))
-        guard found &+ 64 <= capacity else { return -1 }
+        guard appended &+ 64 <= capacity else { return -1 }
         let place = first &+ UInt16(truncatingIfNeeded: i)
-        unsafe append(mask, from, place, places, values, &found)
+        unsafe append(mask, from, place, places, values, &appended)
         i &+= 64
     }
-    guard found &+ 64 <= capacity else { return -1 }
+    guard appended &+ 64 <= capacity else { return -1 }
     while i < count {
         if unsafe x[i].bitPattern & 0x7FFF_FFFF >= threshold {
-            unsafe places[found] = first &+ UInt16(truncatingIfNeeded: i)
-            unsafe values[found] = x[i]
-            found &+= 1
+            unsafe places[appended] = first &+ UInt16(truncatingIfNeeded: i)
+            unsafe values[appended] = x[i]
+            appended &+= 1
         }
         i &+= 1
     }
-    return found
+    return appended
 }
 
 /// Appends each element of a block of 64 whose bit is set in `mask`.
 @inline(__always)
 private func append(
     _ mask: UInt64, _ from: UnsafePointer<Float>, _ first: UInt16, _ places: UnsafeMutablePointer<UInt16>,
-    _ values: UnsafeMutablePointer<Float>, _ found: inout Int
+    _ values: UnsafeMutablePointer<Float>, _ appended: inout Int
 ) {
     var mask = mask
     @inline(__always) func take() {
         let place = mask.trailingZeroBitCount & 63
-        unsafe places[found] = first &+ UInt16(truncatingIfNeeded: place)
-        unsafe values[found] = from[place]
+        unsafe places[appended] = first &+ UInt16(truncatingIfNeeded: place)
+        unsafe values[appended] = from[place]
     }
     // Usually few bits are set. So the first two set bits are handled without branches, which would often be
     // mispredicted. If no set bit is left, a dummy element is written but not counted.
     take()
-    found &+= mask == 0 ? 0 : 1
+    appended &+= mask == 0 ? 0 : 1
     mask &= mask &- 1
     take()
-    found &+= mask == 0 ? 0 : 1
+    appended &+= mask == 0 ? 0 : 1
     mask &= mask &- 1
     while mask != 0 {
         take()
-        found &+= 1
+        appended &+= 1
         mask &= mask &- 1
     }
 }
@@ -147,7 +147,7 @@ package func wideSampleMagnitudes(
     var drawn = unsafe RandomWords(draw, block: block)
     let certain = Floats(repeating: scale)
     let unit = Floats(repeating: scale * 0x1p-31)
-    var found = 0
+    var appended = 0
     var i = 0
     @inline(__always) func row(_ from: UnsafePointer<Float>) -> Words {
         let magnitude = unsafe unsafeBitCast(magnitudes(from), to: Floats.self)
@@ -158,7 +158,7 @@ package func wideSampleMagnitudes(
         let from = unsafe x + i
         let mask = unsafe relaxed_top_bits64(row(from), row(from + 16), row(from + 32), row(from + 48))
         let place = first &+ UInt16(truncatingIfNeeded: i)
-        unsafe append(mask, from, place, places, values, &found)
+        unsafe append(mask, from, place, places, values, &appended)
         i &+= 64
     }
     while i < count {
@@ -167,15 +167,15 @@ package func wideSampleMagnitudes(
         while lane < 16 && i < count {
             let magnitude = unsafe x[i].magnitude
             if limits[lane] < magnitude || magnitude >= scale {
-                unsafe places[found] = first &+ UInt16(truncatingIfNeeded: i)
-                unsafe values[found] = x[i]
-                found &+= 1
+                unsafe places[appended] = first &+ UInt16(truncatingIfNeeded: i)
+                unsafe values[appended] = x[i]
+                appended &+= 1
             }
             lane &+= 1
             i &+= 1
         }
     }
-    return found
+    return appended
 }
 
 /// Returns how many of `count` floats have at least the magnitude `threshold`, and stores the sum of the other
@@ -197,15 +197,15 @@ package func wideSumSmaller(
         b = b + relaxed_high_doubles(small)
         i &+= 16
     }
-    var found = total(large)
-    var rest = total(a + b)
+    var largeCount = total(large)
+    var smallSum = total(a + b)
     while i < count {
         let magnitude = unsafe x[i].magnitude
-        if magnitude >= threshold { found &+= 1 } else { rest += Double(magnitude) }
+        if magnitude >= threshold { largeCount &+= 1 } else { smallSum += Double(magnitude) }
         i &+= 1
     }
-    unsafe sum.pointee = rest
-    return found
+    unsafe sum.pointee = smallSum
+    return largeCount
 }
 
 /// Computes v = x + factor * r, stores it in u, and appends elements of v as `wideCollectMagnitudes` does. The outputs
@@ -222,34 +222,34 @@ package func wideCollectSums(
     let adder = Adder(factor: factor, chosen: chosen)
     let least = below(threshold)
     let lag = 512
-    var found = 0
+    var appended = 0
     var i = 0
     @inline(__always) func row(_ i: Int) -> Words {
         unsafe relaxed_above16(bits(of: adder.add(x + i, u + i)) & 0x7FFF_FFFF, least)
     }
     @inline(__always) func take(_ i: Int) {
         unsafe append(
-            masks[i &>> 6], UnsafePointer(u + i), first &+ UInt16(truncatingIfNeeded: i), places, values, &found)
+            masks[i &>> 6], UnsafePointer(u + i), first &+ UInt16(truncatingIfNeeded: i), places, values, &appended)
     }
     while i &+ 64 <= count {
         unsafe masks[i &>> 6] = relaxed_top_bits64(row(i), row(i &+ 16), row(i &+ 32), row(i &+ 48))
         if i >= lag { take(i &- lag) }
         i &+= 64
     }
-    var rest = i < lag ? 0 : i &- lag
-    while rest < i {
-        take(rest)
-        rest &+= 64
+    var pending = i < lag ? 0 : i &- lag
+    while pending < i {
+        take(pending)
+        pending &+= 64
     }
     while i < count {
         if unsafe adder.addOne(x + i, u + i).bitPattern & 0x7FFF_FFFF >= threshold {
-            unsafe places[found] = first &+ UInt16(truncatingIfNeeded: i)
-            unsafe values[found] = u[i]
-            found &+= 1
+            unsafe places[appended] = first &+ UInt16(truncatingIfNeeded: i)
+            unsafe values[appended] = u[i]
+            appended &+= 1
         }
         i &+= 1
     }
-    return found
+    return appended
 }
 
 /// Computes v = x + factor * r and stores it in u. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen`
@@ -291,15 +291,15 @@ private struct Adder {
     @inline(__always) func add(_ x: UnsafePointer<Float>, _ u: UnsafeMutablePointer<Float>) -> Floats {
         unsafe relaxed_prefetch(x + prefetchDistance)
         unsafe relaxed_prefetch(u + prefetchDistance)
-        let left = unsafe bits(of: load(u)) & ~relaxed_above16(magnitudes(u), below(chosen))
-        let v = unsafe relaxed_fma16(floats(of: left), Floats(repeating: factor), load(x))
+        let residual = unsafe bits(of: load(u)) & ~relaxed_above16(magnitudes(u), below(chosen))
+        let v = unsafe relaxed_fma16(floats(of: residual), Floats(repeating: factor), load(x))
         unsafe storeFloats(v, to: u)
         return v
     }
 
     @inline(__always) func addOne(_ x: UnsafePointer<Float>, _ u: UnsafeMutablePointer<Float>) -> Float {
-        let left = unsafe u.pointee.bitPattern & 0x7FFF_FFFF >= chosen ? 0 : u.pointee
-        unsafe u.pointee = x.pointee.addingProduct(left, factor)
+        let residual = unsafe u.pointee.bitPattern & 0x7FFF_FFFF >= chosen ? 0 : u.pointee
+        unsafe u.pointee = x.pointee.addingProduct(residual, factor)
         return unsafe u.pointee
     }
 }

@@ -19,6 +19,7 @@ package func wideNaturalEncode(
 ) {
     var largest = unsafe LaneWords(repeating: extremes[0])
     var smallest = unsafe LaneWords(repeating: extremes[1])
+    // A part is the share of a row that fits into one register: half of it with AVX2, and all with AVX-512.
     var part = 0
     while part < partCount {
         var drawn = unsafe RandomRows(draw, block: block, part: part)
@@ -76,6 +77,7 @@ package func wideNaturalDecode(
     }
 }
 
+/// The arguments of `wideNaturalDecode`, and its loop.
 @unsafe private struct NaturalRows {
     let from: UnsafeRawPointer
     let blocks: Int
@@ -87,7 +89,7 @@ package func wideNaturalDecode(
         let factors = unsafe Floats(repeating: factor)
         let scales = unsafe Floats(repeating: scale)
         // Exponent 255, which a finite float cannot have, means the largest float.
-        let top = Words(repeating: 0x7F7F_FFFF)
+        let largestFloat = Words(repeating: 0x7F7F_FFFF)
         var from = unsafe from
         var to = unsafe y
         var n = 0
@@ -100,7 +102,7 @@ package func wideNaturalDecode(
                 var row = 0
                 while row < 4 {
                     let power = relaxed_shift_left16(exponents & 0xFF, 23)
-                    let bits = relaxed_min_words16(power, top) | relaxed_shift_left16(signs, 31)
+                    let bits = relaxed_min_words16(power, largestFloat) | relaxed_shift_left16(signs, 31)
                     let values = unsafe unsafeBitCast(bits, to: Floats.self) * factors
                     unsafe sink.put(values, at: to, scale: scales)
                     exponents = relaxed_shift_right16(exponents, 8)

@@ -126,6 +126,7 @@ package func wideQuantize(
     let encoder = unsafe UnitEncoder(
         x: x, buckets: buckets, units: units, constants: constants, draw: draw, block: block, residual: residual,
         feedback: feedback, gradient: gradient, findsRangeEarly: findsRangeEarly, out: out)
+    // The specialised loops require a scale of 1. With any other scale, 0 selects the general loop.
     switch unsafe constants == nil || constants![BucketConstant.scale] == 1 ? bits : 0 {
     case 8: return unsafe encoder.write(Eight.self)
     case 4: return unsafe encoder.write(Four.self)
@@ -251,14 +252,14 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         if let constants = unsafe constants { return unsafe (constants[BucketConstant.low], 0) }
         guard unsafe bucket < buckets else { return (0, 0) }
         let start = bucket &* count
-        let found =
+        let bounds =
             if let residual = unsafe residual {
                 unsafe wideFeedbackRange(gradient + start, residual: residual + start, scale: feedback, count: count)
             } else {
                 unsafe wideRange(gradient + start, count: count)
             }
         // Adding 0 turns -0.0 into 0.0. Otherwise the sign of a zero would depend on the order of the comparisons.
-        return (found.low + 0, found.high + 0)
+        return (bounds.low + 0, bounds.high + 0)
     }
 
     /// The step and the factor of a bucket. With one bit, `step` is the upper of the two quantization values. Both are
@@ -407,9 +408,9 @@ private struct PackedCoder<Width: CodeWidth, Feedback: StaticFlag> {
         _ x: UnsafePointer<Float>, _ dither: LaneWords, _ error: UnsafeMutablePointer<Float>
     ) -> LaneWords {
         let value = unsafe loadLanes(x)
-        let found = rounded((value - low) * factor) &+ dither
-        if Feedback.isOn { unsafe storeError(value, right(found, 16), low, step, Width.bits, to: error) }
-        return found
+        let dithered = rounded((value - low) * factor) &+ dither
+        if Feedback.isOn { unsafe storeError(value, right(dithered, 16), low, step, Width.bits, to: error) }
+        return dithered
     }
 }
 
@@ -503,9 +504,10 @@ struct Knobs {
     /// Whether all knobs are finite and none is below `low`. False if one is a NaN.
     @inline(__always) static func areValid(low: Float, step: Float, bits: UInt32) -> Bool {
         // With one bit, `low` and `step` are the two knobs themselves.
-        let last = bits == 1 ? step : low.addingProduct(Float(1 &<< bits &- 1), step)
-        let most = Float.greatestFiniteMagnitude
-        return low >= -most && low <= most && last >= low && last <= most && (bits == 1 || step >= 0)
+        let high = bits == 1 ? step : low.addingProduct(Float(1 &<< bits &- 1), step)
+        let largestFloat = Float.greatestFiniteMagnitude
+        return low >= -largestFloat && low <= largestFloat && high >= low && high <= largestFloat
+            && (bits == 1 || step >= 0)
     }
 
     @inline(__always) func decoded(_ codes: Words) -> Floats {

@@ -122,6 +122,7 @@ package func wideQuantizeStrings(
             }
             let end = unsafe i &+ size
             repeat {
+                // 0x8000 is half a step, so that floats are rounded to nearest.
                 let dither = unsafe draw == nil ? Words(repeating: 0x8000_8000) : random.next()
                 let upper = unsafe load(x + i)
                 let lower = unsafe load(x + (i &+ 16))
@@ -159,6 +160,7 @@ package func wideDequantizeStrings(
 ) -> Int {
     let decoder = unsafe StringDecoder(from: from, buckets: buckets, size: size, lastCode: lastCode, scale: scale, y: y)
     let sink = Sink(streaming: streaming, adding: adding)
+    // The specialised loops read the constants from the message. With `map`, 0 selects the general loop.
     return switch unsafe constants == nil ? bits : 0 {
     case 4: unsafe decoder.read4(sink)
     case 8: unsafe decoder.read8(sink)

@@ -49,16 +49,16 @@ private func encodeBuckets(
     _ added: Added, _ factor: Float, _ out: UnsafeMutableRawPointer
 ) -> Int {
     var out = unsafe out
-    var kept = unsafe feedback + count
+    var storedScale = unsafe feedback + count
     var start = 0
     while start < count {
         let size = count &- start < bucket ? count &- start : bucket
-        let addend = unsafe Addend(added: added, scale: added == .nothing ? 0 : kept.pointee, factor: factor)
+        let addend = unsafe Addend(added: added, scale: added == .nothing ? 0 : storedScale.pointee, factor: factor)
         let scale = unsafe encodeBucket(x + start, size, l2, feedback + start, addend, out)
         guard scale >= 0 else { return start }
         if added != .nothing {
-            unsafe kept.pointee = scale
-            unsafe kept += 1
+            unsafe storedScale.pointee = scale
+            unsafe storedScale += 1
         }
         unsafe out += 4 &+ (size &+ 7) &>> 3
         start &+= size
@@ -106,14 +106,14 @@ private func packSigns(
     _ x: UnsafePointer<Float>, _ count: Int, _ feedback: UnsafeMutablePointer<Float>, _ addend: Addend,
     _ out: UnsafeMutableRawPointer
 ) -> Float {
-    let fused = addend.added != .nothing
+    let hasFeedback = addend.added != .nothing
     let scale = unsafe unsafeBitCast(Floats(repeating: addend.scale), to: Words.self)
     let factor = Floats(repeating: addend.factor)
     var sum0 = Floats()
     var sum1 = Floats()
     @inline(__always) func take(_ i: Int, _ sum: inout Floats) -> Words {
         var v = unsafe load(x + i)
-        if fused {
+        if hasFeedback {
             v = unsafe relaxed_fma16(lessSigns(load(feedback + i), scale), factor, v)
             // The code uses the sign bit of v, so v must not be -0.0. A sum is -0.0 only if both terms are, and a
             // residual never is. But a negative product may underflow to -0.0; adding zero turns that into 0.0.
@@ -122,7 +122,7 @@ private func packSigns(
         }
         let word = unsafe unsafeBitCast(v, to: Words.self)
         sum = unsafe sum + unsafeBitCast(word & 0x7FFF_FFFF, to: Floats.self)
-        return fused ? word : relaxed_below16(v, Floats())
+        return hasFeedback ? word : relaxed_below16(v, Floats())
     }
     var i = 0
     while i &+ 64 <= count {
@@ -136,9 +136,9 @@ private func packSigns(
     var byte: UInt8 = 0
     while i < count {
         var v = unsafe x[i]
-        if fused {
-            let kept = unsafe feedback[i]
-            v = v.addingProduct(kept - (kept < 0 ? -addend.scale : addend.scale), addend.factor) + 0
+        if hasFeedback {
+            let u = unsafe feedback[i]
+            v = v.addingProduct(u - (u < 0 ? -addend.scale : addend.scale), addend.factor) + 0
             unsafe feedback[i] = v
         }
         sum += v.magnitude
@@ -194,6 +194,7 @@ private func packSigns(
     return sum
 }
 
+/// The sum of |x| in double precision.
 @inline(never) private func magnitudes(_ x: UnsafePointer<Float>, _ count: Int) -> Double {
     var sum = 0.0
     var i = 0
@@ -215,18 +216,18 @@ package func wideDecodeSigns(
     into y: UnsafeMutablePointer<Float>
 ) -> Int {
     let sink = Sink(streaming: streaming, adding: adding)
-    var at = 0
+    var offset = 0
     var start = 0
     while start < count {
         let size = count &- start < bucket ? count &- start : bucket
-        let magnitude = unsafe from.loadUnaligned(fromByteOffset: at, as: UInt32.self)
-        guard magnitude < 0x7F80_0000 else { return at }
+        let magnitude = unsafe from.loadUnaligned(fromByteOffset: offset, as: UInt32.self)
+        guard magnitude < 0x7F80_0000 else { return offset }
         let plus = Float(bitPattern: magnitude)
-        let bits = unsafe from + (at &+ 4)
-        at &+= 4 &+ (size &+ 7) &>> 3
+        let bits = unsafe from + (offset &+ 4)
+        offset &+= 4 &+ (size &+ 7) &>> 3
         if size & 7 != 0 {
-            guard unsafe (from + (at &- 1)).load(as: UInt8.self) &>> UInt8(truncatingIfNeeded: size & 7) == 0 else {
-                return at &- 1
+            guard unsafe (from + (offset &- 1)).load(as: UInt8.self) &>> UInt8(truncatingIfNeeded: size & 7) == 0 else {
+                return offset &- 1
             }
         }
         switch sink {
@@ -239,6 +240,7 @@ package func wideDecodeSigns(
     return -1
 }
 
+/// Decodes one bucket: -`magnitude` for a set bit, and `magnitude` otherwise.
 @inline(__always)
 private func unpackSigns(
     _ bits: UnsafeRawPointer, _ count: Int, _ magnitude: Float, _ sink: Sink, _ scale: Float,

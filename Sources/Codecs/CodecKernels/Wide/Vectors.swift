@@ -1,7 +1,7 @@
 // Loads, stores and packs the vectors of the codecs' "wide" (SIMD) kernels, and draws random words for them.
 //
 // This folder is compiled twice, into CodecKernels and into KernelsAVX512. The rules in Kernels/Wide/Registers.swift
-// apply to all its files.
+// apply to all its files. In all of them, a "row" is 16 floats or words, one in each lane.
 
 internal import CPlatformShims
 
@@ -214,24 +214,24 @@ struct RandomWords {
 @unsafe struct LaneReader {
     private var from: UnsafeRawPointer
     private var word = Words()
-    private var rest: UInt32 = 0
+    private var bitsLeft: UInt32 = 0
 
     @inline(__always) init(_ from: UnsafeRawPointer) { unsafe self.from = from }
 
     /// The next code of 1 ... 32 bits of each lane, in the low bits. The caller must mask the bits above it.
     @inline(__always) mutating func next(bits: UInt32) -> Words {
         let first = unsafe word
-        guard unsafe rest < bits else {
+        guard unsafe bitsLeft < bits else {
             unsafe word = relaxed_shift_right16(word, bits)
-            unsafe rest &-= bits
+            unsafe bitsLeft &-= bits
             return first
         }
         let next = unsafe from.loadUnaligned(as: Words.self)
         unsafe from += 64
-        let code = unsafe first | relaxed_shift_left16(next, rest)
-        let taken = unsafe bits &- rest
+        let code = unsafe first | relaxed_shift_left16(next, bitsLeft)
+        let taken = unsafe bits &- bitsLeft
         unsafe word = taken == 32 ? Words() : relaxed_shift_right16(next, taken)
-        unsafe rest &+= 32 &- bits
+        unsafe bitsLeft &+= 32 &- bits
         return code
     }
 }
