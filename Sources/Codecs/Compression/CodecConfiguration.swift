@@ -16,6 +16,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     /// built in.
     package internal(set) var declaredSecondsPerMegabyte: Double?
     let distortions = Distortion.Cache()
+    /// The option that errors name, such as `--codec`.
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
 
@@ -78,6 +79,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         "randomk": "random-k", "sketch": "count-sketch",
     ]
 
+    /// Makes a single codec, or the composition `FIRST+SECOND`.
     private static func makeJoined(
         _ tree: SettingTree, at place: String, of kinds: [CodecKind], count: Int
     ) throws(InputError) -> any Codec {

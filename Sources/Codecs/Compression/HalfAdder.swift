@@ -54,8 +54,8 @@ package final class HalfAdder {
         let sums = unsafe sums.pointer
         for start in stride(from: 0, to: count, by: Self.block) {
             halves.count = min(Self.block, count - start)
-            let own = unsafe target + 2 * start
-            guard unsafe halves.decode(own, exponent: shift, adding: false, scale: 1, into: sums) == nil else {
+            let targetBlock = unsafe target + 2 * start
+            guard unsafe halves.decode(targetBlock, exponent: shift, adding: false, scale: 1, into: sums) == nil else {
                 return false
             }
             if let source = unsafe source,
@@ -64,7 +64,7 @@ package final class HalfAdder {
             {
                 return false
             }
-            guard unsafe halves.encodeUnscaled(sums, draws: draw?.bits, into: own) else { return false }
+            guard unsafe halves.encodeUnscaled(sums, draws: draw?.bits, into: targetBlock) else { return false }
             draw?.rank &+= 1
         }
         return true

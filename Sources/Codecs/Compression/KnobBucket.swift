@@ -15,15 +15,17 @@ package struct KnobBucket: Sendable {
         var offset = QuantizeCodec.headerBytes
         return stride(from: 0, to: codec.count, by: length).map { start in
             let count = min(length, codec.count - start)
+            // A bucket begins with all its knobs if they are learned, and otherwise with the lowest knob and the step.
             let stored = (0..<(even == nil ? 1 << bits : 2)).map { k in
                 unsafe Float(bitPattern: message.span.bytes.littleEndian(at: offset + 4 * k, as: UInt32.self))
             }
-            let first = offset + 4 * stored.count
-            offset = first + (bits * count + 7) / 8
+            let codesOffset = offset + 4 * stored.count
+            offset = codesOffset + (bits * count + 7) / 8
             // With evenly spaced quantization values, the codes are interleaved in groups of this many floats.
             // `Quantizer` describes the layout.
             let unit = 512 >> min(5, bits.trailingZeroBitCount)
             let interleaved = even == nil ? 0 : count / unit * unit
+            /// Bit b of the code of float i.
             func bit(_ b: Int, of i: Int) -> Int {
                 var place = i * bits + b
                 if i < interleaved {
@@ -31,7 +33,7 @@ package struct KnobBucket: Sendable {
                     let word = inLane / 32 * 16 + i % 16
                     place = (i - i % unit) * bits + word * 32 + inLane % 32
                 }
-                return Int(message[first + place / 8] >> (place % 8) & 1)
+                return Int(message[codesOffset + place / 8] >> (place % 8) & 1)
             }
             return KnobBucket(
                 knobs: stored.count == 1 << bits

@@ -38,10 +38,10 @@ struct LevelMessage: ~Copyable {
     func encode(
         _ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan, levels: UnsafeMutableRawPointer?
     ) throws(CodecError) {
-        let bad = unsafe vector.withUnsafeBufferPointer { vector in
+        let nonFiniteIndex = unsafe vector.withUnsafeBufferPointer { vector in
             unsafe encode(vector, residual: nil, scale: 0, draw, &bytes, levels)
         }
-        if let bad { throw .notFinite(in: vector, from: bad) }
+        if let nonFiniteIndex { throw .notFinite(in: vector, from: nonFiniteIndex) }
     }
 
     /// Encodes v = vector + scale * residual in the same way, and leaves v - Q(v) in `residual`.
@@ -49,14 +49,14 @@ struct LevelMessage: ~Copyable {
         _ vector: Span<Float>, feedback residual: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan, levels: UnsafeMutableRawPointer?
     ) throws(CodecError) {
-        let bad = unsafe vector.withUnsafeBufferPointer { vector in
+        let nonFiniteIndex = unsafe vector.withUnsafeBufferPointer { vector in
             unsafe residual.withUnsafeMutableBufferPointer { residual in
                 unsafe encode(vector, residual: residual.baseAddress, scale: scale, draw, &bytes, levels)
             }
         }
         // After a failure, `residual` holds the sum vector + scale * residual, so the error names an element of that
         // sum.
-        if let bad { throw .notFinite(in: residual.span, from: bad) }
+        if let nonFiniteIndex { throw .notFinite(in: residual.span, from: nonFiniteIndex) }
     }
 
     private func encode(
@@ -92,16 +92,16 @@ struct LevelMessage: ~Copyable {
     ) throws(CodecError) {
         try checkHeader(bytes)
         guard bytes.byteCount == byteCount else { throw .wrongLength(found: bytes.byteCount, expected: byteCount) }
-        let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, quantizer.count > 0 else { return nil }
                 let from = unsafe bytes.baseAddress! + Self.headerBytes
                 return unsafe quantizer.decode(from, adding: adding, scale: scale, into: y)
             }
         }
-        if let bad {
+        if let invalidOffset {
             throw .corrupt(
-                byte: Self.headerBytes + bad, found: "an invalid bucket",
+                byte: Self.headerBytes + invalidOffset, found: "an invalid bucket",
                 expected: "a finite step, valid levels, and zeros after the last one")
         }
     }

@@ -57,7 +57,8 @@ extension Sparsifier {
         let limit = factor == 1 ? Float.greatestFiniteMagnitude : Float.greatestFiniteMagnitude / factor.nextUp
         if let kept, unsafe largestMagnitude(values, count: kept) <= limit { return kept }
         for i in vector.indices {
-            let value = vector[i].magnitude <= limit ? 0 : vector[i].isFinite ? vector[i] * factor : vector[i]
+            if vector[i].magnitude <= limit { continue }
+            let value = vector[i].isFinite ? vector[i] * factor : vector[i]
             guard value.isFinite else { throw .notFinite(index: i, value: value) }
         }
         // No product overflows. A value exceeded `limit` only because `limit` is slightly too low.
@@ -86,8 +87,8 @@ extension Sparsifier {
         try header.check(bytes)
         try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) in
             let body = unsafe UnsafeRawBufferPointer(rebasing: bytes[CodecHeader.byteCount...])
-            let named = try unsafe readPlaces(body, offset: CodecHeader.byteCount)
-            let kept = named ?? min(largestKept, max(0, body.count - placeBytes(kept: 0)) / 4)
+            let listedCount = try unsafe readPlaces(body, offset: CodecHeader.byteCount)
+            let kept = listedCount ?? min(largestKept, max(0, body.count - placeBytes(kept: 0)) / 4)
             let expected = encodedBytes(kept: kept)
             guard bytes.count == expected else { throw .wrongLength(found: bytes.count, expected: expected) }
             let values = unsafe body.baseAddress! + placeBytes(kept: kept)
@@ -101,12 +102,12 @@ extension Sparsifier {
         places: UnsafeRawPointer, values: UnsafeRawPointer, kept: Int, adding: Bool, scale: Float,
         into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
-        let isSound = unsafe vector.withUnsafeMutableBufferPointer { vector in
+        let isValid = unsafe vector.withUnsafeMutableBufferPointer { vector in
             guard let y = vector.baseAddress else { return kept == 0 }
             if !adding { unsafe y.update(repeating: 0, count: vector.count) }
             return unsafe scatter(places: places, values: values, kept: kept, adding: adding, scale: scale, into: y)
         }
-        guard isSound else {
+        guard isValid else {
             throw .corrupt(
                 byte: CodecHeader.byteCount, found: "invalid places or values",
                 expected: "one finite value for each place")

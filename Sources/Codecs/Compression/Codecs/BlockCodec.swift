@@ -36,6 +36,7 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
             SettingFacts("rounding", default: "nearest", "`nearest` or `stochastic`"),
         ]
         let bytes = "\(format.scaleBytes) + " + (format.bits == 4 ? "ceil(n / 2)" : "n")
+        // The settings with which the codec is unbiased.
         var unbiased = "rounding=stochastic"
         if format.isMicroscaling {
             let scale = "`floor` as specified, which can clip the largest floats, or `ceil`, which does not"

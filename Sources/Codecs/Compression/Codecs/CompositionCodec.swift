@@ -88,8 +88,8 @@ package final class CompositionCodec: Codec {
     {
         try check(vector, bytes)
         header.write(into: &bytes)
-        var second = draw
-        second.seed = ~draw.seed &* 0x9E37_79B9_7F4A_7C15
+        var secondDraw = draw
+        secondDraw.seed = ~draw.seed &* 0x9E37_79B9_7F4A_7C15
         return try unsafe bytes.withUnsafeMutableBytes { (bytes) throws(CodecError) -> Int in
             let start = bytes.baseAddress!
             var headers = unsafe MutableRawSpan(
@@ -97,12 +97,13 @@ package final class CompositionCodec: Codec {
             first.header.write(into: &headers)
             let kept = try unsafe first.selectFinite(vector, draw: draw, places: start + Self.headerBytes)
             resizeSecond(to: kept)
-            let used = Self.headerBytes + first.placeBytes(kept: kept)
-            var rest = unsafe MutableRawSpan(_unsafeStart: start + used, byteCount: bytes.count - used)
+            let secondOffset = Self.headerBytes + first.placeBytes(kept: kept)
+            var secondMessage = unsafe MutableRawSpan(
+                _unsafeStart: start + secondOffset, byteCount: bytes.count - secondOffset)
             let values = unsafe Span(_unsafeStart: UnsafePointer(first.values), count: kept)
-            let length = try self.second.encode(values, draw: second, into: &rest)
-            if first.factor != 1 { try checkScaled(rest.bytes.extracting(first: length), kept: kept) }
-            return used + length
+            let length = try second.encode(values, draw: secondDraw, into: &secondMessage)
+            if first.factor != 1 { try checkScaled(secondMessage.bytes.extracting(first: length), kept: kept) }
+            return secondOffset + length
         }
     }
 
@@ -132,19 +133,19 @@ package final class CompositionCodec: Codec {
         try check(vector)
         try header.check(bytes)
         try first.header.check(bytes.extracting(CodecHeader.byteCount..<bytes.byteCount))
-        let named = try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) -> Int? in
+        let listedCount = try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) -> Int? in
             let places = unsafe UnsafeRawBufferPointer(rebasing: bytes[Self.headerBytes...])
             return try unsafe first.readPlaces(places, offset: Self.headerBytes)
         }
         // If `readPlaces` returned no element count, `placeBytes` does not depend on `kept`.
-        let used = Self.headerBytes + first.placeBytes(kept: named ?? 0)
-        let rest = bytes.extracting(used..<bytes.byteCount)
+        let secondOffset = Self.headerBytes + first.placeBytes(kept: listedCount ?? 0)
+        let secondMessage = bytes.extracting(secondOffset..<bytes.byteCount)
         var kept = 0
-        if let named { kept = named } else { kept = try CodecHeader.count(of: rest) }
+        if let listedCount { kept = listedCount } else { kept = try CodecHeader.count(of: secondMessage) }
         guard kept <= first.largestKept else { throw .wrongCount(found: kept, expected: first.largestKept) }
         resizeSecond(to: kept)
         var values = unsafe MutableSpan(_unsafeStart: first.values, count: kept)
-        try second.decode(rest, into: &values)
+        try second.decode(secondMessage, into: &values)
         let places = unsafe bytes.withUnsafeBytes { unsafe $0.baseAddress! + Self.headerBytes }
         try unsafe first.put(
             places: places, values: first.values, kept: kept, adding: adding, scale: scale, into: &vector)

@@ -65,8 +65,10 @@ package final class CountSketchCodec: SummedCodec {
     private let header: CodecHeader
     private let table: PageBuffer<Float>
     private let hashes: PageBuffer<SketchHash>
+    /// Workspace for the estimates of each row, for one block of elements.
     private let space: PageBuffer<Float>
     private let estimates: PageBuffer<Float>
+    /// Workspace for `largestMagnitudes`.
     private let histogram: PageBuffer<UInt32>
 
     /// - Parameters:
@@ -99,6 +101,7 @@ package final class CountSketchCodec: SummedCodec {
     /// Reads the settings `rows`, `width`, `recover` and `k`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let rows = try settings.integer("rows", default: 5, in: 1...255)
+        // For `width` and `k`, 0 means that the setting was not given.
         let width = try settings.integer("width", default: 0, in: 1...1 << 31)
         let recovery = try settings.choice("recover", Recovery.self)
         let k = recovery == .topK ? try settings.integer("k", default: 0, in: 1...Int(UInt32.max)) : 0
@@ -208,10 +211,10 @@ package final class CountSketchCodec: SummedCodec {
             unsafe UnsafeMutableRawPointer(table.pointer).copyMemory(
                 from: bytes.baseAddress! + Self.tableOffset, byteCount: 4 * tableCount)
         }
-        let wrong = unsafe firstNonFinite(table.pointer, count: tableCount)
-        guard wrong == tableCount else {
-            let value = unsafe table.pointer[wrong]
-            throw .corrupt(byte: Self.tableOffset + 4 * wrong, found: "\(value)", expected: "a finite float")
+        let nonFiniteIndex = unsafe firstNonFinite(table.pointer, count: tableCount)
+        guard nonFiniteIndex == tableCount else {
+            let value = unsafe table.pointer[nonFiniteIndex]
+            throw .corrupt(byte: Self.tableOffset + 4 * nonFiniteIndex, found: "\(value)", expected: "a finite float")
         }
         recover(seed: seed, step: step, &vector, adding: scale)
     }

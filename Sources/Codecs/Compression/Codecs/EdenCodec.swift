@@ -96,16 +96,17 @@ package final class EdenCodec: ResizableCodec {
         try check(vector)
         try header.check(bytes, length: maximumEncodedBytes)
         let seed = bytes.littleEndian(at: CodecHeader.byteCount, as: UInt64.self)
-        let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress else { return nil }
                 return unsafe coder.decode(
                     bytes.baseAddress! + Self.headerBytes, seed: seed, adding: adding, scale: scale, into: y)
             }
         }
-        if let bad {
+        if let invalidOffset {
             throw .corrupt(
-                byte: Self.headerBytes + bad, found: "an invalid scale", expected: "a finite scale of at least 0")
+                byte: Self.headerBytes + invalidOffset, found: "an invalid scale",
+                expected: "a finite scale of at least 0")
         }
     }
 }

@@ -34,6 +34,7 @@ package final class Float8Codec: ResizableCodec, ScaledBucketCodec {
     let rounding: Rounding
     private var coder: Float8Coder
     private(set) var header: CodecHeader
+    /// The header has 14 bits for the number of groups in a bucket.
     private static let largestBucket = Float8Coder.group * 0x3FFF
 
     package init(

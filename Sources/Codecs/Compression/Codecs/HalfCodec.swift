@@ -140,16 +140,17 @@ package final class HalfCodec: ResizableCodec {
                     byte: 8, found: "the exponent \(exponent)", expected: "\(least) to \(format.largestExponent)")
             }
         }
-        let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let nonFiniteIndex: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return nil }
                 return unsafe halves.decode(
                     bytes.baseAddress! + headerBytes, exponent: exponent, adding: adding, scale: scale, into: y)
             }
         }
-        if let bad {
+        if let nonFiniteIndex {
             throw .corrupt(
-                byte: headerBytes + 2 * bad, found: "an infinity or a NaN", expected: "a finite \(header.name)")
+                byte: headerBytes + 2 * nonFiniteIndex, found: "an infinity or a NaN",
+                expected: "a finite \(header.name)")
         }
     }
 }

@@ -53,6 +53,7 @@ package final class LowRankCodec: SummedCodec {
     private let header: CodecHeader
     /// P, Q, the Q to start from, and the padded last row of the matrix.
     private let memory: FactorMemory
+    /// Whether `startingQ` holds vectors from an earlier call.
     private var hasStart = false
 
     /// - Parameters:
@@ -67,8 +68,9 @@ package final class LowRankCodec: SummedCodec {
         self.count = count
         self.start = start
         request = (rank, rows)
-        let wanted = min(max(1, rows ?? Int(Double(count).squareRoot().rounded(.up))), max(1, count))
-        columns = (count + wanted - 1) / wanted
+        let requestedRows = rows ?? Int(Double(count).squareRoot().rounded(.up))
+        let targetRows = min(max(1, requestedRows), max(1, count))
+        columns = (count + targetRows - 1) / targetRows
         self.rows = columns == 0 ? 0 : (count + columns - 1) / columns
         self.rank = min(rank, self.rows, columns)
         header = CodecHeader(of: Self.facts, setting: UInt16(self.rank), count: count)

@@ -35,13 +35,14 @@ final class LowRankLayers: SummedCodec {
         }
         tensors = parts.reduce(into: []) { tensors, part in
             let codec: any Codec = part.factors ?? IdentityCodec(count: part.count)
-            let last = tensors.last
+            let previous = tensors.last
             let rounds = part.factors?.roundCounts ?? [0, part.count]
             tensors.append(
                 Tensor(
-                    codec: codec, factors: part.factors, floats: next(part.count, after: last?.floats),
-                    bytes: next(codec.maximumEncodedBytes, after: last?.bytes), p: next(rounds[0], after: last?.p),
-                    q: next(rounds[1], after: last?.q)))
+                    codec: codec, factors: part.factors, floats: next(part.count, after: previous?.floats),
+                    bytes: next(codec.maximumEncodedBytes, after: previous?.bytes),
+                    p: next(rounds[0], after: previous?.p),
+                    q: next(rounds[1], after: previous?.q)))
         }
         let last = tensors[tensors.count - 1]
         name = "low-rank by layer"
@@ -60,8 +61,8 @@ final class LowRankLayers: SummedCodec {
     func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError) -> Int {
         try check(vector, bytes)
         for tensor in tensors {
-            var own = bytes._mutatingExtracting(tensor.bytes)
-            do { _ = try tensor.codec.encode(vector.extracting(tensor.floats), draw: draw, into: &own) } catch {
+            var message = bytes._mutatingExtracting(tensor.bytes)
+            do { _ = try tensor.codec.encode(vector.extracting(tensor.floats), draw: draw, into: &message) } catch {
                 throw Self.placed(error, in: tensor)
             }
         }
@@ -79,8 +80,8 @@ final class LowRankLayers: SummedCodec {
             throw .wrongLength(found: bytes.byteCount, expected: maximumEncodedBytes)
         }
         for tensor in tensors {
-            var own = vector._mutatingExtracting(tensor.floats)
-            try tensor.codec.decode(bytes.extracting(tensor.bytes), adding: scale, to: &own)
+            var target = vector._mutatingExtracting(tensor.floats)
+            try tensor.codec.decode(bytes.extracting(tensor.bytes), adding: scale, to: &target)
         }
     }
 
@@ -112,8 +113,8 @@ final class LowRankLayers: SummedCodec {
         for tensor in tensors {
             if let factors = tensor.factors {
                 try withPair(of: tensor, in: &floats) { pair throws(CodecError) in
-                    var own = vector._mutatingExtracting(tensor.floats)
-                    try factors.recover(from: &pair, share: share, draw: draw, into: &own)
+                    var target = vector._mutatingExtracting(tensor.floats)
+                    try factors.recover(from: &pair, share: share, draw: draw, into: &target)
                 }
             } else {
                 for (to, from) in zip(tensor.floats, tensor.q) { vector[to] = share * floats[roundCounts[0] + from] }
@@ -126,13 +127,14 @@ final class LowRankLayers: SummedCodec {
         of tensor: Tensor, in floats: inout MutableSpan<Float>,
         _ body: (inout MutableSpan<Float>) throws(CodecError) -> Void
     ) throws(CodecError) {
+        // Element i of the pair is at p + i in `floats` if it belongs to P, and at q + i if it belongs to Q.
         let p = tensor.p.lowerBound
         let split = tensor.p.count
         let q = roundCounts[0] + tensor.q.lowerBound - split
-        var own = unsafe MutableSpan(_unsafeStart: pair.pointer, count: split + tensor.q.count)
-        for i in own.indices { own[i] = floats[i + (i < split ? p : q)] }
-        do { try body(&own) } catch { throw Self.placed(error, in: tensor) }
-        for i in own.indices { floats[i + (i < split ? p : q)] = own[i] }
+        var joined = unsafe MutableSpan(_unsafeStart: pair.pointer, count: split + tensor.q.count)
+        for i in joined.indices { joined[i] = floats[i + (i < split ? p : q)] }
+        do { try body(&joined) } catch { throw Self.placed(error, in: tensor) }
+        for i in joined.indices { floats[i + (i < split ? p : q)] = joined[i] }
     }
 
     /// Converts the index in a tensor's error to an index in the whole vector.

@@ -83,7 +83,7 @@ package final class NaturalCodec: ResizableCodec {
         guard power == 0 || power == 23 else {
             throw .corrupt(byte: CodecHeader.byteCount, found: "\(power)", expected: "0 or 23")
         }
-        let isFilled = unsafe bytes.withUnsafeBytes { bytes in
+        let hasZeroPadding = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return true }
                 return unsafe coder.decode(
@@ -91,7 +91,7 @@ package final class NaturalCodec: ResizableCodec {
                     into: y)
             }
         }
-        guard isFilled else {
+        guard hasZeroPadding else {
             throw .corrupt(byte: maximumEncodedBytes - 1, found: "signs after the last float", expected: "zeros")
         }
     }

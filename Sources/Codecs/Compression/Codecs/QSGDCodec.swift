@@ -56,7 +56,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     private var message: LevelMessage
     /// Workspace for the Elias layout: a message in the dense layout, and the unpacked levels of part of a bucket.
     private let dense: PageBuffer<UInt8>
-    private let some: PageBuffer<Float>
+    private let unpackedLevels: PageBuffer<Float>
     private let tables = EliasTables()
 
     /// `levels` must be in 1 ... 32,767. `bucket` is the number of floats that share a norm: 1 ... 2^32 - 1, or 0 for
@@ -73,7 +73,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
             of: Self.facts, setting: UInt16(levels) | (layout == .elias ? 1 << 15 : 0), count: count, bucket: bucket,
             scaling: .norm(levels: levels), instructions: instructions)
         dense = try PageBuffer(count: layout == .elias ? message.quantizer.encodedBytes : 0, hugePages: true)
-        some = try PageBuffer(count: layout == .elias ? Self.mostLevels : 0)
+        unpackedLevels = try PageBuffer(count: layout == .elias ? Self.levelsPerBatch : 0)
     }
 
     package func resize(to count: Int) {
@@ -115,6 +115,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         return sum
     }
 
+    /// The bound on the relative squared error of a bucket of `count` floats.
     private func bound(_ count: Int) -> Double {
         let n = Double(count)
         let s = Double(levels)
@@ -157,7 +158,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     // MARK: The Elias layout
 
     /// Number of floats whose levels are unpacked at once.
-    private static let mostLevels = 512
+    private static let levelsPerBatch = 512
     /// Where the string of bits starts.
     private var bitsOffset: Int { LevelMessage.headerBytes + 4 * bucketCount }
     private var bucketCount: Int { (count + message.quantizer.bucket - 1) / message.quantizer.bucket }
@@ -188,12 +189,12 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
                 unsafe from += 4
                 var distance: UInt64 = 1
                 if step > 0 {
-                    for place in stride(from: 0, to: size, by: Self.mostLevels) {
-                        let length = min(Self.mostLevels, size - place)
+                    for place in stride(from: 0, to: size, by: Self.levelsPerBatch) {
+                        let length = min(Self.levelsPerBatch, size - place)
                         unsafe message.quantizer.levels(
-                            from, bucket: size, from: place, count: length, into: some.pointer)
+                            from, bucket: size, from: place, count: length, into: unpackedLevels.pointer)
                         unsafe EliasLevels.write(
-                            some.pointer, count: length, distance: &distance, tables: tables, to: &writer)
+                            unpackedLevels.pointer, count: length, distance: &distance, tables: tables, to: &writer)
                     }
                 } else {
                     distance += UInt64(size)
@@ -212,7 +213,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     ) throws(CodecError) {
         try message.checkHeader(bytes)
         guard bytes.byteCount >= bitsOffset else { throw .wrongLength(found: bytes.byteCount, expected: bitsOffset) }
-        let wrong: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 let start = bytes.baseAddress!
                 var reader = unsafe BitReader(from: start + bitsOffset, byteCount: bytes.count - bitsOffset)
@@ -231,9 +232,9 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
                 return unsafe reader.isAtEnd() ? nil : bitsOffset + reader.position / 8
             }
         }
-        if let wrong {
+        if let invalidOffset {
             throw .corrupt(
-                byte: wrong, found: "an invalid bucket",
+                byte: invalidOffset, found: "an invalid bucket",
                 expected: "a finite step, distances and levels up to \(levels), then zeros up to a whole byte")
         }
     }

@@ -36,6 +36,7 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
     /// Number of elements kept.
     let kept: Int
     let scale: Scale
+    /// The setting `k` or `fraction` as it appears in `name`.
     private let quantity: String
     let header: CodecHeader
     private let space: PageBuffer<Float>
@@ -111,6 +112,7 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
     ) throws(CodecError) {
         guard vector.count == count else { throw .wrongCount(found: vector.count, expected: count) }
         try checkRounds(floats)
+        // Room for the draw (`CodecDraw.byteCount`), which `selectFinite` writes but an aggregation does not send.
         var places = InlineArray<20, UInt8>(repeating: 0)
         _ = try unsafe withUnsafeMutableBytes(of: &places) { (bytes) throws(CodecError) in
             try unsafe selectFinite(vector, draw: draw, places: bytes.baseAddress!)

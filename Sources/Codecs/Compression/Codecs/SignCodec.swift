@@ -59,6 +59,7 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         self.init(count: count, bucket: bucket == 0 ? nil : bucket, norm: try settings.choice("norm"))
     }
 
+    /// The header has 15 bits for an eighth of the bucket's length.
     static let largestBucket = 8 * 0x7FFF
 
     package func resize(to count: Int) {
@@ -84,12 +85,12 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     {
         try check(vector, bytes)
         header.write(into: &bytes)
-        let bad = unsafe bytes.withUnsafeMutableBytes { bytes in
+        let failedStart = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 unsafe encode(vector, feedback: nil, factor: 0, into: bytes)
             }
         }
-        if let bad { throw .notFinite(in: vector, from: bad) }
+        if let failedStart { throw .notFinite(in: vector, from: failedStart) }
         return maximumEncodedBytes
     }
 
@@ -104,14 +105,14 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         try check(vector, bytes)
         try checkFeedback(memory)
         header.write(into: &bytes)
-        let bad = unsafe bytes.withUnsafeMutableBytes { bytes in
+        let failedStart = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 unsafe memory.withUnsafeMutableBufferPointer { memory in
                     unsafe encode(vector, feedback: memory.baseAddress, factor: scale, into: bytes)
                 }
             }
         }
-        if let bad { throw .notFinite(in: memory.span, from: bad) }
+        if let failedStart { throw .notFinite(in: memory.span, from: failedStart) }
         return maximumEncodedBytes
     }
 
@@ -146,7 +147,7 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     {
         try check(vector)
         try header.check(bytes, length: maximumEncodedBytes)
-        let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return nil }
                 return unsafe Signs.decode(
@@ -154,9 +155,9 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
                     scale: scale, into: y, instructions: instructions)
             }
         }
-        if let bad {
+        if let invalidOffset {
             throw .corrupt(
-                byte: CodecHeader.byteCount + bad, found: "an invalid bucket",
+                byte: CodecHeader.byteCount + invalidOffset, found: "an invalid bucket",
                 expected: "a finite scale of at least 0, and zeros after the last bit")
         }
     }

@@ -11,6 +11,7 @@ package final class ArrayCoder {
 
     private let configuration: CodecConfiguration
     private let hasFeedback: Bool
+    /// The codec for the most recent shape, and the name to store in containers; an empty array has none.
     private var encoder: (shape: [Int], codec: any Codec, name: String?)?
     /// The state of error feedback, created by the first encoding. After that, the shape cannot change.
     private var feedback: ErrorFeedback?
@@ -134,7 +135,8 @@ package final class ArrayCoder {
     /// both cases the check is cheap.
     package static func shape(of bytes: RawSpan) throws(InputError) -> [Int] {
         let entry = try TensorContainer(parsing: bytes, name: place, comparesChecksum: false).onlyEntry()
-        if entry.count == 0 || entry.count / 256 > bytes.byteCount {
+        let isFarLargerThanContainer = entry.count / 256 > bytes.byteCount
+        if entry.count == 0 || isFarLargerThanContainer {
             _ = try TensorContainer(parsing: bytes, name: place)
         }
         return entry.shape

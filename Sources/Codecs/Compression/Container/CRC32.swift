@@ -14,16 +14,17 @@ package struct CRC32 {
         // the same checksum.
         var folded = InlineArray<256, UInt8>(repeating: 0)
         let start = value
-        let count = unsafe withUnsafeMutableBytes(of: &folded) { folded in
+        let foldedCount = unsafe withUnsafeMutableBytes(of: &folded) { folded in
             unsafe bytes.withUnsafeBytes {
                 unsafe relaxed_fold_crc32(start, $0.baseAddress, $0.count, folded.baseAddress)
             }
         }
-        if count > 0 {
+        if foldedCount > 0 {
+            // The folded bytes include the checksum so far. zlib inverts this value, so it starts from zero.
             value = .max
             unsafe addByTable(folded.span.bytes)
         }
-        addByTable(bytes.extracting(droppingFirst: count))
+        addByTable(bytes.extracting(droppingFirst: foldedCount))
     }
 
     private mutating func addByTable(_ bytes: RawSpan) {

@@ -88,8 +88,9 @@ package struct TensorContainer: Sendable {
             guard entry.shape.reduce(1, { $0.multiplied(by: max(1, $1)) }) <= Int.max / 8 else {
                 throw InputError(at: place(of: entry), found: "the shape \(entry.shape)", expected: "a smaller tensor")
             }
-            guard entry.codec != nil, (try? CodecHeader.count(of: bytes.extracting(entry.payload))) != entry.count
-            else { continue }
+            guard entry.codec != nil else { continue }
+            let encodedCount = try? CodecHeader.count(of: bytes.extracting(entry.payload))
+            if encodedCount == entry.count { continue }
             throw InputError(
                 at: place(of: entry), found: "a message that does not match the shape \(entry.shape)",
                 expected: "a message of \(entry.count) floats")

@@ -10,7 +10,8 @@ package import Platform
 package struct Distortion: Sendable {
     /// The longest vector that is measured. It is limited because runs measure before they check their memory.
     private static let longestVector = 1 << 20
-    /// An unbiased codec with a larger error is shrunk. Feedback amplifies an error of 1, and comes close before that.
+    /// An unbiased codec with a larger error is shrunk. Error feedback amplifies an error of 1 or more, and is
+    /// nearly unstable just below 1.
     fileprivate static let largestPlainError = 0.75
 
     /// The relative squared error |v - Q(v)|^2 / |v|^2.
@@ -33,12 +34,15 @@ package struct Distortion: Sendable {
         var error = sample.error
         if whole.codec.isUnbiased {
             // With a setting such as `k`, the error grows with the length as its bound does.
-            if let bound = whole.codec.relativeErrorBound, let part = short?.codec.relativeErrorBound, part > 0 {
-                error *= bound / part
+            if let bound = whole.codec.relativeErrorBound, let shortBound = short?.codec.relativeErrorBound,
+                shortBound > 0
+            {
+                error *= bound / shortBound
             }
             shrink = error > Self.largestPlainError && error.isFinite ? 1 / (1 + error) : 1
             kept = shrink < 1 ? shrink : 1 - error
         } else if error > 1 && sample.gain > 0 {
+            // |Q(v)|^2 / |v|^2.
             let power = error + 2 * sample.gain - 1
             shrink = sample.gain / power
             kept = shrink * sample.gain
@@ -97,12 +101,13 @@ extension CodecConfiguration {
 
     /// Like `distortion`, but nil without a measurement if a bound shows that the codec needs no shrinking.
     ///
-    /// It is also nil for a host's codec, which may keep state that a measurement would change.
+    /// It is also nil for a `DelegatingCodec`, which may keep state that a measurement would change.
     package func distortionIfLarge(count: Int) throws(InputError) -> Distortion? {
         if let known = distortions.byCount.withLock({ $0[count] }) { return known.shrink < 1 ? known : nil }
         let codec = try makeCodec(count: count)
-        let harmless = codec.isUnbiased ? Distortion.largestPlainError : 1
-        if codec is any DelegatingCodec || codec.relativeErrorBound ?? .infinity <= harmless { return nil }
+        if codec is any DelegatingCodec { return nil }
+        let harmlessError = codec.isUnbiased ? Distortion.largestPlainError : 1
+        if let bound = codec.relativeErrorBound, bound <= harmlessError { return nil }
         let measured = try distortion(count: count)
         return measured.shrink < 1 ? measured : nil
     }

@@ -18,8 +18,8 @@ package import Platform
 package final class ErrorFeedback {
     /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes
     /// the messages.
-    package var codec: any Codec { place.codec }
-    private let place: FeedbackCodec
+    package var codec: any Codec { feedbackCodec.codec }
+    private let feedbackCodec: FeedbackCodec
     private let memory: FeedbackMemory
 
     /// Starts with a residual of zero. Throws if there is not enough memory for it.
@@ -27,8 +27,8 @@ package final class ErrorFeedback {
     /// With `isFused`, a `FusedFeedbackCodec` encodes and updates the residual in fewer passes. The results are
     /// bit-identical.
     package init(_ codec: any Codec, isFused: Bool = true) throws(InputError) {
-        place = FeedbackCodec(codec, isFused: isFused)
-        memory = try FeedbackMemory(floatCounts: [place.floatCount])
+        feedbackCodec = FeedbackCodec(codec, isFused: isFused)
+        memory = try FeedbackMemory(floatCounts: [feedbackCodec.floatCount])
     }
 
     /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1), stores delta_t = v_t - Q(v_t), and returns the number
@@ -47,7 +47,7 @@ package final class ErrorFeedback {
     ) throws(CodecError) -> Int {
         memory.begin(stepSize: stepSize)
         do throws(CodecError) {
-            return try memory.encode(gradient, at: 0, by: place, draw: draw, into: &bytes)
+            return try memory.encode(gradient, at: 0, by: feedbackCodec, draw: draw, into: &bytes)
         } catch {
             reset()
             throw error
@@ -57,7 +57,7 @@ package final class ErrorFeedback {
     /// Passes the residual delta_t to `body`. Its `codec.count` floats are the compression error that has not been sent
     /// yet.
     package func withResidual<Result>(_ body: (Span<Float>) throws -> Result) rethrows -> Result {
-        try memory.withResidual(at: 0, by: place, body)
+        try memory.withResidual(at: 0, by: feedbackCodec, body)
     }
 
     /// Sets the residual to zero and forgets the step size.

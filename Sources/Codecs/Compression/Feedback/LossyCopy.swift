@@ -13,16 +13,16 @@ package struct LossyCopy {
     /// The compression error v - Q(v) of a vector v. All elements are infinite if v is too large for the codec.
     package func loss(of vector: [Float], seed: UInt64, step: Int) -> [Float] {
         var bytes = [UInt8](repeating: 0, count: codec.maximumEncodedBytes)
-        var rest = vector
+        var difference = vector
         do throws(CodecError) {
             var space = bytes.mutableSpan
             var raw = unsafe space.mutableBytes
             let length = try codec.encode(vector.span, draw: CodecDraw(seed: seed, step: UInt64(step)), into: &raw)
-            var lost = rest.mutableSpan
-            try unsafe codec.decode(bytes.span.bytes.extracting(first: length), adding: -1, to: &lost)
+            var differenceSpan = difference.mutableSpan
+            try unsafe codec.decode(bytes.span.bytes.extracting(first: length), adding: -1, to: &differenceSpan)
         } catch {
             return vector.map { _ in .infinity }
         }
-        return rest
+        return difference
     }
 }
