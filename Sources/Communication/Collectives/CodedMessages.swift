@@ -50,7 +50,7 @@ final class CodingClock {
     private(set) var floats = 0
     private var timedCalls = TimedCodecCalls()
     private var callsUntilTimed = 0
-    private var dice: UInt32 = 1
+    private var randomState: UInt32 = 1
     private let timesAll: Bool
     /// Whether the codec works on the calling thread. See `DelegatingCodec`.
     private let isOnThisThread: Bool
@@ -74,19 +74,19 @@ final class CodingClock {
         if isShort && !timesAll {
             callsUntilTimed &-= 1
             if callsUntilTimed >= 0 { return Self.failure(of: body) }
-            // The next measured call is 1 to 32 calls away.
-            dice = dice &* 1_664_525 &+ 1_013_904_223
-            callsUntilTimed = Int(dice >> 27)
+            // A linear congruential generator. Its top five bits put the next measured call 1 to 32 calls away.
+            randomState = randomState &* 1_664_525 &+ 1_013_904_223
+            callsUntilTimed = Int(randomState >> 27)
         }
-        // Real time includes other threads that had the core. Processor time includes the slow system call that reads
-        // it. So the smaller one counts. A sample of short calls does without that system call, and so does a rank
-        // with a core of its own on the wall clock.
+        // Both clocks overestimate: real time includes other threads that had the core, and processor time includes
+        // the slow system call that reads it. So the smaller time counts. That system call is skipped for sampled
+        // short calls, and for a rank that has its own core on the wall clock.
         let readsThreadTime = isOnThisThread && (timesAll || !isShort) && !communicator.worksInRealTime
-        let used = readsThreadTime ? threadSeconds() : nil
+        let threadStart = readsThreadTime ? threadSeconds() : nil
         let start = monotonicNanoseconds()
         let failure = Self.failure(of: body)
         seconds = Double(monotonicNanoseconds() - start) / 1e9
-        if let used { seconds = min(seconds, threadSeconds() - used) }
+        if let threadStart { seconds = min(seconds, threadSeconds() - threadStart) }
         timedCalls.add(seconds: seconds, floats: count)
         return failure
     }
@@ -134,7 +134,7 @@ public class CodedMessages {
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
 
-    /// Whether all of this rank's messages to neighbours decoded to zeros, until past the middle of its run.
+    /// Whether this rank's messages to neighbours decoded to zeros for more than the first half of its run.
     package var sentNothing: Bool { false }
 
     let seed: UInt64
@@ -265,8 +265,8 @@ final class MessageSlots {
         // Short messages need no alignment, because peers get copies of them.
         let isLong = capacity > Self.longestCopied
         offset = isLong ? 64 : 8
-        let alignment = isLong ? 127 : 7
-        stride = (offset + capacity + alignment) & ~alignment
+        let alignmentMask = isLong ? 127 : 7
+        stride = (offset + capacity + alignmentMask) & ~alignmentMask
         memory = try PageBuffer(count: count * stride, hugePages: true)
     }
 

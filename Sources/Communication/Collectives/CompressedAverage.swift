@@ -63,7 +63,7 @@ package final class CompressedAverage: CodedMessages {
             rank: rank, workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// Like the public initialiser, for any route.
+    /// Like the initialiser above, for any route.
     package init(
         _ exchange: CompressedExchange, elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
@@ -86,28 +86,28 @@ package final class CompressedAverage: CodedMessages {
                 try SummedAverage(codec, over: sum, hasFeedback: hasFeedback, shrink: shrink, workers: workers))
         }
         let share = 1 / Double(workers)
-        let found: CompressionSites
+        let schemeSites: CompressionSites
         var slots: Int?
         switch exchange.route {
         case .coded(.multiServer):
             scheme = .multiServer
-            found = try sites(.chunks(of: workers, sendsBack: true))
+            schemeSites = try sites(.chunks(of: workers, sendsBack: true))
         case .coded(.ring):
             scheme = .ring
-            found = try sites(.chunks(of: workers, sendsBack: false))
+            schemeSites = try sites(.chunks(of: workers, sendsBack: false))
         case .coded(.parameterServer):
             scheme = .parameterServer
-            found = try sites(.whole(weight: rank == workers ? 1 : share))
+            schemeSites = try sites(.whole(weight: rank == workers ? 1 : share))
         case .summed, .hierarchical:
             let codec = try configuration.makeCodec(count: elements)
             if let sum = exchange.sum, let halves = codec as? HalfCodec {
                 scheme = .halves(try HalfAdder(for: halves), sum)
                 // The site gets the vector after its division by N.
-                found = try sites(.whole(weight: 1))
-                (found.codec(of: 0).codec as? HalfCodec)?.leaveRoom(forTerms: workers)
+                schemeSites = try sites(.whole(weight: 1))
+                (schemeSites.codec(of: 0).codec as? HalfCodec)?.leaveRoom(forTerms: workers)
             } else if let sum = exchange.sum, case .sums(let linear) = codec.aggregation {
                 scheme = try sums(linear, over: sum)
-                found = try sites(.chunks(of: 0, sendsBack: false))
+                schemeSites = try sites(.chunks(of: 0, sendsBack: false))
             } else {
                 throw InputError(
                     at: .collective, found: "\(exchange.route.name) with the codec \(configuration)",
@@ -120,10 +120,10 @@ package final class CompressedAverage: CodedMessages {
             switch exchange.route == .allGather ? .gathered : try configuration.makeCodec(count: elements).aggregation {
             case .sums(let codec):
                 scheme = try sums(codec, over: .flat(.ring))
-                found = try sites(.chunks(of: 0, sendsBack: false))
+                schemeSites = try sites(.chunks(of: 0, sendsBack: false))
             case .gathered:
                 scheme = .gathered
-                found = try sites(.whole(weight: share))
+                schemeSites = try sites(.whole(weight: share))
                 slots = workers
             case .none:
                 throw InputError(
@@ -135,7 +135,8 @@ package final class CompressedAverage: CodedMessages {
             }
         }
         try super.init(
-            sites: found, slots: slots, elements: elements, rank: rank, workers: workers, hasFeedback: hasFeedback,
+            sites: schemeSites, slots: slots, elements: elements, rank: rank, workers: workers,
+            hasFeedback: hasFeedback,
             seed: seed, codecTime: codecTime)
     }
 
@@ -276,11 +277,11 @@ package final class CompressedAverage: CodedMessages {
 
 extension CompressedAverage {
     func gather(_ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator) throws {
-        let last = workers - 1
+        let stepsPerHalf = workers - 1
         try code(elements, communicator) { () throws(CodecError) in
             try unsafe encode(vector, at: 0, step: iteration.step, into: rank)
         }
-        try GatheredPayload(average: self, communicator: communicator).runRingSteps(last..<2 * last)
+        try GatheredPayload(average: self, communicator: communicator).runRingSteps(stepsPerHalf..<2 * stepsPerHalf)
         let codec = sites.codec(of: 0, count: elements)
         try code(workers * elements, communicator) { () throws(CodecError) in
             try unsafe codec.decode(messages[0], scale: share, into: vector)

@@ -7,11 +7,13 @@ package import Platform
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
 package final class CompressedGossip: CodedMessages {
     private var rounds = 0
-    /// The rounds before the first message that had a value. A vector of zeros, such as a new model, does not count.
+    /// The rounds before the first message with a nonzero value. A round in which the vector itself is zero, such as
+    /// a new model, does not count.
     private var emptyRounds = 0
     private var hasSentValues = false
 
-    /// Half of the run suffices, because the residual of whole models grows until it passes any threshold.
+    /// Whether more than half of the rounds were empty. Requiring all would miss the problem: when whole models are
+    /// sent, the residual grows until it passes any threshold.
     package override var sentNothing: Bool { 2 * emptyRounds > rounds }
 
     /// Creates rank `rank`'s part, for vectors of `elements` floats and N `workers`. With error feedback, each message
@@ -51,8 +53,9 @@ package final class CompressedGossip: CodedMessages {
         precondition(vector.count == elements, "\(vector.count) floats, not \(elements)")
         sites.begin(Iteration(step: step, stepSize: 1))
         let codec = sites.codec(of: 0)
-        var isWatched = false
-        if !hasSentValues { communicator.unpriced { isWatched = unsafe vector.floats.contains { $0 != 0 } } }
+        // Until a message has carried a nonzero value, check each message that was encoded from a nonzero vector.
+        var checksOwnMessage = false
+        if !hasSentValues { communicator.unpriced { checksOwnMessage = unsafe vector.floats.contains { $0 != 0 } } }
         try exchange(over: communicator) {
             try code(elements, communicator) { () throws(CodecError) in
                 try unsafe encode(vector.floats, at: 0, step: step)
@@ -67,7 +70,7 @@ package final class CompressedGossip: CodedMessages {
             }
             if round.awaitsLastMessage { try communicator.awaitSendPort() }
             // The modelled clock is charged for decoding once all messages have arrived.
-            var sum = 0.0
+            var totalSeconds = 0.0
             var seconds = 0.0
             var failure: CodecError?
             communicator.unpriced {
@@ -76,7 +79,7 @@ package final class CompressedGossip: CodedMessages {
                 }
             }
             if let failure { throw failure }
-            sum += seconds
+            totalSeconds += seconds
             for source in round.sources {
                 seconds = 0
                 try unsafe receive(by: codec, from: source.peer, communicator, releasing: true) { bytes in
@@ -84,11 +87,11 @@ package final class CompressedGossip: CodedMessages {
                         try unsafe decode(source.place, CodedMessage(codec, bytes))
                     }
                 }
-                sum += seconds
+                totalSeconds += seconds
             }
-            try coding.charge((1 + round.sources.count) * elements, sum, communicator)
+            try coding.charge((1 + round.sources.count) * elements, totalSeconds, communicator)
         }
-        if isWatched {
+        if checksOwnMessage {
             communicator.unpriced { hasSentValues = ownMessageHasValues() }
             if !hasSentValues { emptyRounds += 1 }
         }

@@ -18,7 +18,7 @@ package struct CompressedPrograms: RankPrograms {
     private let scheme: Scheme
     /// The sends and receives. With `sums`, the codec's times are among them.
     private let messages: any RankPrograms
-    /// The sizes that replace those of `scheme`.
+    /// Measured message sizes, which take precedence over those in `scheme`.
     private var sizes = MessageSizes()
     private let workers: Int
     private let elements: Int
@@ -43,9 +43,11 @@ package struct CompressedPrograms: RankPrograms {
         case .parameterServer(let bytes): messages = pattern(.parameterServer, [bytes])
         case .gathered(let bytes): messages = pattern(.allGather, Array(repeating: bytes, count: workers))
         case .sums(let counts, let width, let sum):
-            let whole = codecSecondsPerMegabyte * Double(4 * elements) / 1e6
+            let vectorSeconds = codecSecondsPerMegabyte * Double(4 * elements) / 1e6
             let coding = CodingPrograms(
-                seconds: (0..<sum.ranks(workers: workers)).map { $0 < factors.count ? factors[$0] * whole : whole })
+                seconds: (0..<sum.ranks(workers: workers)).map {
+                    $0 < factors.count ? factors[$0] * vectorSeconds : vectorSeconds
+                })
             var stages: [any RankPrograms] = [coding]
             for count in counts {
                 stages += [sum.programs(elements: count, bytesPerElement: width, workers: workers), coding]
@@ -77,23 +79,23 @@ package struct CompressedPrograms: RankPrograms {
         guard !isPush, Set(factors).count <= 1 else { return nil }
         let n = Double(workers)
         let factor = factors.first ?? 1
-        let whole = factor * codecTime.seconds(floats: elements)!
+        let vectorSeconds = factor * codecTime.seconds(floats: elements)!
         func seconds(_ pattern: Pattern, _ bytes: Int) -> Double {
             pattern.closedForm(workers: workers, megabytes: Double(bytes) / 1e6, over: cost).seconds
         }
         func chunked(_ bytes: [Int]) -> CodedChunks {
-            CodedChunks(n: n, c: whole / n, bytes: Double(bytes.reduce(0, +)) / n, cost: cost)
+            CodedChunks(n: n, c: vectorSeconds / n, bytes: Double(bytes.reduce(0, +)) / n, cost: cost)
         }
         return switch scheme {
         case .multiServer(let bytes): chunked(bytes).multiServer
         case .ring(let bytes): chunked(bytes).ring
         case .parameterServer: nil
         case .gathered(let bytes):
-            (1 + n) * whole + seconds(.allGather, bytes.multipliedReportingOverflow(by: workers).partialValue)
+            (1 + n) * vectorSeconds + seconds(.allGather, bytes.multipliedReportingOverflow(by: workers).partialValue)
         case .sums(let counts, let width, let sum):
             sum.pattern.flatMap { pattern -> Double? in
                 guard pattern.isEven(workers: workers) else { return nil }
-                return counts.reduce(whole) { $0 + whole + seconds(pattern, width * $1) }
+                return counts.reduce(vectorSeconds) { $0 + vectorSeconds + seconds(pattern, width * $1) }
             }
         }
     }
@@ -148,7 +150,7 @@ package struct CompressedPrograms: RankPrograms {
     }
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
-        var steps = Steps(left: step)
+        var steps = Steps(index: step)
         return switch scheme {
         case .multiServer: sendToServers(rank, &steps) ?? (isPush ? nil : receiveFromServers(rank, &steps))
         case .parameterServer: throughServer(rank, &steps)
@@ -160,17 +162,18 @@ package struct CompressedPrograms: RankPrograms {
 
     /// Locates a step in a program that consists of consecutive blocks of steps.
     private struct Steps {
-        var left: Int
+        var index: Int
 
-        /// Returns whether the step lies in the next block of `count` steps. If so, `left` is its index in that block.
+        /// Returns whether the step lies in the next block of `count` steps. If so, `index` is its place in that block.
         /// Otherwise the block is skipped.
         mutating func isAmong(_ count: Int) -> Bool {
-            if left < count { return true }
-            left -= count
+            if index < count { return true }
+            index -= count
             return false
         }
     }
 
+    /// Operation `index` of the rank in `messages`, with its measured size if there is one.
     private func message(_ rank: Int, _ index: Int) -> RankOperation? {
         let operation = messages.operation(of: rank, at: index)
         guard !sizes.isEmpty, case .send(let peer, _) = operation,
@@ -193,31 +196,37 @@ package struct CompressedPrograms: RankPrograms {
         }
     }
 
+    /// The first half of `multi-server`. For each other server, the rank encodes a chunk, waits for the send port and
+    /// sends. Then it encodes and decodes its own chunk, and receives and decodes that chunk from the others.
     private func sendToServers(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         let rounds = workers - 1
         if steps.isAmong(3 * rounds) {
-            let index = 2 * (steps.left / 3)
-            guard steps.left.isMultiple(of: 3) else { return message(rank, index + steps.left % 3 - 1) }
+            let index = 2 * (steps.index / 3)
+            guard steps.index.isMultiple(of: 3) else { return message(rank, index + steps.index % 3 - 1) }
             guard case .send(let server, _) = message(rank, index + 1) else { return nil }
             return code(chunk: server, rank)
         }
         if steps.isAmong(2) { return code(chunk: rank, rank) }
         guard steps.isAmong(2 * rounds) else { return nil }
-        if !steps.left.isMultiple(of: 2) { return code(chunk: rank, rank) }
-        return message(rank, 2 * rounds + steps.left / 2)
+        if !steps.index.isMultiple(of: 2) { return code(chunk: rank, rank) }
+        return message(rank, 2 * rounds + steps.index / 2)
     }
 
+    /// The second half of `multi-server`. The rank encodes its sum, sends it to all and decodes it. Then it receives
+    /// and decodes the other sums.
     private func receiveFromServers(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         let rounds = workers - 1
         if steps.isAmong(1) { return code(chunk: rank, rank) }
-        if steps.isAmong(2 * rounds) { return message(rank, 3 * rounds + steps.left) }
+        if steps.isAmong(2 * rounds) { return message(rank, 3 * rounds + steps.index) }
         if steps.isAmong(1) { return code(chunk: rank, rank) }
         guard steps.isAmong(2 * rounds) else { return nil }
-        let receive = message(rank, 5 * rounds + steps.left / 2)
-        guard case .receive(let server) = receive, !steps.left.isMultiple(of: 2) else { return receive }
+        let receive = message(rank, 5 * rounds + steps.index / 2)
+        guard case .receive(let server) = receive, !steps.index.isMultiple(of: 2) else { return receive }
         return code(chunk: server, rank)
     }
 
+    /// `parameter-server`. A worker encodes, sends, receives and decodes. The server receives and decodes each vector,
+    /// and then encodes the mean, sends it to all and decodes it.
     private func throughServer(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         guard rank == workers else {
             if steps.isAmong(1) { return code(elements, rank) }
@@ -227,11 +236,11 @@ package struct CompressedPrograms: RankPrograms {
             return steps.isAmong(1) ? code(elements, rank) : nil
         }
         if steps.isAmong(2 * workers) {
-            return steps.left.isMultiple(of: 2) ? message(rank, steps.left / 2) : code(elements, rank)
+            return steps.index.isMultiple(of: 2) ? message(rank, steps.index / 2) : code(elements, rank)
         }
         if isPush { return nil }
         if steps.isAmong(1) { return code(elements, rank) }
-        if steps.isAmong(workers) { return message(rank, workers + steps.left) }
+        if steps.isAmong(workers) { return message(rank, workers + steps.index) }
         return steps.isAmong(1) ? code(elements, rank) : nil
     }
 
@@ -239,8 +248,8 @@ package struct CompressedPrograms: RankPrograms {
         let rounds = workers - 1
         func left(by distance: Int) -> Int { (rank + workers - distance) % workers }
         if steps.isAmong(4 * rounds) {
-            let round = steps.left / 4
-            return switch steps.left % 4 {
+            let round = steps.index / 4
+            return switch steps.index % 4 {
             case 0: code(chunk: left(by: round), rank)
             case 1: message(rank, 2 * round)
             case 2: message(rank, 2 * round + 1)
@@ -253,20 +262,21 @@ package struct CompressedPrograms: RankPrograms {
         if steps.isAmong(1) { return code(chunk: left(by: rounds), rank) }
         // The other chunks are received, decoded and sent on. The first message was sent above.
         guard steps.isAmong(3 * rounds - 1) else { return nil }
-        let index = 2 * rounds + 2 * (steps.left / 3)
-        return switch steps.left % 3 {
+        let index = 2 * rounds + 2 * (steps.index / 3)
+        return switch steps.index % 3 {
         case 0: message(rank, index + 1)
-        case 1: code(chunk: left(by: steps.left / 3), rank)
+        case 1: code(chunk: left(by: steps.index / 3), rank)
         default: message(rank, index + 2)
         }
     }
 
     private func gathered(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         if steps.isAmong(1) { return code(elements, rank) }
-        if steps.isAmong(2 * (workers - 1)) { return message(rank, steps.left) }
+        if steps.isAmong(2 * (workers - 1)) { return message(rank, steps.index) }
         return steps.isAmong(1) ? code(workers * elements, rank) : nil
     }
 
+    /// The time that the rank takes to encode or decode a chunk once.
     private func code(chunk: Int, _ rank: Int) -> RankOperation {
         code(elements * (chunk + 1) / workers - elements * chunk / workers, rank)
     }
@@ -290,7 +300,9 @@ extension CompressedAverage {
         isPush: Bool = false, codecSecondsPerMegabyte: Double? = nil, factors: [Double] = [], isTypical: Bool = false
     ) -> CompressedPrograms {
         precondition(!isPush || collective.hasServers, "\(collective.rawValue) has no servers")
-        let seconds = codecSecondsPerMegabyte ?? codecTime.seconds(floats: 250_000) ?? measuredSecondsPerMegabyte
+        let floatsPerMegabyte = 250_000
+        let seconds =
+            codecSecondsPerMegabyte ?? codecTime.seconds(floats: floatsPerMegabyte) ?? measuredSecondsPerMegabyte
         return CompressedPrograms(
             described(isTypical: isTypical), workers: workers, elements: elements, isPush: isPush,
             codecSecondsPerMegabyte: seconds,

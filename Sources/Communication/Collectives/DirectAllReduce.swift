@@ -33,9 +33,9 @@ extension Communicator {
             }
         }
         if isDone { return }
-        let own = wholeLines(of: vector.count, for: rank)
-        let start = own.lowerBound
-        let size = own.count
+        let ownRange = wholeLines(of: vector.count, for: rank)
+        let start = ownRange.lowerBound
+        let size = ownRange.count
         let shared = try unsafe show(UnsafeMutableRawBufferPointer(vector), operation: "direct")
         if size > 0 {
             func chunk(_ rank: Int) -> UnsafeMutablePointer<Float> {
@@ -75,21 +75,21 @@ extension Communicator {
             unsafe FloatVector(rebasing: vector[vector.count * rank / count..<vector.count * (rank + 1) / count])
         }
         for distance in 1..<count { try unsafe lend(chunk(right(by: distance)), to: right(by: distance)) }
-        let own = unsafe chunk(rank)
+        let ownChunk = unsafe chunk(rank)
         if count > RankTree.span(1) {
-            var all = [Float](repeating: 0, count: own.count)
+            var all = [Float](repeating: 0, count: ownChunk.count)
             try unsafe all.withUnsafeMutableBufferPointer { all throws(FabricError) in
                 try unsafe TreeSum.sum(ranks: count, into: all) { other, sum, adding throws(FabricError) in
-                    if other == rank { return unsafe sum.take(own.baseAddress, adding: adding) }
+                    if other == rank { return unsafe sum.take(ownChunk.baseAddress, adding: adding) }
                     try unsafe receive(into: sum, adding: adding, from: other)
                 }
-                unsafe own.take(all.baseAddress, adding: false)
+                unsafe ownChunk.take(all.baseAddress, adding: false)
             }
         } else {
-            try unsafe sumInOrder(own)
+            try unsafe sumInOrder(ownChunk)
         }
         try completeAll()
-        for distance in 1..<count { try unsafe lend(own, to: right(by: distance)) }
+        for distance in 1..<count { try unsafe lend(ownChunk, to: right(by: distance)) }
         for distance in 1..<count {
             try unsafe receive(into: chunk(left(by: distance)), adding: false, from: left(by: distance))
         }
@@ -129,6 +129,7 @@ struct LineShares {
     @inline(__always) init(elements: Int, ranks: Range<Int>) {
         self.elements = elements
         first = ranks.lowerBound
+        // Rounded up to 16 floats, which fill a cache line.
         perRank = ((elements + ranks.count - 1) / ranks.count + 15) & ~15
     }
 

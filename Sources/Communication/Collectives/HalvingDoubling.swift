@@ -25,14 +25,15 @@ extension ExactPayload {
         let rank = communicator.rank
         let count = communicator.count
         guard count > 1 else { return }
+        // With pairs, `kept` is a power of two, and `x & ~(kept - 1)` rounds x down to a multiple of it.
         let isPaired = count.nonzeroBitCount == 1
         let rounds = Int.bitWidth - (count - 1).leadingZeroBitCount
         for round in 1...rounds {
             let (kept, given) = shares(round)
             let to = isPaired ? rank ^ kept : communicator.right(by: kept)
             let from = isPaired ? to : communicator.left(by: kept)
-            try hand(given, from: isPaired ? to & ~(kept - 1) : to, to: to)
-            try take(given, from: isPaired ? rank & ~(kept - 1) : rank, sentBy: from, adding: true)
+            try sendChunks(given, from: isPaired ? to & ~(kept - 1) : to, to: to)
+            try receiveChunks(given, from: isPaired ? rank & ~(kept - 1) : rank, sentBy: from, adding: true)
         }
         // Waits until the peers have read the posted chunks, because the next rounds overwrite them.
         try communicator.completeAll()
@@ -40,8 +41,8 @@ extension ExactPayload {
             let (kept, given) = shares(round)
             let to = isPaired ? rank ^ kept : communicator.left(by: kept)
             let from = isPaired ? to : communicator.right(by: kept)
-            try hand(given, from: isPaired ? rank & ~(kept - 1) : rank, to: to)
-            try take(given, from: isPaired ? from & ~(kept - 1) : from, sentBy: from, adding: false)
+            try sendChunks(given, from: isPaired ? rank & ~(kept - 1) : rank, to: to)
+            try receiveChunks(given, from: isPaired ? from & ~(kept - 1) : from, sentBy: from, adding: false)
         }
         try communicator.completeAll()
     }
@@ -53,13 +54,13 @@ extension ExactPayload {
     }
 
     /// Sends `length` chunks starting at chunk `start`.
-    private func hand(_ length: Int, from start: Int, to peer: Int) throws(FabricError) {
+    private func sendChunks(_ length: Int, from start: Int, to peer: Int) throws(FabricError) {
         let (head, tail) = cyclicChunks(length, from: start)
         try send(head, and: tail, to: peer)
     }
 
     /// Receives `length` chunks starting at chunk `start`, and adds them to the vector or copies them into it.
-    private func take(_ length: Int, from start: Int, sentBy peer: Int, adding: Bool) throws(FabricError) {
+    private func receiveChunks(_ length: Int, from start: Int, sentBy peer: Int, adding: Bool) throws(FabricError) {
         let (head, tail) = cyclicChunks(length, from: start)
         try receive(head, and: tail, from: peer, adding: adding)
     }

@@ -39,10 +39,11 @@ struct TreeSum {
                     try unsafe take(part, target, !isFirst)
                     continue
                 }
-                let own =
+                let partialSum =
                     unsafe isFirst ? target : FloatVector(start: spare + (level - 1) * total.count, count: total.count)
-                try unsafe sum(RankTree.group(of: part, level: level - 1, count: ranks), level: level - 1, into: own)
-                if !isFirst { unsafe target.take(own.baseAddress, adding: true) }
+                try unsafe sum(
+                    RankTree.group(of: part, level: level - 1, count: ranks), level: level - 1, into: partialSum)
+                if !isFirst { unsafe target.take(partialSum.baseAddress, adding: true) }
             }
         }
         try unsafe sum(0..<ranks, level: top, into: total)
@@ -77,10 +78,10 @@ struct TreeSum {
             }
         }
         for level in (1...top).reversed() {
-            let own = shares(of: rank, level: level)[rank]
-            for start in stride(from: own.lowerBound, to: own.upperBound, by: Self.blockCount) {
+            let ownShare = shares(of: rank, level: level)[rank]
+            for start in stride(from: ownShare.lowerBound, to: ownShare.upperBound, by: Self.blockCount) {
                 let total = unsafe floats(of: rank) + start
-                unsafe forEachPiece(of: start..<min(own.upperBound, start + Self.blockCount), below: level) {
+                unsafe forEachPiece(of: start..<min(ownShare.upperBound, start + Self.blockCount), below: level) {
                     piece, offset, _ in
                     if unsafe piece.baseAddress != total + offset { unsafe piece.take(total + offset, adding: false) }
                 }

@@ -1,4 +1,4 @@
-// Describes a compressed exchange in one value, which training runs and which the benchmarks and the advice price.
+// Describes a compressed exchange in one value. Training runs it, and the benchmarks and the advice estimate its time.
 
 package import Compression
 package import Platform
@@ -61,7 +61,9 @@ extension CodecConfiguration {
     /// Whether a message leaves out most coordinates, or gives them all the same magnitude. Adam and its relatives lose
     /// much of a step's gain with such a codec, however small its error is.
     package var hampersAdam: Bool {
-        dropsCoordinates || tree.map { ([$0] + $0.joined).contains { $0.name == SignCodec.facts.name } } == true
+        if dropsCoordinates { return true }
+        guard let tree else { return false }
+        return ([tree] + tree.joined).contains { $0.name == SignCodec.facts.name }
     }
 
     /// Whether a message leaves out most coordinates.

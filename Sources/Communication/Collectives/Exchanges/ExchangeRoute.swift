@@ -5,6 +5,7 @@ package import SwitchModel
 
 /// A value of `--collective` in a run with a codec.
 package enum ExchangeRoute: Hashable, Sendable {
+    /// A collective that is made for compressed vectors.
     case coded(CompressedCollective)
     /// Each worker sends its message to all, whatever the codec.
     case allGather
@@ -40,6 +41,7 @@ package enum ExchangeRoute: Hashable, Sendable {
         case .allGather: return Pattern.allGather.rawValue
         case .hierarchical(let name): return name
         case .summed(let algorithm):
+            // A `CompressedCollective` of the same name takes precedence, so this route needs a longer name.
             let isTaken = CompressedCollective(rawValue: algorithm.rawValue) != nil
             return isTaken ? "natural:by=\(algorithm.rawValue)" : algorithm.rawValue
         }

@@ -23,7 +23,8 @@ internal import Messaging
     private let adder: HalfAdder
     private let seed, step: UInt64
 
-    /// The sites of the draws for a rank's own additions, and for those that ranks repeat. Site 0 encodes the terms.
+    /// The site numbers that select the random draws: `own` for additions that only this rank computes, and `alike`
+    /// for those that several ranks compute and must round alike. Site 0 encodes the terms.
     private static let sites = (own: 1, alike: 2)
 
     init(
@@ -74,7 +75,7 @@ internal import Messaging
             let source = unsafe first + adder.exponentBytes
             unsafe take(source, into: head, shifts, adding: adding)
             unsafe take(source + 2 * head.count, into: tail, shifts, adding: adding)
-            // A tail begins at element 0, so these are all other elements.
+            // Rescales the elements that the message did not cover. A tail always begins at element 0.
             rescale(tail.count..<head.lowerBound, by: shifts.own)
             rescale(head.upperBound..<elements, by: shifts.own)
             unsafe adder.setExponent(common, of: body.baseAddress!)
@@ -91,6 +92,7 @@ internal import Messaging
         unsafe body.baseAddress! + adder.exponentBytes + 2 * range.lowerBound
     }
 
+    /// Adds received floats to `range`, or copies them there. `shifts` bring both to the common exponent.
     private func take(
         _ source: UnsafeRawPointer, into range: Range<Int>, _ shifts: (own: Int, source: Int), adding: Bool
     ) {

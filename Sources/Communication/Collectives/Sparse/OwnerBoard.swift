@@ -39,13 +39,14 @@ package import Platform
     /// Replaces `owned` by this rank's entries of all ranks' lists, in the order of the ranks.
     ///
     /// All ranks must pass a barrier between two calls.
-    package func scatter(_ own: SparseVector, into owned: SparseVector, over communicator: Communicator)
+    package func scatter(_ ownList: SparseVector, into owned: SparseVector, over communicator: Communicator)
         throws(FabricError)
     {
         let rank = communicator.rank
         let list = lists[rank]
         unsafe owners.group(
-            own.entries, into: list, starts: starts.pointer + rank &* stride, places: places.pointer + rank &* stride)
+            ownList.entries, into: list, starts: starts.pointer + rank &* stride,
+            places: places.pointer + rank &* stride)
         let address = unsafe UInt(bitPattern: list.entries.bytes.baseAddress)
         if unsafe addresses.pointer[rank] != address { unsafe addresses.pointer[rank] = address }
         try communicator.barrier()

@@ -16,7 +16,7 @@ struct SparsePayload: ExactPayload {
     func pack(_ chunk: Chunk) {
         guard case .nonzeros(let average) = sum.price else { return }
         average.count(
-            floats: chunk.range.count, encodedBytes: price(chunk.range.count, nonzeros: nonzeros(chunk.range)))
+            floats: chunk.range.count, encodedBytes: chargedBytes(chunk.range.count, nonzeros: nonzeros(chunk.range)))
     }
 
     func unpack(_ chunk: Chunk, as arrival: Arrival) {}
@@ -39,8 +39,8 @@ struct SparsePayload: ExactPayload {
         }
         var byteCount = 0
         unsafe forEachList { byteCount += $0.count }
-        let price = price(head.count + tail.count, nonzeros: nonzeros(head) + nonzeros(tail))
-        try unsafe communicator.send(byteCount: byteCount, pricedAs: price, to: peer) { message in
+        let charged = chargedBytes(head.count + tail.count, nonzeros: nonzeros(head) + nonzeros(tail))
+        try unsafe communicator.send(byteCount: byteCount, pricedAs: charged, to: peer) { message in
             var rest = unsafe message
             unsafe forEachList { list in
                 unsafe rest.copyMemory(from: list)
@@ -53,7 +53,7 @@ struct SparsePayload: ExactPayload {
         try unsafe communicator.receive(from: peer) { message in
             let entries = unsafe SparseEntries(message, width: sum.chunks[0].width)
             unsafe communicator.countReceived(
-                message.count, as: price(head.count + tail.count, nonzeros: entries.nonzeroCount))
+                message.count, as: chargedBytes(head.count + tail.count, nonzeros: entries.nonzeroCount))
             let rest = unsafe sum.take(entries, into: sum.chunks(of: head), adding: adding)
             unsafe sum.take(rest, into: sum.chunks(of: tail), adding: adding)
         }
@@ -63,7 +63,8 @@ struct SparsePayload: ExactPayload {
         sum.chunks(of: elements).reduce(0) { unsafe $0 + sum.chunks[$1].entries.nonzeroCount }
     }
 
-    private func price(_ elements: Int, nonzeros: @autoclosure () -> Int) -> Int {
+    /// The size that a modelled clock charges for a message that covers this many elements.
+    private func chargedBytes(_ elements: Int, nonzeros: @autoclosure () -> Int) -> Int {
         switch sum.price {
         case .dense: 4 * elements
         case .nonzeros, .list: NonzerosCodec.encodedBytes(count: elements, nonzeros: nonzeros())

@@ -13,7 +13,7 @@ package import Messaging
     package enum Price {
         /// Four bytes for each element of the chunks.
         case dense
-        /// The size under the codec `nonzeros`. The exchange is counted as one of this average.
+        /// The size under the codec `nonzeros`. The messages are counted in this average's statistics.
         case nonzeros(CompressedAverage)
         /// The same size, in a collective that cannot run codecs.
         case list
@@ -24,23 +24,27 @@ package import Messaging
     /// The entries of each of the collective's chunks. An entry belongs to the chunk of its index.
     private(set) var chunks: [SparseVector]
 
-    /// The lists with which `chunks` began, for `circulate`. Counting references to them would keep the cache misses of
-    /// receiving and of sending from overlapping.
+    /// The initial lists of `chunks`, for `circulate`. They are unmanaged, because reference counting would keep the
+    /// cache misses of receiving and of sending from overlapping.
     private let circulated: [Unmanaged<SparseVector>]
     private let collective: SumCollective
-    /// Whether lists are added by joining them. Otherwise they are sorted, and entries of equal index are merged.
+    /// Whether lists are added by concatenating them. Otherwise they are sorted, and entries of equal index are merged.
     private let joins: Bool
     /// The element after each chunk.
     private let ends: [Int]
+    /// Scratch space for grouping the entries by chunk.
     private var places: [Int]
     private let sorter: SparseSorter
+    /// This rank's entries, sorted by index or grouped by chunk.
     private let sorted: SparseVector
     private let result: SparseVector
+    /// Receives a merged list, and is then swapped with the chunk.
     private var spare: SparseVector
 
     /// A sum over N `workers` of vectors with `elements` floats, at least N. Their entries have the given `width`.
     ///
-    /// `isBetweenThreads` allows a faster way that rounds differently. MPI and the modelled clocks give the same bits.
+    /// `isBetweenThreads` allows lists to be concatenated instead of merged, which is faster but rounds differently.
+    /// Without it, MPI and the modelled clocks give the same bits.
     package init(
         by collective: SumCollective, elements: Int, width: Int, workers: Int, price: Price, isBetweenThreads: Bool
     ) {

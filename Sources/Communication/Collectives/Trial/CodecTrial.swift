@@ -1,4 +1,4 @@
-// Measures a codec in the exchange that training runs. The benchmark and the advice price networks from the result.
+// Times a codec in the exchange that training runs. The benchmark and the advice use this time on modelled networks.
 // All ranks run on the calling thread.
 
 internal import Compression
@@ -12,7 +12,7 @@ internal import SwitchModel
 /// the caches, as the real vectors and residuals are.
 package struct CodecTrial: Sendable {
     /// What one rank has measured.
-    private struct Share: Sendable {
+    private struct RankTimes: Sendable {
         var seconds: [Double] = []
         var floats = 0
     }
@@ -52,24 +52,25 @@ package struct CodecTrial: Sendable {
         -> [Double]
     {
         let fabric = try Fabric(count: exchange.route.ranks(workers: size.workers), clock: .virtual(.free))
-        let shares = try fabric.run { try measure(gradient($0.rank), iterations: iterations, $0) }
-        let megabytes = Double(4 * shares.reduce(0) { $0 + $1.floats }) / 1e6
-        return (0..<iterations).map { i in megabytes > 0 ? shares.reduce(0) { $0 + $1.seconds[i] } / megabytes : 0 }
+        let rankTimes = try fabric.run { try measure(gradient($0.rank), iterations: iterations, $0) }
+        let megabytes = Double(4 * rankTimes.reduce(0) { $0 + $1.floats }) / 1e6
+        return (0..<iterations).map { i in megabytes > 0 ? rankTimes.reduce(0) { $0 + $1.seconds[i] } / megabytes : 0 }
     }
 
-    private func measure(_ gradient: SampleGradient, iterations: Int, _ communicator: Communicator) throws -> Share {
+    private func measure(_ gradient: SampleGradient, iterations: Int, _ communicator: Communicator) throws -> RankTimes
+    {
         let average = try CompressedAverage(
             exchange, elements: size.elements, rank: communicator.rank, workers: size.workers, seed: seed,
             codecTime: .measured)
         let vector = try Vector(count: size.elements)
-        var share = Share()
+        var times = RankTimes()
         for iteration in 0...iterations {
             let before = (seconds: average.codecSeconds, floats: average.codedFloats)
             gradient.fill(vector, iteration: iteration)
             try unsafe average.average(vector.floats, step: UInt64(iteration), over: communicator)
-            if iteration > 0 { share.seconds.append(average.codecSeconds - before.seconds) }
-            share.floats = average.codedFloats - before.floats
+            if iteration > 0 { times.seconds.append(average.codecSeconds - before.seconds) }
+            times.floats = average.codedFloats - before.floats
         }
-        return share
+        return times
     }
 }

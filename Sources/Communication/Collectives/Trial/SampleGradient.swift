@@ -46,11 +46,13 @@ package struct SampleGradient: Sendable {
         }
     }
 
+    /// The block of a real gradient that lies at the same relative position as `place` in a vector of `length` floats.
     private func block(at place: Int, of length: Int) -> Range<Int> {
         let start = place * numbers.count / length
         return start..<min(start + Self.block, numbers.count)
     }
 
+    /// The random numbers to copy next. The first copy of an iteration starts at one of 16 offsets.
     private func run(at place: Int, iteration: Int) -> Range<Int> {
         (place == 0 ? 61 * (iteration & 15) : 0)..<numbers.count
     }
