@@ -31,7 +31,7 @@ package struct BaseGraph: Graph {
     package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         let k = try settings.integer("k", default: 1, in: 1...1_000)
         self.workers = workers
-        var made: [[[Edge?]]] = []
+        var edgesByRound: [[[Edge?]]] = []
         for round in Self.base(Array(0..<workers), k) {
             var edges = [[Edge]](repeating: [], count: workers)
             for (a, b, weight) in round {
@@ -39,9 +39,10 @@ package struct BaseGraph: Graph {
                 edges[b].append(Edge(peer: a, weight: weight))
             }
             let slots = Connections.slots(edges.map { $0.map(\.peer) })
-            made.append(zip(slots, edges).map { slots, edges in slots.map { peer in edges.first { $0.peer == peer } } })
+            edgesByRound.append(
+                zip(slots, edges).map { slots, edges in slots.map { peer in edges.first { $0.peer == peer } } })
         }
-        rounds = made.isEmpty ? [Array(repeating: [], count: workers)] : made
+        rounds = edgesByRound.isEmpty ? [Array(repeating: [], count: workers)] : edgesByRound
     }
 
     package var period: Int { rounds.count }
@@ -87,15 +88,15 @@ package struct BaseGraph: Graph {
     /// The non-zero digits of n in `base`, highest first. `power` is the place value of the digit `a`, so n is the sum
     /// of a * power.
     private static func digits(_ n: Int, base: Int) -> [(a: Int, power: Int)] {
-        var found: [(a: Int, power: Int)] = []
+        var digits: [(a: Int, power: Int)] = []
         var rest = n
         var power = 1
         while rest > 0 {
-            if rest % base > 0 { found.insert((rest % base, power), at: 0) }
+            if rest % base > 0 { digits.insert((rest % base, power), at: 0) }
             rest /= base
             power = power.multipliedReportingOverflow(by: base).partialValue
         }
-        return found
+        return digits
     }
 
     /// Builds the simple Base-(k+1) graph (Algorithm 2 of the paper).
@@ -114,28 +115,28 @@ package struct BaseGraph: Graph {
             parts.append(groups)
         }
         // Each part computes its own mean, all at the same time.
-        let own = parts.map { hyperHypercube($0.flatMap { $0 }, k)! }
-        let first = own[0].count
+        let inParts = parts.map { hyperHypercube($0.flatMap { $0 }, k)! }
+        let partRounds = inParts[0].count
         let inGroups = parts.map { $0.map { hyperHypercube($0, k)! } }
-        let total = first + 1 + inGroups[0][0].count
-        var rounds = [Round](repeating: [], count: max(total, first + parts.count))
-        for rounds0 in own.enumerated() {
-            for (index, round) in rounds0.element.enumerated() { rounds[index] += round }
+        let total = partRounds + 1 + inGroups[0][0].count
+        var rounds = [Round](repeating: [], count: max(total, partRounds + parts.count))
+        for part in inParts {
+            for (index, round) in part.enumerated() { rounds[index] += round }
         }
-        var left = n
+        var remainingRanks = n
         for (l, groups) in parts.enumerated() where l + 1 < parts.count {
             let size = groups.reduce(0) { $0 + $1.count }
             // Connect each rank of the smaller parts to one rank in each group of this part. Over these edges, this
-            // part's mean gets a total weight of `size / left`.
-            let weight = Double(size) / Double(left) / Double(groups.count)
+            // part's mean gets a total weight of `size / remainingRanks`.
+            let weight = Double(size) / Double(remainingRanks) / Double(groups.count)
             for (index, rank) in parts[(l + 1)...].flatMap({ $0 }).flatMap({ $0 }).enumerated() {
-                for group in groups { rounds[first + l].append((group[index], rank, weight)) }
+                for group in groups { rounds[partRounds + l].append((group[index], rank, weight)) }
             }
             // Then the ranks of each group take their mean.
             for group in inGroups[l] {
-                for (index, round) in group.enumerated() { rounds[first + l + 1 + index] += round }
+                for (index, round) in group.enumerated() { rounds[partRounds + l + 1 + index] += round }
             }
-            left -= size
+            remainingRanks -= size
         }
         // Drop empty final rounds: the last part's ranks have already received the mean from the other parts.
         while rounds.last?.isEmpty == true { rounds.removeLast() }

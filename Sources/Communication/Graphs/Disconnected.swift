@@ -29,9 +29,9 @@ package struct Disconnected: Graph {
     package func slots(of rank: Int, round: Int) -> [Int?] {
         // The last rank and rank 0 exchange their messages in the last slot.
         let last = workers - 1
-        let own = targets(of: rank, round: round)
-        let none = [Int?](repeating: nil, count: last - own.count)
-        return rank == last ? none + own : own + none
+        let peers = targets(of: rank, round: round)
+        let idleSlots = [Int?](repeating: nil, count: last - peers.count)
+        return rank == last ? idleSlots + peers : peers + idleSlots
     }
 
     package func weights(of rank: Int, round: Int) -> [Double]? {

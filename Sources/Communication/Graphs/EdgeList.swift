@@ -21,6 +21,7 @@ struct EdgeList {
     private(set) var notes: [String] = []
     private let text: TextLines
 
+    /// The header names that are accepted for the source, the target and the weight.
     private static let columns = [
         ["from", "source", "src", "u", "i", "node1", "fromnodeid", "sender"],
         ["to", "target", "dst", "dest", "destination", "v", "j", "node2", "tonodeid", "receiver"],
@@ -95,11 +96,11 @@ struct EdgeList {
     private mutating func check(diagonal: [Edge]) throws(InputError) {
         if diagonal.isEmpty { return }
         guard edges[0].weight != nil else { return notes.append("edges from a node to itself are left out") }
-        var given: [Int: Double] = [:]
-        for edge in edges { for node in [edge.from, edge.to] { given[node, default: 0] += edge.weight ?? 0 } }
+        var edgeWeightSums: [Int: Double] = [:]
+        for edge in edges { for node in [edge.from, edge.to] { edgeWeightSums[node, default: 0] += edge.weight ?? 0 } }
         // The tolerance admits weights that were rounded to two or three digits.
-        for entry in diagonal where abs((entry.weight ?? 0) + given[entry.from, default: 0] - 1) > 0.015 {
-            let rest = Float(1 - given[entry.from, default: 0])
+        for entry in diagonal where abs((entry.weight ?? 0) + edgeWeightSums[entry.from, default: 0] - 1) > 0.015 {
+            let rest = Float(1 - edgeWeightSums[entry.from, default: 0])
             throw refusal(entry.line, "weights of node \(entry.from) that sum to 1; its edges leave \(rest)")
         }
     }
@@ -174,6 +175,7 @@ struct EdgeList {
             let edges = Self.number(rows[0].fields[1])
         else { return nil }
         let pairs = rows.dropFirst().map { $0.fields.prefix(2).compactMap(Self.number) }
+        // Whether each edge is listed in both directions.
         let isDoubled = pairs.count == 2 * edges && Set(pairs.map { $0.sorted() }).count == edges
         guard let least = pairs.joined().min(), let greatest = pairs.joined().max(), least <= 1,
             greatest - least + 1 == nodes
@@ -183,6 +185,7 @@ struct EdgeList {
         if nodes == edges { return [nodes, edges] }
         guard pairs.count == edges || isDoubled else { return nil }
         let cannotBeEdge = rows[1].fields.count != 2 || pairs.contains { $0.sorted() == [edges, nodes] }
+        // The counts fit the list. As an edge, the row would add a node, so `workers` may tell which was meant.
         if edges > nodes || cannotBeEdge || least == 0 && workers == nodes { return [nodes, edges] }
         if least == 0 && workers == nodes + 1 { return nil }
         throw refusal(

@@ -18,8 +18,8 @@ package struct ErdosRenyi: Graph {
 
     package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         self.workers = workers
-        let usual = workers < 2 ? 1 : min(1, 2 * log(Double(workers)) / Double(workers))
-        let probability = try settings.positiveNumber("probability", upTo: 1) ?? usual
+        let defaultProbability = workers < 2 ? 1 : min(1, 2 * log(Double(workers)) / Double(workers))
+        let probability = try settings.positiveNumber("probability", upTo: 1) ?? defaultProbability
         for attempt in 0..<Self.mostTries {
             var stream = RandomStream(seed: seed, for: .graph, rank: 1, step: UInt64(attempt))
             var drawn = [[Int]](repeating: [], count: workers)

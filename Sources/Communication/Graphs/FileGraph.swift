@@ -24,15 +24,16 @@ package struct FileGraph: Graph {
     private let neighbours: [[Int]]
     private let slots: [[Int?]]
     /// The sources of each rank; equal to `neighbours` if edges go both ways.
-    private let heard: [[Int]]
-    private let ownWeights: [[Double]]?
+    private let sourcesByRank: [[Int]]
+    /// The weight of each neighbour; nil if the file has no weights.
+    private let weightsByRank: [[Double]]?
 
     package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         try self.init(&settings, workers: workers...workers, usual: workers)
     }
 
     /// Reads the graph from the file, which determines the number of workers. Throws if that number is outside
-    /// `workers`.
+    /// `workers`. `usual` is the expected number, which decides an ambiguous first line.
     init(_ settings: inout NamedSettings, workers: ClosedRange<Int>, usual: Int) throws(InputError) {
         guard let path = settings.take("path") else {
             throw InputError(at: settings.place, found: "file without a path", expected: "file:PATH")
@@ -62,6 +63,7 @@ package struct FileGraph: Graph {
     }
 
     private init(_ list: EdgeList, name: String, workers: Int) throws(InputError) {
+        // For each rank, its targets and their weights. The weight is nil in a file without weights.
         var edges = [[Int: Double?]](repeating: [:], count: workers)
         let first = list.nodes.lowerBound
         for edge in list.edges {
@@ -80,15 +82,15 @@ package struct FileGraph: Graph {
         slots = Connections.slots(edges.map { $0.keys.sorted() })
         let ordered = slots.map { $0.compactMap(\.self) }
         neighbours = ordered
-        var heard = [[Int]](repeating: [], count: workers)
+        var sourcesByRank = [[Int]](repeating: [], count: workers)
         if isDirected {
-            for (rank, all) in ordered.enumerated() { for target in all { heard[target].append(rank) } }
+            for (rank, all) in ordered.enumerated() { for target in all { sourcesByRank[target].append(rank) } }
         } else {
-            heard = ordered
+            sourcesByRank = ordered
         }
-        self.heard = heard
-        ownWeights = isWeighted ? ordered.indices.map { a in ordered[a].map { edges[a][$0]!! } } : nil
-        for (rank, weights) in (ownWeights ?? []).enumerated() where weights.reduce(0, +) > 1 + 1e-9 {
+        self.sourcesByRank = sourcesByRank
+        weightsByRank = isWeighted ? ordered.indices.map { a in ordered[a].map { edges[a][$0]!! } } : nil
+        for (rank, weights) in (weightsByRank ?? []).enumerated() where weights.reduce(0, +) > 1 + 1e-9 {
             throw InputError(
                 at: name, found: "weights of rank \(rank + first) that sum to \(weights.reduce(0, +))",
                 expected: "at most 1; the rank keeps the rest for itself")
@@ -97,6 +99,6 @@ package struct FileGraph: Graph {
 
     package func targets(of rank: Int, round: Int) -> [Int] { neighbours[rank] }
     package func slots(of rank: Int, round: Int) -> [Int?] { slots[rank] }
-    package func sources(of rank: Int, round: Int) -> [Int] { heard[rank] }
-    package func weights(of rank: Int, round: Int) -> [Double]? { ownWeights?[rank] }
+    package func sources(of rank: Int, round: Int) -> [Int] { sourcesByRank[rank] }
+    package func weights(of rank: Int, round: Int) -> [Double]? { weightsByRank?[rank] }
 }

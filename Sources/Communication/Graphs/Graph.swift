@@ -111,27 +111,27 @@ extension Graph {
     /// The number of rounds until information from `rank`, first sent in round `start`, has reached all ranks; nil if
     /// it never does.
     private func rounds(from rank: Int, start: Int) -> Int? {
-        var known = [Bool](repeating: false, count: workers)
-        known[rank] = true
+        var isInformed = [Bool](repeating: false, count: workers)
+        isInformed[rank] = true
         var informed = [rank]
         // If the graph never changes, only ranks that were informed in the last round can inform others.
         var fresh = [rank]
         var round = 0
-        var quiet = 0
+        var roundsWithoutProgress = 0
         while informed.count < workers {
             let now = (start + round) % period
             var next: [Int] = []
             for source in period == 1 ? fresh : informed {
-                for target in targets(of: source, round: now) where !known[target] {
-                    known[target] = true
+                for target in targets(of: source, round: now) where !isInformed[target] {
+                    isInformed[target] = true
                     next.append(target)
                 }
             }
             informed += next
             fresh = next
             round += 1
-            quiet = next.isEmpty ? quiet + 1 : 0
-            if quiet >= period { return nil }
+            roundsWithoutProgress = next.isEmpty ? roundsWithoutProgress + 1 : 0
+            if roundsWithoutProgress >= period { return nil }
         }
         return round
     }
@@ -223,8 +223,8 @@ package enum Connections {
         let sending = 0
         let receiving = 1
 
-        for (sender, own) in targets.enumerated() {
-            for receiver in own {
+        for (sender, receivers) in targets.enumerated() {
+            for receiver in receivers {
                 let slot = ports[sending][sender].firstIndex(of: nil)!
                 let other = ports[receiving][receiver].firstIndex(of: nil)!
                 if slot != other {
@@ -261,16 +261,18 @@ package enum Connections {
     /// The indices of `sources`, in the order in which `rank` receives from them. `slots` returns a source's target in
     /// each time slot.
     package static func receivingOrder(of rank: Int, from sources: [Int], slots: (_ source: Int) -> [Int?]) -> [Int] {
+        // A source may be listed several times. Its k-th entry belongs to the k-th slot in which it sends to `rank`.
         var seen: [Int: Int] = [:]
         let turns = sources.map { source in
             let turns = slots(source).enumerated().filter { $0.element == rank }.map(\.offset)
-            let place = seen[source, default: 0]
-            seen[source] = place + 1
-            return turns[place]
+            let occurrence = seen[source, default: 0]
+            seen[source] = occurrence + 1
+            return turns[occurrence]
         }
         return turns.indices.sorted { (turns[$0], $0) < (turns[$1], $1) }
     }
 
+    /// Whether rank 0 reaches all ranks along the edges.
     static func areConnected(_ neighbours: [[Int]]) -> Bool {
         var known = [Bool](repeating: false, count: neighbours.count)
         var stack = neighbours.isEmpty ? [] : [0]

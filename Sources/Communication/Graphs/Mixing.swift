@@ -45,14 +45,14 @@ public struct Mixing: Sendable {
                 at: place, found: "\(rule.rawValue) for \(graph.name) of \(graph.workers) workers", expected: expected)
         }
         let ranks = 0..<graph.workers
-        var made: [[[Double]]] = []
+        var weightsByRound: [[[Double]]] = []
         for round in 0..<graph.period {
-            let own = ranks.map { graph.weights(of: $0, round: round) }
+            let graphWeights = ranks.map { graph.weights(of: $0, round: round) }
             let degrees = ranks.map { graph.targets(of: $0, round: round).count }
             let isRegular =
                 degrees.allSatisfy { $0 == degrees[0] }
                 && ranks.allSatisfy { graph.sources(of: $0, round: round).count == degrees[0] }
-            if graph.isDirected, own[0] == nil, !isRegular {
+            if graph.isDirected, graphWeights[0] == nil, !isRegular {
                 throw refusal(
                     "the same number of edges in and out at every rank, to keep the mean (otherwise use push-sum)"
                 )
@@ -68,30 +68,30 @@ public struct Mixing: Sendable {
                 }
             }
             func standard() -> [[Double]] {
-                if own[0] != nil { return own.map { $0 ?? [] } }
+                if graphWeights[0] != nil { return graphWeights.map { $0 ?? [] } }
                 return isRegular ? uniform() : metropolis()
             }
             switch rule {
-            case .standard: made.append(standard())
+            case .standard: weightsByRound.append(standard())
             case .uniform:
                 guard isRegular else {
                     throw refusal("metropolis: degrees differ, so uniform weights would change the mean")
                 }
-                made.append(uniform())
+                weightsByRound.append(uniform())
             case .metropolis:
                 if graph.isDirected { throw refusal("standard or lazy, because edges go one way") }
-                made.append(metropolis())
-            case .lazy: made.append(standard().map { $0.map { $0 / 2 } })
+                weightsByRound.append(metropolis())
+            case .lazy: weightsByRound.append(standard().map { $0.map { $0 / 2 } })
             case .fastest:
                 guard !graph.isDirected, graph.period == 1, graph.workers <= Self.mostForFastest else {
                     throw refusal(
                         "at most \(Self.mostForFastest) workers and a graph that never changes, with edges both ways"
                     )
                 }
-                made.append(try FastestMixing.weights(graph))
+                weightsByRound.append(try FastestMixing.weights(graph))
             }
         }
-        weights = made
+        weights = weightsByRound
     }
 
     /// Whether information from every rank reaches all others along edges with weights above 0.
@@ -207,10 +207,10 @@ enum FastestMixing {
     /// weight becomes negative.
     private static func restrict(_ weights: inout [Double], _ edges: [(a: Int, b: Int)], _ n: Int) {
         for rank in 0..<n {
-            let own = edges.indices.filter { edges[$0].a == rank || edges[$0].b == rank }
+            let incidentEdges = edges.indices.filter { edges[$0].a == rank || edges[$0].b == rank }
             while true {
-                let excess = own.reduce(-1) { $0 + weights[$1] }
-                let positive = own.filter { weights[$0] > 0 }
+                let excess = incidentEdges.reduce(-1) { $0 + weights[$1] }
+                let positive = incidentEdges.filter { weights[$0] > 0 }
                 if excess <= 1e-12 || positive.isEmpty { break }
                 for i in positive { weights[i] = max(0, weights[i] - excess / Double(positive.count)) }
             }

@@ -19,10 +19,12 @@ package struct RandomRegular: Graph {
 
     package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
         let isGiven = settings.take("degree")
-        let degree = isGiven.flatMap { Int($0) } ?? 3
-        guard isGiven == nil || Int(isGiven!) != nil, degree >= 1, degree < workers,
-            (degree * workers).isMultiple(of: 2), degree > 1 || workers == 2
-        else {
+        let parsed = isGiven.flatMap { Int($0) }
+        let degree = parsed ?? 3
+        let isReadable = isGiven == nil || parsed != nil
+        // The stubs must form pairs. With degree 1, only two ranks can be connected.
+        let canBeConnected = degree > 1 || workers == 2
+        guard isReadable, degree >= 1, degree < workers, (degree * workers).isMultiple(of: 2), canBeConnected else {
             throw InputError(
                 at: settings.place, found: "random-regular of degree \(isGiven ?? "3") for \(workers) workers",
                 expected: "a degree of at least 2 and below N, with N times the degree even")

@@ -36,6 +36,7 @@ package struct Spectrum: Sendable {
     /// The constant g in `effectiveNeighbours`: the fraction of its noise that a random walk keeps from one round to
     /// the next.
     package static let memory = 0.99
+    /// The fraction of the initial deviation that counts as consensus.
     private static let consensus = 1e-6
     /// The maximum number of rounds that are simulated to find `roundsToConsensus`.
     package static let mostRounds = 4_000
@@ -68,6 +69,7 @@ package struct Spectrum: Sendable {
         }
     }
 
+    /// Computes `roundsToConsensus`. `uniform` is the matrix that gives every rank the exact mean.
     private static func rounds(
         _ matrices: [SquareMatrix], _ uniform: SquareMatrix, rho: Double
     ) throws(InputError) -> Int? {

@@ -95,13 +95,15 @@ package struct SquareMatrix: Sendable, Equatable {
         var imaginary = [Double](repeating: 0, count: count)
         var work = [Double](repeating: 0, count: 8 * max(1, count))
         var workCount = Int32(work.count)
+        // LAPACK takes every argument by reference, so each needs its own variable.
         var one = Int32(1)
-        var none = CChar(UInt8(ascii: "N"))
-        var noVectors: Double = 0
-        var noVectorsEither: Double = 0
-        var alsoNone = none
+        var noLeftVectors = CChar(UInt8(ascii: "N"))
+        var unusedLeft: Double = 0
+        var unusedRight: Double = 0
+        var noRightVectors = noLeftVectors
         unsafe dgeev_(
-            &none, &alsoNone, &n, &matrix, &n, &real, &imaginary, &noVectors, &one, &noVectorsEither, &one, &work,
+            &noLeftVectors, &noRightVectors, &n, &matrix, &n, &real, &imaginary, &unusedLeft, &one, &unusedRight, &one,
+            &work,
             &workCount, &info, 1, 1)
         try Self.check(info)
         return zip(real, imaginary).map { Eigenvalue(real: $0, imaginary: $1) }.sorted {
