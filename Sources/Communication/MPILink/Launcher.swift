@@ -14,7 +14,8 @@ package enum Launcher {
         // reserved step ID such as -5, or no step ID and a SLURM_PROCID of 0. Some versions of Slurm write the reserved
         // ID as an unsigned number.
         let step = environment["SLURM_STEP_ID"] ?? environment["SLURM_STEPID"]
-        if step.map({ Int32($0).map { $0 >= 0 } ?? false }) ?? true {
+        let isOrdinaryStep = step.flatMap { Int32($0) }.map { $0 >= 0 } ?? false
+        if step == nil || isOrdinaryStep {
             names.append("SLURM_STEP_NUM_TASKS")
             if step != nil || environment["SLURM_PROCID", default: "0"] != "0" { names.append("SLURM_NTASKS") }
         }
@@ -46,6 +47,7 @@ package enum Launcher {
     static var path: String? {
         sequence(first: "\(getppid())") { process in
             let status = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
+            // The parent's ID is the second field after the command name, which is in parentheses.
             return status?.split(separator: ")").last?.split(separator: " ").dropFirst().first.map(String.init)
         }
         .prefix(8).compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\($0)/exe") }

@@ -36,39 +36,41 @@ package enum MPILibrary {
     /// because a cluster may have built it for the same protocol.
     package static func candidates(in environment: [String: String]) -> [[Kind]] {
         if let kind = kinds.first(where: { environment[$0.sign] != nil }) { return [[kind]] }
-        let spoken =
+        let slurmProtocol =
             environment["SLURM_MPI_TYPE"] ?? environment["PMIX_RANK"].map { _ in "pmix" }
             ?? environment["PMI_FD"].map { _ in "pmi2" } ?? ""
-        guard let kind = kinds.first(where: { spoken.hasPrefix($0.slurmProtocol) }) else { return [kinds] }
+        guard let kind = kinds.first(where: { slurmProtocol.hasPrefix($0.slurmProtocol) }) else { return [kinds] }
         return [[kind], kinds.filter { $0.abi != kind.abi }]
     }
 
+    /// Loads the library that the user has named. By default, tries those that are already loaded, then those near the
+    /// launcher, then the system's.
     static func load() throws(InputError) {
         let environment = ProcessInfo.processInfo.environment
         let groups = candidates(in: environment)
         let wanted = groups.flatMap(\.self)
         let names = groups[0].map(\.name).joined(separator: " or ")
         let files = wanted.flatMap(\.files)
-        let named = environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
+        let userPaths = environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
         let loaded = files.filter { unsafe dlopen($0, RTLD_NOW | RTLD_NOLOAD) != nil }
-        let found = groups.map { $0.flatMap(\.files) }.flatMap { near($0) + $0 }
+        let searchPaths = groups.map { $0.flatMap(\.files) }.flatMap { near($0) + $0 }
         var reason: String?
-        for path in named ?? loaded + found {
+        for path in userPaths ?? loaded + searchPaths {
             guard let library = unsafe dlopen(path, RTLD_NOW | RTLD_GLOBAL) else {
                 let text = unsafe String(cString: dlerror())
-                if named != nil || !text.hasPrefix(path + ": cannot open") { reason = reason ?? text }
+                if userPaths != nil || !text.hasPrefix(path + ": cannot open") { reason = reason ?? text }
                 continue
             }
             if wanted.map(\.abi).contains(unsafe cmpi_adopt(library)) { return }
             throw InputError(
-                at: named == nil ? "MPI" : variable, found: "\(path), a library of another kind",
+                at: userPaths == nil ? "MPI" : variable, found: "\(path), a library of another kind",
                 expected: "the launcher's \(names)")
         }
         if let reason {
             throw InputError(
-                at: named == nil ? "MPI" : variable,
+                at: userPaths == nil ? "MPI" : variable,
                 "cannot be loaded (\(reason))"
-                    + (named == nil ? "; install the wheel, which uses this machine's C library" : ""))
+                    + (userPaths == nil ? "; install the wheel, which uses this machine's C library" : ""))
         }
         let remedies = groups[0].map(\.remedy) + ["set \(variable)"]
         throw InputError(at: "--clock mpi", "needs \(names): " + remedies.joined(separator: ", or "))
@@ -77,13 +79,13 @@ package enum MPILibrary {
     /// The paths of the existing libraries with these names: first in the launcher's installation, then in the Python
     /// environment that contains this code.
     private static func near(_ files: [String]) -> [String] {
-        let own = unsafe relaxed_code_path().map { unsafe String(cString: $0) } ?? ""
+        let codePath = unsafe relaxed_code_path().map { unsafe String(cString: $0) } ?? ""
         var folders: [String] = []
         if let launcher = Launcher.path?.split(separator: "/") {
             let prefix = launcher.dropLast(2).map { "/" + $0 }.joined()
             folders = ["lib", "lib64", "lib/x86_64-linux-gnu", "lib/aarch64-linux-gnu"].map { prefix + "/" + $0 }
         }
-        if let range = own.ranges(of: "/python3.").last { folders.append(String(own[..<range.lowerBound])) }
+        if let range = codePath.ranges(of: "/python3.").last { folders.append(String(codePath[..<range.lowerBound])) }
         return folders.flatMap { folder in files.map { folder + "/" + $0 } }.filter(FileManager.default.fileExists)
     }
 }

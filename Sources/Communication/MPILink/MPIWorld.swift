@@ -19,10 +19,10 @@ package enum MPIWorld {
     /// Returns the group, and starts it at the first call. With `isShared`, the program may also call MPI itself.
     @discardableResult package static func start(isShared: Bool) throws(InputError) -> ProcessGroup {
         let group = try started.withLock { state throws(InputError) in
-            let known = if let state { state } else { (try connect(isShared: isShared), getpid()) }
-            guard known.1 == getpid() else { throw InputError(at: "MPI", "belongs to the parent of this process") }
-            state = known
-            return known.0
+            let (group, owner) = if let state { state } else { (try connect(isShared: isShared), getpid()) }
+            guard owner == getpid() else { throw InputError(at: "MPI", "belongs to the parent of this process") }
+            state = (group, owner)
+            return group
         }
         // If the launcher belongs to a different MPI, each process would think that it is alone, and all would write
         // the same files.
