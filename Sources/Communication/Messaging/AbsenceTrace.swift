@@ -37,18 +37,19 @@ struct AbsenceTrace: Sendable, Equatable {
     /// All absences as a flat list, with three numbers for each: the rank, the first round, and the round after the
     /// last.
     var numbers: [UInt64] {
-        absences.enumerated().flatMap { rank, own in own.flatMap { [UInt64(rank), $0.lowerBound, $0.upperBound] } }
+        absences.enumerated().flatMap { rank, ranges in ranges.flatMap { [UInt64(rank), $0.lowerBound, $0.upperBound] }
+        }
     }
 
     /// Whether the rank is absent in a round. Servers, whose ranks follow those of the workers, are never absent.
     func isAbsent(_ rank: Int, round: UInt64) -> Bool {
         guard rank < absences.count else { return false }
-        let own = absences[rank]
-        var (low, high) = (0, own.count)
+        let ranges = absences[rank]
+        var (low, high) = (0, ranges.count)
         while low < high {
             let middle = (low + high) / 2
-            if own[middle].upperBound <= round { low = middle + 1 } else { high = middle }
+            if ranges[middle].upperBound <= round { low = middle + 1 } else { high = middle }
         }
-        return low < own.count && own[low].contains(round)
+        return low < ranges.count && ranges[low].contains(round)
     }
 }

@@ -48,9 +48,10 @@ internal import Synchronization
     ///
     /// Lowers `endsBefore` to the smallest value of all ranks.
     func wait(rank: Int, endsBefore: inout UInt64, or isLost: (_ awaited: Int) -> Bool) -> Int? {
+        // The epoch counts this rank's barriers. A flag holds the epoch of its latest signal, so it needs no reset.
         let epoch = unsafe line(rank, 0).assumingMemoryBound(to: UInt64.self)
         unsafe epoch.pointee += 1
-        let now = unsafe epoch.pointee
+        let currentEpoch = unsafe epoch.pointee
         for round in 0..<rounds {
             let peer = (rank + 1 << round) % count
             // Relaxed: the store of the flag below releases this value. This rank may lower the value again in the next
@@ -58,17 +59,17 @@ internal import Synchronization
             unsafe end(of: peer, round).pointee.store(endsBefore, ordering: .relaxed)
             // Releases this rank's writes, and those that it has acquired from other ranks: pairs with the peer's
             // acquiring load below.
-            unsafe flag(of: peer, round).pointee.store(now, ordering: .releasing)
+            unsafe flag(of: peer, round).pointee.store(currentEpoch, ordering: .releasing)
             sleepers.wake(peer, from: .message(from: rank))
 
             let awaited = (rank + count - (1 << round)) % count
             let flag = unsafe flag(of: rank, round)
             // Acquires what the awaited rank released: pairs with the release above.
-            if unsafe flag.pointee.load(ordering: .acquiring) < now {
+            if unsafe flag.pointee.load(ordering: .acquiring) < currentEpoch {
                 sleepers.wait(rank, for: .message(from: awaited)) {
-                    unsafe flag.pointee.load(ordering: .acquiring) >= now || isLost(awaited)
+                    unsafe flag.pointee.load(ordering: .acquiring) >= currentEpoch || isLost(awaited)
                 }
-                if unsafe flag.pointee.load(ordering: .acquiring) < now { return awaited }
+                if unsafe flag.pointee.load(ordering: .acquiring) < currentEpoch { return awaited }
             }
             endsBefore = unsafe min(endsBefore, end(of: rank, round).pointee.load(ordering: .relaxed))
         }

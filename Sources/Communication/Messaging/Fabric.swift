@@ -101,7 +101,7 @@ package final class Fabric: Sendable {
             keptEvents: keptEvents, processes: nil)
     }
 
-    /// Like the public initialiser. With `processes`, this process runs only some of the ranks, and `placement`
+    /// Like the initialiser above. With `processes`, this process runs only some of the ranks, and `placement`
     /// describes only the local ranks. The clock must then be native.
     ///
     /// - `passiveRanks`: how many of the last ranks run no program and only own windows.
@@ -150,11 +150,11 @@ package final class Fabric: Sendable {
         processState = processes.map { ProcessState($0, count: count, hasTasks: lanes > 0) }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         let hasThreads = !clock.isVirtual && processes == nil
-        let keepsAll = hasThreads && keptEvents > 0
+        let recordsTimeline = hasThreads && keptEvents > 0
         let hasRealStragglers = hasThreads && !clock.isModel && straggler != .none
-        let logsAll = keepsAll || hasThreads && logsAllThreads
+        let logsAll = recordsTimeline || hasThreads && logsAllThreads
         let logClock = logsAll || hasRealStragglers ? gate.makeLogClock() : nil
-        keepsThreadTimeline = keepsAll
+        keepsThreadTimeline = recordsTimeline
         threadLogs = (0..<count).map { rank in
             guard let logClock, logsAll || straggler.affects(rank) else { return nil }
             return ThreadLog(keptEvents: keptEvents, threads: count, logClock)
@@ -217,6 +217,7 @@ package final class Fabric: Sendable {
         if opened.count == 1 { opened[0].lineUp(ranks: activeCount) }
     }
 
+    /// Marks the fabric as used. Traps if it has already run a program.
     func use() {
         // Relaxed: the flag orders nothing.
         precondition(!isUsed.exchange(true, ordering: .relaxed), "a fabric can run one program only")

@@ -45,6 +45,14 @@ package final class FabricFailure: Sendable {
 
 /// The flags that waiting ranks poll: whether the run is over, and which ranks have left it. This type wraps a plain
 /// pointer, because reference counting would make all ranks write to the same cache line.
+///
+/// | byte | holds |
+/// | --- | --- |
+/// | 0 | `isOver` |
+/// | 1 | `endsWallWaits` |
+/// | 64 | `leaversEnd` |
+/// | 72 | `leavers` |
+/// | 128 + rank | whether the rank has left |
 @safe package struct FailureSignals: @unchecked Sendable {
     // Sendable: the pointer never changes, its memory is only accessed atomically, and the fabric outlives its ranks.
 

@@ -10,9 +10,9 @@ extension Communicator {
         guard isModel else { return unmodelled(body) }
         var duration = 0.0
         for step in 0..<steps - 1 { duration += try timed(seconds(step), true) {}.seconds }
-        let (result, last) = try timed(seconds(steps - 1), true, body)
+        let (result, lastDuration) = try timed(seconds(steps - 1), true, body)
         let start = now
-        try call { () throws(FabricError) in try transport.endComputation(seconds: duration + last) }
+        try call { () throws(FabricError) in try transport.endComputation(seconds: duration + lastDuration) }
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: now)
         return result
     }
@@ -24,9 +24,9 @@ extension Communicator {
         guard isModel else { return unmodelled(body) }
         let start = now - lead
         let duration = try timed(seconds, true, body).seconds
-        let left = max(0, duration - lead)
+        let remainingSeconds = max(0, duration - lead)
         lead = max(0, lead - duration)
-        try call { () throws(FabricError) in try transport.endComputation(seconds: left) }
+        try call { () throws(FabricError) in try transport.endComputation(seconds: remainingSeconds) }
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: start + duration)
     }
 

@@ -99,6 +99,7 @@ extension Communicator {
         throw refusal(of: outcome, shared)
     }
 
+    /// The error for a rendezvous that failed, because a rank is missing or the lengths differ.
     @inline(never) private func refusal(of outcome: MemoryRendezvous.Outcome, _ shared: MemoryRendezvous) -> FabricError
     {
         if case .misses(let rank) = outcome { return lost(rank) }

@@ -15,16 +15,16 @@ extension Communicator {
             unmodelled(body)
             return try shares.indices.forEach(meanwhile)
         }
-        var ready = transport.dueSeconds
+        var partEnd = transport.dueSeconds
         let duration = try timed(seconds, true, body).seconds
-        fabric.scheduler?.recorder?.note(rank, isCoding: false, from: ready, to: ready + duration)
+        fabric.scheduler?.recorder?.note(rank, isCoding: false, from: partEnd, to: partEnd + duration)
         for (part, share) in shares.enumerated() {
-            ready += share * duration
+            partEnd += share * duration
             // For the first part, `timed` has already begun the computation.
             if part > 0 { transport.beginComputation() }
             enter(.computing)
-            let left = part == 0 ? share * duration : max(0, ready - transport.dueSeconds)
-            try call { () throws(FabricError) in try transport.endComputation(seconds: left) }
+            let remainingSeconds = part == 0 ? share * duration : max(0, partEnd - transport.dueSeconds)
+            try call { () throws(FabricError) in try transport.endComputation(seconds: remainingSeconds) }
             try meanwhile(part)
         }
     }

@@ -100,6 +100,7 @@ extension Communicator {
 
     func countPulled(_ bytes: Int) { count(&traffic.pulled, bytes) }
     func countPushed(_ bytes: Int) { count(&traffic.pushed, bytes) }
+    /// Raises `newestVersion` to a version that was seen, if the window's updates are counted.
     @inline(__always) func note(version: UInt64, of window: WindowMemory) {
         if window.isCounted { newestVersion = max(newestVersion, version) }
     }

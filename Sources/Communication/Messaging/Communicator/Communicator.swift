@@ -145,11 +145,11 @@ internal import SwitchModel
         try check(peer)
         let (result, duration) = isModel ? try timed(seconds, true, body) : (try unmodelled(body), 0)
         let start = now
-        let isAtItsEnd = try call { () throws(FabricError) in
+        let hasFinished = try call { () throws(FabricError) in
             try transport.endComputation(seconds: duration, untilMessageFrom: peer)
         }
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: now)
-        return isAtItsEnd ? result : nil
+        return hasFinished ? result : nil
     }
 
     /// Begins a computation on a modelled clock and runs `body`. Returns the result of `body` and the modelled
@@ -257,10 +257,11 @@ internal import SwitchModel
 
     /// Runs a call of the transport. If it throws, this rank leaves the run.
     func call<Result>(_ body: () throws(FabricError) -> Result) throws(FabricError) -> Result {
-        if signals.isOver { throw over() }
+        if signals.isOver { throw leaveEndedRun() }
         do { return try body() } catch { throw leaveRun(error) }
     }
 
+    /// Throws if `peer` is not another rank of the fabric, or if the run is over.
     @inline(__always) func check(_ peer: Int) throws(FabricError) {
         if peer < 0 || peer >= count || peer == rank || signals.isOver { throw refusal(of: peer) }
     }
@@ -268,7 +269,7 @@ internal import SwitchModel
     // This is not inlined, to keep the code of successful calls short.
     @inline(never) private func refusal(of peer: Int) -> FabricError {
         peer < 0 || peer >= count || peer == rank
-            ? leaveRun(.noSuchPeer(rank: rank, peer: peer, count: count)) : over()
+            ? leaveRun(.noSuchPeer(rank: rank, peer: peer, count: count)) : leaveEndedRun()
     }
 
     func count(_ traffic: inout Traffic, _ bytes: Int) {
@@ -287,10 +288,10 @@ internal import SwitchModel
 
     /// Leaves the run because `peer` will not answer: the run is over, or the peer's program has ended.
     func lost(_ peer: Int) -> FabricError {
-        signals.isOver ? over() : leaveRun(.rankEnded(rank: peer, waiting: rank))
+        signals.isOver ? leaveEndedRun() : leaveRun(.rankEnded(rank: peer, waiting: rank))
     }
 
-    private func over() -> FabricError { leaveRun(fabric.failure.forPeers) }
+    private func leaveEndedRun() -> FabricError { leaveRun(fabric.failure.forPeers) }
 
     /// Ends this rank's part in the run because of an error in the program itself. `Fabric.run` throws that error if it
     /// is the first. When this returns, no peer reads memory that this rank has posted.
