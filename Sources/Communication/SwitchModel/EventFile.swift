@@ -25,10 +25,10 @@ package enum EventFile {
     package static func read(_ path: String, maximumBytes: Int = maximumBytes) throws(InputError) -> [Posting] {
         // Decoding takes more memory than the simulation of the events does afterwards.
         let available = availableMemoryBytes() ?? .max
-        let room = available / TextLines.memoryPerByteOfJSON
-        let fits = room < maximumBytes ? " that fits into \(available >> 20) MiB of free memory" : ""
+        let affordableBytes = available / TextLines.memoryPerByteOfJSON
+        let memoryNote = affordableBytes < maximumBytes ? " that fits into \(available >> 20) MiB of free memory" : ""
         let (name, bytes) = try TextLines.contents(
-            of: path, expected: expected + fits, atMost: min(maximumBytes, room))
+            of: path, expected: expected + memoryNote, atMost: min(maximumBytes, affordableBytes))
         return try parse(bytes, name: name)
     }
 

@@ -14,6 +14,7 @@ public struct Hierarchy: Sendable {
 
     /// The ranks of each group. Together they are 0..<N.
     public let groups: [[Int]]
+    /// By rank: its group, and its position in that group.
     private let places: [(group: Int, member: Int)]
 
     /// Throws unless all groups have the same size. `place` names the option in that error.
@@ -56,16 +57,16 @@ public struct Hierarchy: Sendable {
     /// gives several groups of equal size, with more than one worker each. If none is accepted, the result is about
     /// sqrt(N) groups of consecutive ranks.
     package init(following workers: [Placement.Worker], at place: String) throws(InputError) {
-        let parts: [(Placement.Worker) -> Int?] = [\.package, \.node, \.cache]
-        let found = parts.map { part in
-            Dictionary(grouping: workers.indices) { part(workers[$0]) }.values.sorted { $0[0] < $1[0] }
+        let domains: [(Placement.Worker) -> Int?] = [\.package, \.node, \.cache]
+        let groupings = domains.map { domain in
+            Dictionary(grouping: workers.indices) { domain(workers[$0]) }.values.sorted { $0[0] < $1[0] }
         }
-        let even = found.first { groups in
+        let evenGrouping = groupings.first { groups in
             groups.count > 1 && groups.allSatisfy { $0.count == groups[0].count && $0.count > 1 }
         }
         let count = (1...workers.count).prefix { $0 * $0 <= workers.count }.last(where: workers.count.isMultiple)!
         let size = workers.count / count
-        try self.init(groups: even ?? (0..<count).map { Array($0 * size..<($0 + 1) * size) }, at: place)
+        try self.init(groups: evenGrouping ?? (0..<count).map { Array($0 * size..<($0 + 1) * size) }, at: place)
     }
 
     /// The number of workers, N.
@@ -89,21 +90,22 @@ public struct Hierarchy: Sendable {
         let k = groups[0].count
         let (group, member) = places[rank]
         // In step s of a ring of n, the worker at position p sends part p - s and receives part p - s - 1 (mod n).
-        let across = index - (k - 1)
-        if (0..<2 * (g - 1)).contains(across) {
+        let stepAcrossGroups = index - (k - 1)
+        if (0..<2 * (g - 1)).contains(stepAcrossGroups) {
             let first = (member + 1) % k * g
-            let sent = first + (group + 2 * g - across) % g
-            let received = first + (group + 2 * g - across - 1) % g
+            let sent = first + (group + 2 * g - stepAcrossGroups) % g
+            let received = first + (group + 2 * g - stepAcrossGroups - 1) % g
             return Round(
                 target: groups[(group + 1) % g][member], sent: sent..<sent + 1,
-                source: groups[(group + g - 1) % g][member], received: received..<received + 1, adds: across < g - 1)
+                source: groups[(group + g - 1) % g][member], received: received..<received + 1,
+                adds: stepAcrossGroups < g - 1)
         }
-        let step = across < 0 ? index : index - 2 * (g - 1)
+        let step = stepAcrossGroups < 0 ? index : index - 2 * (g - 1)
         let sent = (member + 2 * k - step) % k * g
         let received = (member + 2 * k - step - 1) % k * g
         return Round(
             target: groups[group][(member + 1) % k], sent: sent..<sent + g,
-            source: groups[group][(member + k - 1) % k], received: received..<received + g, adds: across < 0)
+            source: groups[group][(member + k - 1) % k], received: received..<received + g, adds: stepAcrossGroups < 0)
     }
 
     /// The programs for a vector in N chunks.
@@ -121,10 +123,11 @@ public struct Hierarchy: Sendable {
         let g = groups.count
         let k = groups[0].count
         var seconds = 0.0
-        for (length, first, parts) in [(k, 0, k), (g, k - 1, workers)] where length > 1 {
-            let links = Set((0..<workers).map { cost.between($0, round(first, of: $0).target) })
+        // The rings within groups, then the rings across groups.
+        for (ringLength, firstRound, parts) in [(k, 0, k), (g, k - 1, workers)] where ringLength > 1 {
+            let links = Set((0..<workers).map { cost.between($0, round(firstRound, of: $0).target) })
             guard links.count == 1, let link = links.first else { return nil }
-            seconds += 2 * Double(length - 1) * link.messageSeconds(megabytes: megabytes / Double(parts))
+            seconds += 2 * Double(ringLength - 1) * link.messageSeconds(megabytes: megabytes / Double(parts))
         }
         return ClosedForm(
             seconds: seconds,

@@ -64,6 +64,7 @@ private struct PushAndPull: RankPrograms {
     var rankCount: Int { push.rankCount }
 
     func operation(of rank: Int, at step: Int) -> RankOperation? {
+        // The first half has three operations for each peer: a wait for the port, a send and a receive.
         (step < 3 * (push.workers - 1) ? push : pull).operation(of: rank, at: step)
     }
 }

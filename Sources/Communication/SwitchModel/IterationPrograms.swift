@@ -36,25 +36,25 @@ package struct IterationPrograms: RankPrograms {
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let lengths = lengths[rank]
-        var (iteration, left) = step.quotientAndRemainder(dividingBy: lengths.reduce(0, +))
+        var (iteration, offset) = step.quotientAndRemainder(dividingBy: lengths.reduce(0, +))
         if iteration == iterations { return nil }
         var index = 0
-        while left >= lengths[index] {
-            left -= lengths[index]
+        while offset >= lengths[index] {
+            offset -= lengths[index]
             index += 1
         }
-        guard index < shares.count else { return exchanges[index].operation(of: rank, at: left) }
-        if left > 0 { return exchanges[index].operation(of: rank, at: left - 1) }
+        guard index < shares.count else { return exchanges[index].operation(of: rank, at: offset) }
+        if offset > 0 { return exchanges[index].operation(of: rank, at: offset - 1) }
         return .compute(seconds: rank < workers ? shares[index] * computeSeconds(rank, iteration) : 0)
     }
 
     package func continuesComputation(of rank: Int, at step: Int) -> Bool {
         guard shares.count > 1 else { return false }
-        let place = step % lengths[rank].reduce(0, +)
+        let stepInIteration = step % lengths[rank].reduce(0, +)
         var start = 0
         for length in lengths[rank].prefix(shares.count - 1) {
             start += length
-            if place == start { return true }
+            if stepInIteration == start { return true }
         }
         return false
     }

@@ -52,8 +52,9 @@ package struct LayerSizes: Sendable, Equatable {
     package func shares(overlaps: Bool) -> [Double] {
         guard overlaps else { return parameters.indices.map { $0 == 0 ? 1 : 0 } }
         return parameters.indices.reversed().map { layer in
-            let before = layer == parameters.count - 1 ? parameterCount : parameters[layer + 1]
-            return 2 * Double(before + parameters[layer]) / operationsPerRow
+            // The last layer's gradient follows the forward pass. Any other follows the derivative of the layer above.
+            let precedingParameters = layer == parameters.count - 1 ? parameterCount : parameters[layer + 1]
+            return 2 * Double(precedingParameters + parameters[layer]) / operationsPerRow
         }
     }
 

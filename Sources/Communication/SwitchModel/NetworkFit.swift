@@ -27,6 +27,7 @@ package struct NetworkFit: Sendable, Equatable, Encodable {
             guard let latencies = count(latency: 1, transfer: 0), let transfers = count(latency: 0, transfer: 1) else {
                 return nil
             }
+            // Checks at three ratios of the constants that the closed form is linear in them.
             for (latency, transfer) in [(1.0, 1.0), (1, 8), (8, 1)] {
                 let sum = latency * latencies + transfer * transfers
                 guard let both = count(latency: latency, transfer: transfer), abs(both - sum) <= 1e-9 * sum else {
@@ -51,6 +52,7 @@ package struct NetworkFit: Sendable, Equatable, Encodable {
         }
         guard rows.count >= 2 else { return nil }
         func sum(_ term: ((latency: Double, transfer: Double)) -> Double) -> Double { rows.reduce(0) { $0 + term($1) } }
+        // Solves the 2 x 2 normal equations by Cramer's rule. a stands for the latency, and b for the transfer.
         let aa = sum { $0.latency * $0.latency }
         let ab = sum { $0.latency * $0.transfer }
         let bb = sum { $0.transfer * $0.transfer }

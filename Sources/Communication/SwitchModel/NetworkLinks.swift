@@ -72,8 +72,8 @@ public struct NetworkLinks: Sendable, Hashable {
     /// Parses the lines of a file. Errors name the line.
     public init(_ text: TextLines) throws(InputError) {
         name = text.name
-        var named = 0
-        var accessed = 0
+        var namedPairCount = 0
+        var accessRankCount = 0
         var firstPlaces: [String: String] = [:]
         for (index, line) in text.lines.enumerated() {
             let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).map(String.init)
@@ -90,8 +90,8 @@ public struct NetworkLinks: Sendable, Hashable {
             case ("link", 5), ("one-way", 5):
                 let senders = try Self.ranks(words[1], at: place)
                 let receivers = try Self.ranks(words[2], at: place)
-                named += senders.count * receivers.count * (keyword == "link" ? 2 : 1)
-                guard named <= Self.maximumPairs, senders.count > 1 || senders != receivers else {
+                namedPairCount += senders.count * receivers.count * (keyword == "link" ? 2 : 1)
+                guard namedPairCount <= Self.maximumPairs, senders.count > 1 || senders != receivers else {
                     throw InputError(
                         at: place, found: TextLines.shown(line),
                         expected: "two different ranks, and at most \(Self.maximumPairs) pairs in the file")
@@ -101,8 +101,8 @@ public struct NetworkLinks: Sendable, Hashable {
                 if keyword == "link" { add(link, from: receivers, to: senders) }
             case ("access", 4):
                 let ranks = try Self.ranks(words[1], at: place)
-                accessed += ranks.count
-                guard accessed <= Self.maximumPairs else {
+                accessRankCount += ranks.count
+                guard accessRankCount <= Self.maximumPairs else {
                     throw InputError(
                         at: place, found: TextLines.shown(line),
                         expected: "at most \(Self.maximumPairs) ranks in all access lines together")
@@ -135,11 +135,11 @@ public struct NetworkLinks: Sendable, Hashable {
     package func route(from: Int, to: Int) -> Route {
         func group(_ rank: Int) -> Int? { rank < groupOfRank.count && groupOfRank[rank] >= 0 ? groupOfRank[rank] : nil }
         let link = link(from: from, to: to)
-        let shared = group(from) == group(to) ? nil : site
+        let siteRate = group(from) == group(to) ? nil : site
         return Route(
             latencySeconds: link.latencySeconds, send: rates(of: from)?.up ?? link.secondsPerMegabyte,
-            receive: rates(of: to)?.down ?? link.secondsPerMegabyte, site: shared ?? 0,
-            exit: shared == nil ? nil : group(from), entry: shared == nil ? nil : group(to))
+            receive: rates(of: to)?.down ?? link.secondsPerMegabyte, site: siteRate ?? 0,
+            exit: siteRate == nil ? nil : group(from), entry: siteRate == nil ? nil : group(to))
     }
 
     /// The rates of the ranks that `access` names, in the order of the ranks.
@@ -162,9 +162,9 @@ public struct NetworkLinks: Sendable, Hashable {
         var copy = self
         copy.pairs = [:]
         copy.serverLink = nil
-        let grouped = groups(workers: workers).reduce(0) { $0 + $1.count * ($1.count - 1) }
-        var counts = [between: workers * (workers - 1) - grouped]
-        counts[within, default: 0] += grouped
+        let pairsWithinGroups = groups(workers: workers).reduce(0) { $0 + $1.count * ($1.count - 1) }
+        var counts = [between: workers * (workers - 1) - pairsWithinGroups]
+        counts[within, default: 0] += pairsWithinGroups
         for (key, link) in pairs {
             let (from, to) = key.quotientAndRemainder(dividingBy: Self.maximumRanks)
             guard max(from, to) < workers else { continue }
@@ -186,10 +186,11 @@ public struct NetworkLinks: Sendable, Hashable {
 
     /// The groups of the ranks 0..<N. A rank that the file puts in no group is a group of its own.
     public func groups(workers: Int) -> [[Int]] {
-        let alone = (0..<workers).filter { $0 >= groupOfRank.count || groupOfRank[$0] < 0 }
-        return groups.map { $0.filter { $0 < workers } }.filter { !$0.isEmpty } + alone.map { [$0] }
+        let ungrouped = (0..<workers).filter { $0 >= groupOfRank.count || groupOfRank[$0] < 0 }
+        return groups.map { $0.filter { $0 < workers } }.filter { !$0.isEmpty } + ungrouped.map { [$0] }
     }
 
+    /// The longest latency and the longest transfer time of any link or port.
     var slowest: Link {
         var link = pairs.values.reduce(groups.isEmpty ? between : Self.slower(within, between), Self.slower)
         link.secondsPerMegabyte = accesses.reduce(max(link.secondsPerMegabyte, site ?? 0)) { max($0, $1.up, $1.down) }

@@ -93,16 +93,16 @@ private struct ClosedForms {
             ? ClosedForm(
                 seconds: 2 * (latency + Double(workers) * transfer), formula: "2 (t_latency + N t_transfer)")
             : whole(messages: 2 * workers, "2 N")
-        let computed = computeSeconds > 0 ? " + t_compute" : ""
-        let later = Double(updates / workers - 1)
-        if later == 0 {
-            return ClosedForm(seconds: first.seconds + computeSeconds, formula: first.formula + computed)
+        let computeTerm = computeSeconds > 0 ? " + t_compute" : ""
+        let laterIterations = Double(updates / workers - 1)
+        if laterIterations == 0 {
+            return ClosedForm(seconds: first.seconds + computeSeconds, formula: first.formula + computeTerm)
         }
         let round = isPipelined ? 2 * latency + Double(workers + 1) * transfer : Double(workers + 1) * message
         let text = isPipelined ? "2 t_latency + (N+1) t_transfer" : "(N+1) (t_latency + t_transfer)"
         return ClosedForm(
-            seconds: first.seconds + computeSeconds + later * (round + computeSeconds),
-            formula: "\(first.formula)\(computed) + (T/N - 1) (\(text)\(computed))")
+            seconds: first.seconds + computeSeconds + laterIterations * (round + computeSeconds),
+            formula: "\(first.formula)\(computeTerm) + (T/N - 1) (\(text)\(computeTerm))")
     }
 
     var ringExchange: ClosedForm {
@@ -138,8 +138,8 @@ private struct ClosedForms {
         guard isPipelined, !isPowerOfTwo else { return whole(messages: 2 * ceilingLog2, "2 ceil(log2 N)") }
         let digits = workers - 1
         let zeros = ceilingLog2 - digits.nonzeroBitCount
-        let rest = digits - 1 << (ceilingLog2 - 1)
-        let leadingZeros = ceilingLog2 - 1 - (rest == 0 ? 0 : rest.floorLog2 + 1)
+        let digitsAfterLeadingOne = digits - 1 << (ceilingLog2 - 1)
+        let leadingZeros = ceilingLog2 - 1 - (digitsAfterLeadingOne == 0 ? 0 : digitsAfterLeadingOne.floorLog2 + 1)
         let skipped = min(zeros - 1, leadingZeros)
         return ClosedForm(
             seconds: Double(ceilingLog2 - 1) * message + max(0, transfer - Double(skipped) * latency)

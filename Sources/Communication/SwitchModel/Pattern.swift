@@ -46,14 +46,15 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
 
     /// Number of messages that the pattern sends. `updates` is the number of updates for `asgd`.
     package func messageCount(workers: Int, updates: Int) -> Int {
-        let doubling = workers.floorLog2
-        let folded = workers - 1 << doubling
+        // Recursive doubling: 2^rounds ranks exchange vectors, and each extra rank sends and receives one message.
+        let rounds = workers.floorLog2
+        let extraRanks = workers - 1 << rounds
         return switch self {
         case .parameterServer: 2 * workers
         case .ringAllReduce, .multiServer: 2 * workers * (workers - 1)
         case .reduceScatter, .allGather: workers * (workers - 1)
         case .ringUnpartitioned, .treeAllReduce: 2 * (workers - 1)
-        case .recursiveDoubling: doubling << doubling + 2 * folded
+        case .recursiveDoubling: rounds << rounds + 2 * extraRanks
         case .halvingDoubling: 2 * workers * workers.ceilingLog2
         case .ringExchange: workers == 1 ? 0 : 2 * workers
         case .broadcast: workers - 1

@@ -69,6 +69,7 @@ package struct PatternPrograms: RankPrograms {
         }
     }
 
+    /// The megabytes of the whole vector.
     private var whole: Double { chunks.megabytes }
 
     private func parameterServer(_ rank: Int, _ step: Int) -> RankOperation? {
@@ -112,6 +113,7 @@ package struct PatternPrograms: RankPrograms {
     /// Collectives/MultiServer.swift explains the order of the messages.
     private func multiServer(_ rank: Int, _ step: Int) -> RankOperation? {
         let rounds = workers - 1
+        // Each half alternates N - 1 waits for the port with N - 1 sends, and ends with N - 1 receives.
         guard step < 6 * rounds else { return nil }
         let isGathering = step < 3 * rounds
         let index = step % (3 * rounds)
@@ -126,6 +128,7 @@ package struct PatternPrograms: RankPrograms {
         return .send(to: peer, megabytes: chunks.megabytes(of: isGathering ? peer : rank))
     }
 
+    /// A rank receives from its children, sends to its parent `rank & (rank - 1)`, and then joins the broadcast.
     private func tree(_ rank: Int, _ step: Int) -> RankOperation? {
         let children = childCount(of: rank)
         if step < children { return .receive(from: rank + 1 << step) }
@@ -147,6 +150,8 @@ package struct PatternPrograms: RankPrograms {
         return rank == 0 ? existing : min(existing, rank.trailingZeroBitCount)
     }
 
+    /// `folded` is the number of ranks beyond a power of two. That many even ranks hand their vectors to the next rank,
+    /// skip the exchanges, and get the result back.
     private func recursiveDoubling(_ rank: Int, _ step: Int) -> RankOperation? {
         let folded = workers - 1 << workers.floorLog2
         guard rank < 2 * folded else { return exchange(rank - folded, step, folded: folded) }
@@ -162,6 +167,7 @@ package struct PatternPrograms: RankPrograms {
         return exchange(rank / 2, step - 1, folded: folded)
     }
 
+    /// The exchanges of recursive doubling. `position` numbers the ranks that take part in them.
     private func exchange(_ position: Int, _ step: Int, folded: Int) -> RankOperation? {
         guard step / 2 < workers.floorLog2 else { return nil }
         let other = position ^ 1 << (step / 2)

@@ -22,12 +22,12 @@ struct PortCalendar: Sendable {
         let middle = begin + seconds / 2
         let end = begin + seconds
         if middle >= free {
-            add(max(free, now), begin, at: gaps.count)
+            addGap(max(free, now), begin, at: gaps.count)
             free = end
         } else if seconds > 0, let index = gaps.firstIndex(where: { $0.end > middle }), gaps[index].begin <= middle {
             let gap = gaps.remove(at: index)
-            add(end, gap.end, at: index)
-            add(max(gap.begin, now), begin, at: index)
+            addGap(end, gap.end, at: index)
+            addGap(max(gap.begin, now), begin, at: index)
         }
         limitGaps()
     }
@@ -41,24 +41,24 @@ struct PortCalendar: Sendable {
         forgetGaps(before: now)
         defer { limitGaps() }
         var index = gaps.firstIndex { !Self.fits($0.end, before: time) } ?? gaps.count
-        var done = 0.0
+        var bookedSeconds = 0.0
         while index < gaps.count {
             let gap = gaps.remove(at: index)
             let begin = max(time, gap.begin)
-            let others = gaps.count
-            add(gap.begin, begin, at: index)
-            index += gaps.count - others
-            let end = begin + (seconds - done)
+            let countBeforeAdding = gaps.count
+            addGap(gap.begin, begin, at: index)
+            index += gaps.count - countBeforeAdding
+            let end = begin + (seconds - bookedSeconds)
             if Self.fits(end, before: gap.end) {
-                add(end, gap.end, at: index)
-                return begin - done
+                addGap(end, gap.end, at: index)
+                return begin - bookedSeconds
             }
-            done += gap.end - begin
+            bookedSeconds += gap.end - begin
         }
         let begin = max(time, free)
-        add(max(free, now), begin, at: gaps.count)
-        free = begin + (seconds - done)
-        return begin - done
+        addGap(max(free, now), begin, at: gaps.count)
+        free = begin + (seconds - bookedSeconds)
+        return begin - bookedSeconds
     }
 
     private mutating func forgetGaps(before now: Double) {
@@ -71,7 +71,8 @@ struct PortCalendar: Sendable {
         }
     }
 
-    private mutating func add(_ begin: Double, _ end: Double, at index: Int) {
+    /// Inserts a gap at `index`, unless it is empty.
+    private mutating func addGap(_ begin: Double, _ end: Double, at index: Int) {
         if !Self.fits(end, before: begin) { gaps.insert((begin, end), at: index) }
     }
 

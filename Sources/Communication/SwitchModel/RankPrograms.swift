@@ -62,14 +62,14 @@ package struct NeighbourPrograms: RankPrograms {
     package var rankCount: Int { targets.count }
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
-        let own = targets[rank]
+        let rankTargets = targets[rank]
         // A rank that receives nothing in the last slot waits until its own message has left.
-        let sending = max(0, 2 * own.count - (sources[rank].count < own.count ? 0 : 1))
-        if step < sending {
+        let sendSteps = max(0, 2 * rankTargets.count - (sources[rank].count < rankTargets.count ? 0 : 1))
+        if step < sendSteps {
             if !step.isMultiple(of: 2) { return .awaitSendPort }
-            return own[step / 2].map { .send(to: $0, megabytes: megabytes) } ?? .letPass(megabytes: megabytes)
+            return rankTargets[step / 2].map { .send(to: $0, megabytes: megabytes) } ?? .letPass(megabytes: megabytes)
         }
-        let place = step - sending
-        return place < sources[rank].count ? .receive(from: sources[rank][place]) : nil
+        let sourceIndex = step - sendSteps
+        return sourceIndex < sources[rank].count ? .receive(from: sources[rank][sourceIndex]) : nil
     }
 }

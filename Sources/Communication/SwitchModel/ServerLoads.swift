@@ -40,17 +40,19 @@ package struct ServerLoads: Sendable, Equatable {
         let message = cost.messageSeconds(megabytes: megabytes[0])
         let hold = cost.holdSeconds(megabytes: megabytes[0])
         let move = Double(count - 1) * hold + message
-        let whole = 2 * move + computeSeconds
-        let cycle = pipelined > 1 ? move + computeSeconds : whole
+        let fullCycle = 2 * move + computeSeconds
+        let cycle = pipelined > 1 ? move + computeSeconds : fullCycle
         let (rounds, turn) = (updates - 1).quotientAndRemainder(dividingBy: workers)
-        let share = count > 1 ? " / K" : ""
-        let port = cost.ports == .pipelined ? "t_transfer\(share)" : "(t_latency + t_transfer\(share))"
+        let perServer = count > 1 ? " / K" : ""
+        let port =
+            cost.ports == .pipelined ? "t_transfer\(perServer)" : "(t_latency + t_transfer\(perServer))"
         let moved =
             count == 1 || cost.ports == .pipelined ? "(t_latency + t_transfer)" : "(K t_latency + t_transfer)"
-        let own = "\(pipelined > 1 ? "" : "2 ")\(moved) + t_compute"
+        let cycleText = "\(pipelined > 1 ? "" : "2 ")\(moved) + t_compute"
         return ClosedForm(
-            seconds: Double(rounds) * max(cycle, Double(workers) * hold) + Double(turn) * hold + whole,
-            formula: "floor((T-1)/N) max(\(own), N \(port)) + ((T-1) mod N) \(port) + 2 \(moved) + t_compute")
+            seconds: Double(rounds) * max(cycle, Double(workers) * hold) + Double(turn) * hold + fullCycle,
+            formula:
+                "floor((T-1)/N) max(\(cycleText), N \(port)) + ((T-1) mod N) \(port) + 2 \(moved) + t_compute")
     }
 }
 
@@ -69,10 +71,10 @@ package struct ServerPrograms: RankPrograms {
     /// A worker pulls all chunks one directly after the other, computes, and then pushes them in the same way.
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let count = loads.megabytes.count
-        let isWaiting = loads.pipelined == 1
+        let waitsForPushes = loads.pipelined == 1
         // An update has these steps: the pulls and the wait for them, the computation, the pushes and the wait for
         // them. With one gradient in flight, the worker also waits for its port between two pushes.
-        let pushSteps = isWaiting ? 2 * count : count + 1
+        let pushSteps = waitsForPushes ? 2 * count : count + 1
         let (update, place) = step.quotientAndRemainder(dividingBy: count + 2 + pushSteps)
         guard rank < workers, update * workers + rank < updates else { return nil }
         if place < count { return .beginPull(from: workers + place, megabytes: loads.megabytes[place]) }
@@ -80,8 +82,8 @@ package struct ServerPrograms: RankPrograms {
         if place == count + 1 { return .compute(seconds: computeSeconds(rank, update)) }
         let push = place - count - 2
         if push == pushSteps - 1 { return .awaitPosted(atMost: (loads.pipelined - 1) * count) }
-        if isWaiting && !push.isMultiple(of: 2) { return .awaitSendPort }
-        let chunk = isWaiting ? push / 2 : push
+        if waitsForPushes && !push.isMultiple(of: 2) { return .awaitSendPort }
+        let chunk = waitsForPushes ? push / 2 : push
         return .post(to: workers + chunk, megabytes: loads.megabytes[chunk])
     }
 }

@@ -30,6 +30,7 @@ struct SharedSwitch: Sendable {
         return (times, times.start + send.seconds)
     }
 
+    /// A message's use of one port: the port's index in `calendars`, and the interval for which it is held.
     private struct Claim {
         let calendar: Int
         let hold: Route.Hold
@@ -47,17 +48,17 @@ struct SharedSwitch: Sendable {
     ) -> Switch.Reservation {
         func earliest(_ claim: Claim, from start: Double, queues: Bool) -> Double {
             let begin = start + claim.hold.lead
-            let found =
+            let available =
                 queues
                 ? calendars[claim.calendar].free
                 : calendars[claim.calendar].firstIdleTime(from: begin, lasting: claim.hold.seconds)
-            return found > begin ? max(start, found - claim.hold.lead) : start
+            return available > begin ? max(start, available - claim.hold.lead) : start
         }
         var start = at
-        var tried = -Double.infinity
+        var previousStart = -Double.infinity
         // The loop ends, because each pass that moves the start skips one of a bounded number of gaps.
-        while start > tried {
-            tried = start
+        while start > previousStart {
+            previousStart = start
             start = earliest(sender, from: start, queues: route.send == route.slowest)
             start = earliest(receiver, from: start, queues: route.receive == route.slowest)
         }
@@ -80,8 +81,8 @@ struct SharedSwitch: Sendable {
         var end = at
         func pass(_ calendar: Int, _ hold: Route.Hold) {
             let begin = time + hold.lead
-            let found = calendars[calendar].fill(from: begin, lasting: hold.seconds, now: at)
-            if found > begin { time = max(time, found - hold.lead) }
+            let available = calendars[calendar].fill(from: begin, lasting: hold.seconds, now: at)
+            if available > begin { time = max(time, available - hold.lead) }
             end = max(end, time + (route.latencySeconds + hold.transfer))
         }
         func link(lead: Double) -> Route.Hold { Route.Hold(lead: lead, latency: 0, transfer: megabytes * route.site) }

@@ -17,14 +17,14 @@ extension Timeline {
         var steps = [Int](repeating: 0, count: ranks)
         /// By rank: the rank that it waits for, or -1, and the time at which the wait began.
         var awaited = [Int](repeating: -1, count: ranks)
-        var since = [Double](repeating: 0, count: ranks)
+        var waitStarts = [Double](repeating: 0, count: ranks)
 
         /// For each rank: the time at which its pending pulls will have arrived, and the arrival times of its posted
         /// pushes.
-        var pulled = [Double](repeating: 0, count: ranks)
-        var posted = [[Double]](repeating: [], count: ranks)
+        var pullEnds = [Double](repeating: 0, count: ranks)
+        var pushEnds = [[Double]](repeating: [], count: ranks)
         /// By rank: when its latest computation ends.
-        var computed = [Double](repeating: 0, count: ranks)
+        var computationEnds = [Double](repeating: 0, count: ranks)
 
         while let (now, rank) = ready.popFirst().map({ ($0.time, $0.rank) }) {
             var step = steps[rank]
@@ -42,7 +42,7 @@ extension Timeline {
                     let end = post(from: rank, to: to, megabytes: megabytes)
                     if awaited[to] == rank {
                         awaited[to] = -1
-                        ready.push(.init(time: max(since[to], end), rank: to))
+                        ready.push(.init(time: max(waitStarts[to], end), rank: to))
                     } else {
                         pending.append(from: rank, to: to, end: end)
                     }
@@ -51,7 +51,7 @@ extension Timeline {
                         resume = max(now, end)
                     } else {
                         awaited[rank] = from
-                        since[rank] = now
+                        waitStarts[rank] = now
                         resume = nil
                     }
                 case .awaitSendPort:
@@ -60,28 +60,28 @@ extension Timeline {
                     resume = now + cost.holdSeconds(megabytes: megabytes)
                 case .compute(let seconds):
                     precondition(seconds >= 0, "rank \(rank) computes for \(seconds) s")
-                    let start = programs.continuesComputation(of: rank, at: step - 1) ? computed[rank] : now
+                    let start = programs.continuesComputation(of: rank, at: step - 1) ? computationEnds[rank] : now
                     let end = start + seconds
                     if keepingPassages && seconds > 0 { note(RankWork(rank: rank, start: start, end: end)) }
-                    computed[rank] = end
+                    computationEnds[rank] = end
                     resume = max(now, end)
                 case .pull(let from, let megabytes):
                     resume = post(from: from, to: rank, megabytes: megabytes)
                 case .push(let to, let megabytes):
                     resume = post(from: rank, to: to, megabytes: megabytes)
                 case .beginPull(let from, let megabytes):
-                    pulled[rank] = max(pulled[rank], post(from: from, to: rank, megabytes: megabytes))
+                    pullEnds[rank] = max(pullEnds[rank], post(from: from, to: rank, megabytes: megabytes))
                     resume = max(now, ports.sendPortFree(of: from))
                 case .awaitPulled:
-                    resume = max(now, pulled[rank])
+                    resume = max(now, pullEnds[rank])
                 case .post(let to, let megabytes):
-                    posted[rank].append(post(from: rank, to: to, megabytes: megabytes))
+                    pushEnds[rank].append(post(from: rank, to: to, megabytes: megabytes))
                 case .awaitPosted(let count):
-                    posted[rank].removeAll { $0 <= now }
-                    let excess = posted[rank].count - count
+                    pushEnds[rank].removeAll { $0 <= now }
+                    let excess = pushEnds[rank].count - count
                     if excess > 0 {
-                        resume = posted[rank][excess - 1]
-                        posted[rank].removeFirst(excess)
+                        resume = pushEnds[rank][excess - 1]
+                        pushEnds[rank].removeFirst(excess)
                     }
                 }
             }
@@ -173,6 +173,7 @@ struct PendingMessages {
 
     private func key(from: Int, to: Int) -> UInt64 { UInt64(from * ranks + to + 1) }
 
+    /// The slot at which the probe for `key` starts, by Fibonacci hashing.
     private func home(of key: UInt64) -> Int {
         Int(truncatingIfNeeded: (key &* 0x9E37_79B9_7F4A_7C15) >> 32) & (slots.count - 1)
     }

@@ -171,10 +171,10 @@ package struct Timeline: Sendable {
 
     mutating func note(_ done: RankWork) { work.append(done) }
 
-    /// Records that a rank's program has ended.
-    mutating func noteEnd(of program: Double) {
-        programsEnd = max(programsEnd, program)
-        firstProgramEnd = min(firstProgramEnd, program)
+    /// Records that a rank's program has ended at `seconds`.
+    mutating func noteEnd(of seconds: Double) {
+        programsEnd = max(programsEnd, seconds)
+        firstProgramEnd = min(firstProgramEnd, seconds)
     }
 
     /// Sorts the messages by their starts. Messages with the same start stay in the order of their reservations,

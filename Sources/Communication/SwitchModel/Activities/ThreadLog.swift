@@ -31,32 +31,32 @@ package import Synchronization
     }
 
     /// Unchecked, because Swift's check for exclusive access would double the cost of recording a change.
-    @exclusivity(unchecked) private var own: ActivityLog
+    @exclusivity(unchecked) private var storage: ActivityLog
     private let clock: Clock
     /// Keeps the logs of different threads on different cache lines.
     private let padding = InlineArray<16, UInt64>(repeating: 0)
 
     /// Creates the log for one of `threads` threads. All of them together store about `keptEvents` changes of activity.
     package init(keptEvents: Int, threads: Int, _ clock: Clock) {
-        unsafe own = ActivityLog(capacity: keptEvents == 0 ? 0 : max(16, keptEvents / threads))
+        unsafe storage = ActivityLog(capacity: keptEvents == 0 ? 0 : max(16, keptEvents / threads))
         self.clock = clock
     }
 
-    package var log: ActivityLog { unsafe own }
+    package var log: ActivityLog { unsafe storage }
 
-    package func begin() { unsafe own.begin(at: clock.seconds) }
+    package func begin() { unsafe storage.begin(at: clock.seconds) }
 
     package func enter(_ activity: Activity) {
-        if unsafe own.current != activity { unsafe own.enter(activity, at: clock.seconds) }
+        if unsafe storage.current != activity { unsafe storage.enter(activity, at: clock.seconds) }
     }
 
     /// Records a wait of `seconds` from now, followed by a transfer. If `seconds` is not positive, the transfer begins
     /// at once.
     package func queue(seconds: Double) {
         let now = clock.seconds
-        unsafe own.queue(at: now, until: now + seconds)
+        unsafe storage.queue(at: now, until: now + seconds)
     }
 
     /// The seconds that the thread has computed so far.
-    package var computingSeconds: Double { unsafe own.seconds(of: .computing, until: clock.seconds) }
+    package var computingSeconds: Double { unsafe storage.seconds(of: .computing, until: clock.seconds) }
 }

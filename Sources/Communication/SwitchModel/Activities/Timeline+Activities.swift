@@ -22,6 +22,7 @@ extension Timeline {
         // A run records a computation at its end, and a message when it is posted.
         let times = work.map(\.end) + passages.map(\.at)
         guard times.count > count else { return self }
+        // Indices below `work.count` are computations, and the others are messages.
         let kept = times.indices.sorted { times[$0] < times[$1] }.prefix(count).sorted()
         let end = kept.reduce(0) { max($0, times[$1]) }
         part = Timeline(
