@@ -2,7 +2,7 @@ internal import CPlatformShims
 internal import Platform
 internal import Synchronization
 
-/// A barrier at which each rank shows the others a piece of its memory, by its address or as a short copy.
+/// A barrier at which each rank publishes ("shows") a piece of its memory, by its address or as a short copy.
 ///
 /// Each rank has two slots, called places, and alternates between them. A place holds a phase number and the address or
 /// the copy. Every rank reads the places of all others, so one round is enough. That takes N^2 transfers of cache
@@ -23,7 +23,10 @@ internal import Synchronization
 
     /// The maximum number of bytes that a rank can show as a copy.
     package static let mostBytes = 2_048
+    /// A place begins with four words: the phase at byte 0, the memory's address at 8, its length at 16, and
+    /// `endsBefore` at 24. The copy follows them.
     private static let headBytes = 32
+    /// Rounded up to whole pairs of cache lines.
     private static let placeBytes = (headBytes + mostBytes + 127) & ~127
 
     /// A rank's private state, on cache lines of its own.
@@ -73,11 +76,12 @@ internal import Synchronization
     }
 
     /// The rank's `Communicator.endsBefore`.
-    private func end(_ place: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
+    private func publishedEnd(_ place: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (place + 24).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
-    private func reached(_ place: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
+    /// The latest phase that the rank has published in this place.
+    private func publishedPhase(_ place: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe place.assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
@@ -130,12 +134,12 @@ internal import Synchronization
         unsafe shown.storeBytes(of: UInt(bitPattern: memory.baseAddress), toByteOffset: 8, as: UInt.self)
         unsafe shown.storeBytes(of: memory.count, toByteOffset: 16, as: Int.self)
         // Relaxed: released with the phase.
-        unsafe end(shown).pointee.store(endsBefore, ordering: .relaxed)
+        unsafe publishedEnd(shown).pointee.store(endsBefore, ordering: .relaxed)
         if let missing = meet(phase, or: isLost) { return .misses(missing) }
         var differs = false
         for other in 0..<count where other != rank {
             let place = unsafe place(other, phase)
-            endsBefore = unsafe min(endsBefore, end(place).pointee.load(ordering: .relaxed))
+            endsBefore = unsafe min(endsBefore, publishedEnd(place).pointee.load(ordering: .relaxed))
             if unsafe place.load(fromByteOffset: 16, as: Int.self) != memory.count { differs = true }
         }
         return differs ? .differs : .all
@@ -171,7 +175,7 @@ internal import Synchronization
         let rank = rank
         let count = count
         // Releases what this rank shows or has written: pairs with the acquire in `hasArrived`.
-        unsafe reached(place(rank, phase)).pointee.store(phase, ordering: .releasing)
+        unsafe publishedPhase(place(rank, phase)).pointee.store(phase, ordering: .releasing)
         // Orders the store above before the checks below, so that no wake-up is lost. A rank wakes the sleepers only
         // after it has seen all ranks arrive. With this fence, the last rank to arrive sees every rank that is already
         // asleep. Any other rank sees that all have arrived, and does not go to sleep.
@@ -219,6 +223,6 @@ internal import Synchronization
     /// The test is `>=`, because the other rank may already be ahead. The other rank overwrites its place two phases
     /// later, but only after this rank has reached the phase in between.
     private func hasArrived(_ rank: Int, _ phase: UInt64) -> Bool {
-        unsafe reached(place(rank, phase)).pointee.load(ordering: .acquiring) >= phase
+        unsafe publishedPhase(place(rank, phase)).pointee.load(ordering: .acquiring) >= phase
     }
 }

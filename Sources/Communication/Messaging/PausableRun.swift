@@ -50,7 +50,7 @@ package final class PausableRun<Result: Sendable> {
 
     private let ranks: Ranks
     private let team: WorkerTeam
-    private var served: ServedRun?
+    private var servedRun: ServedRun?
     private var program: (@Sendable (Communicator) throws -> Result)?
     private var stage = Stage.ready
 
@@ -74,7 +74,7 @@ package final class PausableRun<Result: Sendable> {
         }
         ranks = Ranks(fabric)
         self.program = program
-        served = ServedRun(fabric)
+        servedRun = ServedRun(fabric)
         if count == 0 { stage = .ended }
     }
 
@@ -82,7 +82,7 @@ package final class PausableRun<Result: Sendable> {
         cancel()
         // Detaches the link before the communicators are released, because the link may still be reading their last
         // messages.
-        served = nil
+        servedRun = nil
     }
 
     /// Lets the ranks continue. Returns true when they have paused, false when they have ended.
@@ -143,7 +143,7 @@ package final class PausableRun<Result: Sendable> {
 
     /// Waits until the ranks of other processes have ended, too. Throws if one of them has failed.
     func awaitOtherProcesses() throws {
-        served?.awaitOthers()
+        servedRun?.awaitOthers()
         if let error = ranks.fabric.failure.error { throw error }
     }
 

@@ -8,6 +8,7 @@ internal import Synchronization
     // protected by a lock.
 
     private struct State {
+        /// The numbers of ranks that have paused, and whose programs have ended.
         var paused = 0
         var ended = 0
         /// The number of ranks that are waiting for another rank. A pause can begin without them.
@@ -39,7 +40,7 @@ internal import Synchronization
     /// Nanoseconds that pauses have taken so far.
     private let paused: UnsafeMutablePointer<Atomic<UInt64>>
     /// The team whose coordinator is told that all ranks have paused.
-    private let bell = Locked<WorkerTeam?>(nil)
+    private let teamToNotify = Locked<WorkerTeam?>(nil)
 
     package init(count: Int, oneStopsAll: Bool, resumesTogether: Bool = false) {
         self.resumesTogether = resumesTogether
@@ -61,16 +62,16 @@ internal import Synchronization
 
     /// Waits until the coordinator opens the gate, or the run is over.
     package func pause(unless isOver: () -> Bool) {
-        var seen: UInt32 = 0
-        note { state in
+        var knownGeneration: UInt32 = 0
+        updateState { state in
             // Relaxed: `generation` changes only under this lock.
-            seen = unsafe generation.word.pointee.load(ordering: .relaxed)
+            knownGeneration = unsafe generation.word.pointee.load(ordering: .relaxed)
             state.paused += 1
         }
         // Acquires what the coordinator did meanwhile: pairs with the release in `open`. A failure opens the gate as
         // well.
-        while unsafe !isOver() && generation.word.pointee.load(ordering: .acquiring) == seen {
-            generation.wait(while: seen)
+        while unsafe !isOver() && generation.word.pointee.load(ordering: .acquiring) == knownGeneration {
+            generation.wait(while: knownGeneration)
         }
         if resumesTogether && !isOver() { resume(unless: isOver) }
     }
@@ -92,27 +93,27 @@ internal import Synchronization
     }
 
     /// Records that the program of a rank has ended, so that pauses no longer wait for this rank.
-    func leave() { note { $0.ended += 1 } }
+    func leave() { updateState { $0.ended += 1 } }
 
     /// Records that a rank begins to wait for another rank. The waiting rank does nothing else until `endWait`, so a
     /// pause can begin without it.
-    func beginWait() { note { $0.waiting += 1 } }
+    func beginWait() { updateState { $0.waiting += 1 } }
 
     /// Ends a wait that `beginWait` began. If the other ranks have paused meanwhile, this blocks until they resume.
     func endWait(unless isOver: () -> Bool) {
         while true {
-            var seen: UInt32 = 0
+            var knownGeneration: UInt32 = 0
             let mayContinue = state.withLock { state in
                 if isClosed(state) && !isOver() {
                     // Relaxed: `generation` changes only under this lock.
-                    seen = unsafe generation.word.pointee.load(ordering: .relaxed)
+                    knownGeneration = unsafe generation.word.pointee.load(ordering: .relaxed)
                     return false
                 }
                 state.waiting -= 1
                 return true
             }
             if mayContinue { return awaitResumed(unless: isOver) }
-            generation.wait(while: seen)
+            generation.wait(while: knownGeneration)
         }
     }
 
@@ -120,7 +121,8 @@ internal import Synchronization
         state.paused > 0 && (oneStopsAll || state.paused + state.ended + state.waiting == count)
     }
 
-    private func note(_ change: (inout State) -> Void) {
+    /// Applies `change` under the lock, and notifies the coordinator if the gate is then closed.
+    private func updateState(_ change: (inout State) -> Void) {
         // The wait for the lock is part of the pause. With many ranks it takes longer than several steps.
         let now = monotonicNanoseconds()
         let isLast = state.withLock { state in
@@ -132,13 +134,13 @@ internal import Synchronization
         }
         // The lock has made the other ranks' writes visible to this rank. `callBack` then publishes those writes to the
         // coordinator.
-        if isLast { bell.withLock { $0 }?.callBack() }
+        if isLast { teamToNotify.withLock { $0 }?.callBack() }
     }
 
     // MARK: The coordinator's side
 
     /// Sets the team whose coordinator is told that all ranks have paused.
-    func ring(_ team: WorkerTeam?) { bell.withLock { $0 = team } }
+    func ring(_ team: WorkerTeam?) { teamToNotify.withLock { $0 = team } }
 
     /// Whether all ranks have paused.
     package var isClosed: Bool { state.withLock { isClosed($0) } }

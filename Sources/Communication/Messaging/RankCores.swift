@@ -13,14 +13,14 @@ package struct RankCores: Sendable {
     package init(count: Int, passive: Int, placement: Placement?, spansProcesses: Bool) {
         let active = count - passive
         let cpus = placement?.workers.prefix(active).compactMap(\.cpu) ?? []
-        let all = Spinning(threads: active)
+        let unpinnedSpinning = Spinning(threads: active)
         if spansProcesses {
             self.init(Array(repeating: Spinning(threads: count) == .never ? .never : .briefly, count: count))
         } else if cpus.count == active {
             let ranksOnCPU = Dictionary(cpus.map { ($0, 1) }, uniquingKeysWith: +)
             self.init(cpus.map { ranksOnCPU[$0] == 1 ? .long : .never } + Array(repeating: .never, count: passive))
         } else {
-            self.init((0..<count).map { $0 < active ? all : .never })
+            self.init((0..<count).map { $0 < active ? unpinnedSpinning : .never })
         }
     }
 

@@ -26,6 +26,7 @@ internal import Synchronization
     }
 
     private let count: Int
+    /// 128 bytes for each rank: its futex word at byte 0, its `Spinning` at 8, and a reference to its log at 16.
     private let words: UnsafeMutableRawPointer
     let order: AsymmetricFence
 
@@ -100,12 +101,12 @@ internal import Synchronization
 
     /// Wakes `rank` if it is asleep waiting for `awaited`, the event that the calling thread has just caused.
     @inline(__always) func wake(_ rank: Int, from awaited: @autoclosure () -> Awaited) {
-        let found = unsafe order.loadSleeperWord(at: word(rank))
-        if found != 0 { wake(rank, found, from: awaited()) }
+        let sleeperWord = unsafe order.loadSleeperWord(at: word(rank))
+        if sleeperWord != 0 { wake(rank, sleeperWord, from: awaited()) }
     }
 
-    @inline(never) private func wake(_ rank: Int, _ found: UInt32, from awaited: Awaited) {
-        let token = unsafe order.sleeper(at: word(rank), found: found)
+    @inline(never) private func wake(_ rank: Int, _ sleeperWord: UInt32, from awaited: Awaited) {
+        let token = unsafe order.sleeper(at: word(rank), found: sleeperWord)
         if token == awaited.token || token == Awaited.anything.token { unsafe order.wake(at: word(rank)) }
     }
 
@@ -115,6 +116,7 @@ internal import Synchronization
         order.afterChange()
         for rank in 0..<count {
             let token = unsafe word(rank).pointee.load(ordering: .relaxed) & ~order.idle
+            // The second test matches both tokens that name the leaver: `message(from:)` and `reading(by:)`.
             if token == Awaited.anything.token || leaver.map({ token / 2 == UInt32($0) + 2 }) ?? false {
                 unsafe order.wake(at: word(rank))
             }

@@ -197,32 +197,35 @@ public struct ComputeTrace: Sendable, Equatable {
             InputError(at: text.place(line), found: TextLines.shown(found), expected: expected)
         }
         // Title lines may precede the line with the column names, and the file may have other columns.
-        let heads = text.lines.prefix(10).lazy.map { text.fields(of: $0).map { $0.lowercased() } }
+        let headerCandidates = text.lines.prefix(10).lazy.map { text.fields(of: $0).map { $0.lowercased() } }
         let columns = Self.head.split(separator: ",").map(String.init)
-        guard let (head, names) = heads.enumerated().first(where: { head in columns.allSatisfy(head.element.contains) })
+        guard
+            let (headerLine, names) = headerCandidates.enumerated().first(where: { head in
+                columns.allSatisfy(head.element.contains)
+            })
         else {
             throw refusal(0, text.lines.first ?? "", "the line \(Self.head)")
         }
-        let places = columns.map { names.firstIndex(of: $0)! }
-        let least = computing ?? ranks
-        var seconds = [[Double]](repeating: [], count: least)
-        for row in text.rows where row.line > head {
+        let columnIndices = columns.map { names.firstIndex(of: $0)! }
+        let computingRanks = computing ?? ranks
+        var seconds = [[Double]](repeating: [], count: computingRanks)
+        for row in text.rows where row.line > headerLine {
             guard row.fields.count == names.count else {
                 throw refusal(row.line, text.lines[row.line], "a rank and seconds, such as 0,0.0015")
             }
-            let fields = places.map { row.fields[$0] }
+            let fields = columnIndices.map { row.fields[$0] }
             guard let rank = Int(whole: fields[0]), (0..<(computing == nil ? ranks : .max)).contains(rank) else {
                 throw refusal(row.line, fields[0], "a rank from 0 to \(ranks - 1), one for each worker")
             }
             guard let time = Double(fields[1]), (0...Self.longestSeconds).contains(time) else {
                 throw refusal(row.line, fields[1], "seconds, 0 to 1e9")
             }
-            if rank < least { seconds[rank].append(time) }
+            if rank < computingRanks { seconds[rank].append(time) }
         }
         if let rank = seconds.firstIndex(where: \.isEmpty) {
             throw InputError(
                 at: name, found: "no computation of rank \(rank)",
-                expected: "at least one for each of \(least) workers")
+                expected: "at least one for each of \(computingRanks) workers")
         }
         self.seconds = seconds
     }

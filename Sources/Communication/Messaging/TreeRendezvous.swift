@@ -25,9 +25,10 @@ internal import Synchronization
     private static var differs: Int { -1 }
     /// The header has its own cache line, because other ranks poll it while the floats are being written.
     private static var headBytes: Int { 64 }
-    private static var noteBytes: Int { (headBytes + MemoryRendezvous.mostBytes + 127) & ~127 }
+    /// The size of a report or an answer, rounded up to whole pairs of cache lines.
+    private static var bufferBytes: Int { (headBytes + MemoryRendezvous.mostBytes + 127) & ~127 }
     /// Each rank has a report, an answer, and two cache lines for the address and length of the memory that it shows.
-    static var bytesPerRank: Int { 2 * noteBytes + 128 }
+    static var bytesPerRank: Int { 2 * bufferBytes + 128 }
 
     private let rank: Int
     private let count: Int
@@ -48,7 +49,7 @@ internal import Synchronization
     }
 
     private func answer(_ rank: Int) -> UnsafeMutablePointer<Head> {
-        unsafe (base + Self.bytesPerRank &* rank + Self.noteBytes).assumingMemoryBound(to: Head.self)
+        unsafe (base + Self.bytesPerRank &* rank + Self.bufferBytes).assumingMemoryBound(to: Head.self)
     }
 
     private func floats(_ head: UnsafeMutablePointer<Head>) -> UnsafeMutablePointer<Float> {
@@ -58,7 +59,7 @@ internal import Synchronization
     /// The address and length of the memory that `rank` shows. They are written only when they change, so that readers
     /// can keep them in their caches.
     func shown(by rank: Int) -> UnsafeMutablePointer<UnsafeMutableRawBufferPointer> {
-        unsafe (base + Self.bytesPerRank &* rank + 2 * Self.noteBytes)
+        unsafe (base + Self.bytesPerRank &* rank + 2 * Self.bufferBytes)
             .assumingMemoryBound(to: UnsafeMutableRawBufferPointer.self)
     }
 
@@ -114,14 +115,14 @@ internal import Synchronization
             unsafe head.pointee.phase.store(phase, ordering: .releasing)
         }
         // The number of levels at which this rank leads its group.
-        var led = 0
-        while led < top && rank & (RankTree.span(led + 1) - 1) == 0 {
-            led += 1
-            if let missing = unsafe awaitAll(parts(led), phase, isLost, report) { return missing }
-            for part in parts(led) { unsafe read(report(part), true) }
+        var ledLevels = 0
+        while ledLevels < top && rank & (RankTree.span(ledLevels + 1) - 1) == 0 {
+            ledLevels += 1
+            if let missing = unsafe awaitAll(parts(ledLevels), phase, isLost, report) { return missing }
+            for part in parts(ledLevels) { unsafe read(report(part), true) }
         }
-        if led < top {
-            let leader = RankTree.group(of: rank, level: led + 1, count: count).lowerBound
+        if ledLevels < top {
+            let leader = RankTree.group(of: rank, level: ledLevels + 1, count: count).lowerBound
             unsafe publish(report(rank))
             sleepers.wake(leader, from: .anything)
             if let missing = unsafe awaitAll(stride(from: leader, to: leader + 1, by: 1), phase, isLost, answer) {
@@ -129,9 +130,9 @@ internal import Synchronization
             }
             unsafe read(answer(leader), false)
         }
-        if led == 0 { return nil }
+        if ledLevels == 0 { return nil }
         unsafe publish(answer(rank))
-        for level in (1...led).reversed() { for part in parts(level) { sleepers.wake(part, from: .anything) } }
+        for level in (1...ledLevels).reversed() { for part in parts(level) { sleepers.wake(part, from: .anything) } }
         return nil
     }
 

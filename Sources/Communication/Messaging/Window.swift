@@ -234,18 +234,18 @@ extension Communicator {
     package func preparePush(
         to stream: WindowStream, _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
     ) -> StreamPush {
-        let isOfThisThread = transport.appliesPostedInTurn
+        let runsOnOwnThread = transport.appliesPostedInTurn
         return StreamPush(stream: stream) { [self] place, seconds in
             let window = stream.windows[place]
             let version = window.version
             if window.isClosed {
-                if isOfThisThread { note(version: version, of: window) }
+                if runsOnOwnThread { note(version: version, of: window) }
                 return
             }
             window.advanceVersion(updatedBy: rank)
             // Records the version before `apply`, because `apply` may pause the run. The wall clock skips this step:
             // there, another rank's thread may run this closure, and that thread must not use this communicator.
-            if isOfThisThread { note(version: version + 1, of: window) }
+            if runsOnOwnThread { note(version: version + 1, of: window) }
             apply(place, window.vector, Window.Arrival(version: version, seconds: seconds))
         }
     }

@@ -113,10 +113,10 @@ internal import Synchronization
 
     /// Like `canReceive`, but spins for a few microseconds.
     @inline(__always) func awaitBriefly() -> Bool {
-        var left = briefRounds
+        var roundsLeft = briefRounds
         while !canReceive {
-            if left == 0 { return false }
-            left &-= 1
+            if roundsLeft == 0 { return false }
+            roundsLeft &-= 1
             relaxed_pause()
         }
         return true
@@ -128,9 +128,9 @@ internal import Synchronization
         let header = unsafe inbox.header(readCount).pointee
         // A slot usually holds the same address as last time. With this guess, the processor can begin to load the
         // data before the header has arrived from the sender's core.
-        let place = Int(truncatingIfNeeded: readCount & 3)
-        let address = relaxed_foreseen(header.address, lastAddresses[place])
-        lastAddresses[place] = address
+        let slot = Int(truncatingIfNeeded: readCount & 3)
+        let address = relaxed_foreseen(header.address, lastAddresses[slot])
+        lastAddresses[slot] = address
         if header.endsBefore < endsBefore { endsBefore = header.endsBefore }
         // Relaxed: `canReceive` has acquired this word.
         let acknowledged = unsafe inbox.sequence(readCount).pointee.load(ordering: .relaxed) &>> 8

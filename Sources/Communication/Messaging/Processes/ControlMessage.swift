@@ -7,7 +7,7 @@ internal import Platform
 /// Values are copied as raw bytes. So all processes must run the same build on the same kind of processor.
 package struct ControlMessage: Sendable {
     package private(set) var bytes: [UInt8]
-    private var next = 0
+    private var readOffset = 0
 
     package init() { bytes = [] }
 
@@ -43,7 +43,7 @@ package struct ControlMessage: Sendable {
 
     package mutating func takeAll<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> [Value] {
         let count = take(Int.self)
-        let range = skip(count * MemoryLayout<Value>.stride)..<next
+        let range = skip(count * MemoryLayout<Value>.stride)..<readOffset
         return unsafe Array(uninitialised: count) { values, filled in
             unsafe UnsafeMutableRawBufferPointer(values).copyBytes(from: bytes[range])
             filled = count
@@ -52,9 +52,11 @@ package struct ControlMessage: Sendable {
 
     package mutating func takeText() -> String { String(decoding: takeAll(UInt8.self), as: UTF8.self) }
 
+    /// Advances past `count` bytes, and returns the offset of the first of them.
     private mutating func skip(_ count: Int) -> Int {
-        precondition(count >= 0 && count <= bytes.count - next, "\(count) bytes at \(next) of \(bytes.count)")
-        next += count
-        return next - count
+        precondition(
+            count >= 0 && count <= bytes.count - readOffset, "\(count) bytes at \(readOffset) of \(bytes.count)")
+        readOffset += count
+        return readOffset - count
     }
 }

@@ -7,11 +7,11 @@ struct FlowControl {
 
     /// For each peer: the credits that this rank can still spend, and the credits that it has yet to return.
     private var credits: [Int]
-    private var unconfirmed: [Int]
+    private var creditsToReturn: [Int]
 
     init(ranks: Int) {
         credits = Array(repeating: 3 * Self.batch, count: ranks)
-        unconfirmed = Array(repeating: 0, count: ranks)
+        creditsToReturn = Array(repeating: 0, count: ranks)
     }
 
     /// The cost of a message in credits. Short messages cost less, because returning credits takes as long as sending a
@@ -28,12 +28,13 @@ struct FlowControl {
     /// Records that this rank has read a message. Once a batch is full, returns the packet that gives the credits back.
     mutating func noteRead(_ message: PacketHeader) -> PacketHeader? {
         let peer = Int(message.from)
-        unconfirmed[peer] += Self.weight(message)
-        guard unconfirmed[peer] >= Self.batch else { return nil }
+        creditsToReturn[peer] += Self.weight(message)
+        guard creditsToReturn[peer] >= Self.batch else { return nil }
         var confirmation = PacketHeader(.credit, from: Int(message.to), to: peer)
-        confirmation.credits = Int32(exchange(&unconfirmed[peer], with: 0))
+        confirmation.credits = Int32(exchange(&creditsToReturn[peer], with: 0))
         return confirmation
     }
 
+    /// Takes back the credits that a peer has returned.
     mutating func add(_ confirmation: PacketHeader) { credits[Int(confirmation.from)] += Int(confirmation.credits) }
 }

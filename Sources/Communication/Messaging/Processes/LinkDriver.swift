@@ -64,13 +64,14 @@ final class LinkDriver: @unchecked Sendable {
     /// epochs, so any packet restarts the coordinator's stall timer.
     @inline(__always) func wait(on bell: Doorbell, stall: () -> String?, until isDone: (Dispatcher) -> Bool) {
         var backoff = PollBackoff()
+        // 0 until this thread has joined `waiters`.
         var waitID = 0
         var sleepLimit = Self.sleepLimits.inRun
         var hasRung = true
-        var watch = StallWatch?.none
+        var stallWatch = StallWatch?.none
         var rounds = 0
         while true {
-            let seen = bell.rings
+            let knownRings = bell.rings
             var isPoller = false
             var hasWorked = false
             let hasEnded = withLock { dispatcher in
@@ -89,20 +90,21 @@ final class LinkDriver: @unchecked Sendable {
             if hasEnded { return }
             if hasWorked {
                 backoff.reset()
-                if bell === dispatcher.coordinatorBell { watch = nil }
+                if bell === dispatcher.coordinatorBell { stallWatch = nil }
             } else if isPoller {
                 backoff.pause(
-                    on: bell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed),
+                    on: bell, after: knownRings, isTransferring: isTransferring.load(ordering: .relaxed),
                     longestSleep: sleepLimit)
             } else {
                 // Sleeps for at most a millisecond, because the bell does not ring when a caller's deadline passes.
                 hasRung = bell.wait(
-                    after: seen, spinNanoseconds: hasRung ? 200_000 : 0, deadline: monotonicNanoseconds() + 1_000_000)
+                    after: knownRings, spinNanoseconds: hasRung ? 200_000 : 0,
+                    deadline: monotonicNanoseconds() + 1_000_000)
             }
             rounds += 1
             if rounds.isMultiple(of: 16) {
-                if watch == nil { watch = stalls }
-                watch?.check(stall)
+                if stallWatch == nil { stallWatch = stalls }
+                stallWatch?.check(stall)
             }
         }
     }
@@ -132,17 +134,20 @@ final class LinkDriver: @unchecked Sendable {
         var backoff = PollBackoff()
         var isNeeded = true
         var sleepLimit = Self.sleepLimits.betweenRuns
-        var seen = serviceBell.rings
+        var knownRings = serviceBell.rings
         while true {
             let knownWaitCount = waitCount.load(ordering: .relaxed)
             if !isNeeded {
-                let end = monotonicNanoseconds() + max(sleepLimit, Self.sleepLimits.unneeded)
-                if !serviceBell.wait(after: seen, deadline: end), knownWaitCount != waitCount.load(ordering: .relaxed) {
+                let deadline = monotonicNanoseconds() + max(sleepLimit, Self.sleepLimits.unneeded)
+                // If other threads have begun to wait during this sleep, they poll the link themselves.
+                if !serviceBell.wait(after: knownRings, deadline: deadline),
+                    knownWaitCount != waitCount.load(ordering: .relaxed)
+                {
                     continue
                 }
                 backoff.reset()
             }
-            seen = serviceBell.rings
+            knownRings = serviceBell.rings
             var hasWorked = false
             let hasEnded = withLock { dispatcher in
                 hasWorked = waiters.isEmpty && dispatcher.poll()
@@ -156,7 +161,7 @@ final class LinkDriver: @unchecked Sendable {
                 backoff.reset()
             } else if isNeeded {
                 backoff.pause(
-                    on: serviceBell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed),
+                    on: serviceBell, after: knownRings, isTransferring: isTransferring.load(ordering: .relaxed),
                     longestSleep: sleepLimit)
             }
         }

@@ -11,6 +11,7 @@ internal import Platform
     /// Packets of at least this size take their memory from a pool. The kernel would otherwise have to clear new pages
     /// for each packet.
     private static let minPooledBytes = 64 << 10
+    /// The memory of up to 8 freed packets, the oldest first. A packet reuses a block of up to twice its size.
     private static let pool = Locked<[(address: UInt, capacity: Int)]>([])
 
     private let memory: UnsafeMutableRawPointer

@@ -28,9 +28,11 @@ struct PacketHeader: BitwiseCopyable {
     }
 
     // The widest fields come first, so that the header fits into `Packet.headerBytes`.
+    /// The length of the payload.
     var byteCount = 0
     /// The sender's `Communicator.endsBefore`.
     var endsBefore = UInt64.max
+    /// For a request to a window: the version that the sender has read or written. For a reply: the window's version.
     var version: UInt64 = 0
     /// For `update`: the owner drops the update if its staleness is at least this. `submit` uses the field for the
     /// sender's stamp, and the reply to `submit` uses it for the progress.
@@ -43,11 +45,15 @@ struct PacketHeader: BitwiseCopyable {
     var to: Int32 = 0
     /// The index of a window, in the order in which the windows were opened.
     var window: Int32 = 0
+    /// For `read`: the `WindowParts`. For `borrow`: 1 if the reply must carry a copy. For `submit`: the sender's kind.
+    /// In the reply to `update` or `submit`: the `Window.Receipt.part`.
     var detail: Int32 = 0
     /// The number of a rank's request.
     var number: UInt32 = 0
     var kind: Kind
+    /// For a reply: whether the window takes no more updates.
     var isClosed = false
+    /// For a reply: whether the request has updated the window. For `giveBack`: whether it carries the vectors.
     var isUpdate = false
 
     init(_ kind: Kind, from: Int = 0, to: Int = 0) {

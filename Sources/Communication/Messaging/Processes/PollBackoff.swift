@@ -13,7 +13,7 @@ struct PollBackoff {
     private static let busyPollNanoseconds: UInt64 = 15_000
 
     private var isIdle = false
-    private var start: UInt64 = 0
+    private var idleSince: UInt64 = 0
     private var lastProgress: UInt64 = 0
     private var lastPause: UInt64 = 0
 
@@ -25,10 +25,10 @@ struct PollBackoff {
         let now = monotonicNanoseconds()
         if !isIdle {
             isIdle = true
-            start = now
+            idleSince = now
             lastProgress = now
         }
-        if now - start < Self.spinningNanoseconds {
+        if now - idleSince < Self.spinningNanoseconds {
             lastPause = now
             return
         }

@@ -44,6 +44,7 @@ package final class ProcessGroup: Sendable {
         (process, count) = driver.withLock { ($0.wire.process, $0.wire.count) }
     }
 
+    /// Passes the result of connecting from the service thread to `init`.
     private final class Connection: Sendable { let result = Locked<Result<(LinkDriver, clockid_t), InputError>?>(nil) }
 
     package var isLeader: Bool { process == 0 }

@@ -17,7 +17,8 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     private let origin: Double
     private var tasks: [Int: (link: ProcessRank, thread: WorkerTeam)] = [:]
     private var idleThreads: [WorkerTeam] = []
-    private var started = 0
+    private var taskCount = 0
+    /// For a task's link: the closure that its thread has yet to run.
     private var body: (() throws -> Void)?
     private let hasEnded = Locked(false)
 
@@ -33,8 +34,8 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
 
     package func pass(seconds: Double) {
         let end = now + seconds
-        while case let left = end - now, left > 0, !communicator.signals.isOver {
-            usleep(UInt32(1e6 * min(left, 0.05)))
+        while case let remaining = end - now, remaining > 0, !communicator.signals.isOver {
+            usleep(UInt32(1e6 * min(remaining, 0.05)))
         }
     }
 
@@ -95,20 +96,21 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     /// Returns the number of the task, counted from 1.
     package func start(_ prepare: (_ number: Int, ProcessRank) -> () throws -> Void) throws -> Int {
         for (number, task) in tasks where task.link.hasEnded.withLock({ $0 }) { join(number) }
-        started += 1
-        let own = Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: started)
-        let link = ProcessRank(own, origin: origin)!
+        taskCount += 1
+        let taskCommunicator = Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: taskCount)
+        let link = ProcessRank(taskCommunicator, origin: origin)!
         let thread = try idleThreads.popLast() ?? WorkerTeam(placement: .unpinned(workers: 1))
-        own.end(before: communicator.endsBefore)
-        link.body = prepare(started, link)
-        tasks[started] = (link, thread)
+        taskCommunicator.end(before: communicator.endsBefore)
+        link.body = prepare(taskCount, link)
+        tasks[taskCount] = (link, thread)
         thread.start { _ in
             do { try link.body.take()?() } catch { link.communicator.withdraw(because: error) }
             link.hasEnded.withLock { $0 = true }
         }
-        return started
+        return taskCount
     }
 
+    /// Waits until a task has ended, and adds its traffic to this rank's.
     private func join(_ number: Int) {
         guard let (link, thread) = tasks.removeValue(forKey: number) else { return }
         _ = thread.awaitEnd()

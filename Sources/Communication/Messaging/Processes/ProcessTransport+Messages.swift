@@ -94,6 +94,7 @@ extension ProcessTransport {
         processState.inbox(of: peer).bell.ring()
     }
 
+    /// Records a message of the rank's main program for the timeline. Empty messages of hosted algorithms are left out.
     private func note(_ kind: RankActivity.Event.Kind, _ message: PacketHeader, peer: Int, since start: Double? = nil) {
         guard task == 0, message.byteCount > 0 || !processState.hasTasks else { return }
         activity.note(kind, peer: peer, byteCount: message.byteCount, since: start)
@@ -194,6 +195,7 @@ extension ProcessTransport {
                     } else {
                         givesUp = peers.allSatisfy(signals.hasLeft)
                     }
+                    // The link is writing into the posted buffer, so the wait must continue.
                     if postedReceive?.isMatched == true { return false }
                     let stopsWaiting = givesUp || (followsPauses && isPauseDue)
                     guard stopsWaiting else { return false }
@@ -241,15 +243,15 @@ extension ProcessTransport {
         // Rotates the start of the search, so that busy peers cannot starve the others.
         searchStart = (searchStart + 1) % peers.count
         let searchOrder = peers[searchStart...] + peers[..<searchStart]
-        var found: Int?
+        var sender: Int?
         driver.drainLink()
         wait(for: "a message from " + Self.describeRanks(peers)) { _ in
             let givesUp = peers.allSatisfy(context.signals.isLost)
-            found = searchOrder.first(where: hasQueuedMessage)
-            return found != nil || givesUp
+            sender = searchOrder.first(where: hasQueuedMessage)
+            return sender != nil || givesUp
         }
-        guard let found else { throw context.lost(peers[0]) }
-        return found
+        guard let sender else { throw context.lost(peers[0]) }
+        return sender
     }
 
     /// Whether a message from `peer` is waiting to be read. The caller must hold the driver's lock.

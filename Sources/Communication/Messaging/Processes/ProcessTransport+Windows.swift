@@ -69,14 +69,16 @@ extension ProcessTransport {
             return holds
         }
         let start = activity.eventTime
-        let all = condition == nil ? parts : parts.union(.state)
-        let reply = try awaitReply(to: sendRequest(Packet(requestHeader(.read, window, detail: all.rawValue))))
-        let bytes = parts.contains(.vector) ? 4 * window.vector.count : 0
-        guard condition?(WindowState(reply, at: bytes)) ?? true else { return false }
+        let requestedParts = condition == nil ? parts : parts.union(.state)
+        let reply = try awaitReply(
+            to: sendRequest(Packet(requestHeader(.read, window, detail: requestedParts.rawValue))))
+        let vectorBytes = parts.contains(.vector) ? 4 * window.vector.count : 0
+        guard condition?(WindowState(reply, at: vectorBytes)) ?? true else { return false }
         if parts.contains(.vector) { mirror(reply, in: window, askedAt: start, read) }
         return true
     }
 
+    /// Loads the owner's reply into the local mirror, and calls `read` under the mirror's lock.
     private func mirror(_ reply: Packet, in window: WindowMemory, askedAt start: Double, _ read: () -> Void) {
         activity.note(.pulled, peer: window.owner, byteCount: 4 * window.vector.count, since: start)
         window.withLock {
@@ -89,14 +91,14 @@ extension ProcessTransport {
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
         let start = activity.eventTime
         let detail = WindowParts.vector.rawValue
-        let numbers =
+        let requestNumbers =
             isLocal(stream.owner)
             ? [] : stream.windows.map { sendRequest(Packet(requestHeader(.read, $0, detail: detail))) }
         for (index, window) in stream.windows.enumerated() {
-            if numbers.isEmpty {
+            if requestNumbers.isEmpty {
                 _ = try tryRead(window, .vector, when: nil) { read(index) }
             } else {
-                mirror(try awaitReply(to: numbers[index]), in: window, askedAt: start) { read(index) }
+                mirror(try awaitReply(to: requestNumbers[index]), in: window, askedAt: start) { read(index) }
             }
         }
     }
@@ -129,6 +131,7 @@ extension ProcessTransport {
             && withLocks(of: windows[...]) {
                 if windows.contains(where: \.isLent) { return false }
                 body()
+                // Two passes, so that every window learns the smallest value of all.
                 for window in windows + windows { window.synchronize(endsBefore: &endsBefore) }
                 return true
             }

@@ -26,6 +26,7 @@ final class ProcessTransport: Transport {
     var shortPacket = Packet.reusable()
     /// The packet of a released message. The next receive hands it to `Wire.spare` for reuse.
     var spare: Packet? = .reusable()
+    /// The buffer that `expect` has provided for the next receive.
     var nextPostedReceive: PostedReceive?
     /// The index at which `firstToArrive` began its last search.
     var searchStart = 0

@@ -56,13 +56,13 @@ package final class RankActivity: @unchecked Sendable {
         if unmeasured < period { return try body() }
         // The two readings of the processor time enclose the two readings of the real time. Otherwise their slow system
         // calls would be mistaken for time off the core.
-        let core = threadSeconds()
+        let processorStart = threadSeconds()
         let start = monotonicNanoseconds()
         let result = try body()
         let nanoseconds = monotonicNanoseconds() - start
         let real = Double(nanoseconds) / 1e9
         seconds.real += Double(period) * real
-        seconds.onCore += Double(period) * min(real, threadSeconds() - core)
+        seconds.onCore += Double(period) * min(real, threadSeconds() - processorStart)
         period = nanoseconds < Self.shortNanoseconds ? Self.samplingPeriod : 1
         unmeasured = 0
         return result

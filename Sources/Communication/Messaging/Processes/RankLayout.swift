@@ -26,26 +26,28 @@ package struct RankLayout: Sendable {
     /// Returns the CPUs of each process, if processes on the same machine are bound to different CPUs, for example by
     /// `mpirun`. Otherwise returns nil. All processes must call this, each with the `cpus` that it may use.
     package func bindings(on cpus: [Int]) throws(InputError) -> [[Int]]? {
-        let all = try allCPUs(cpus)
-        let differs = all.indices.contains { all[$0] != cpus && group.isOnThisMachine($0) }
-        return try group.share(ControlMessage(differs)).contains { $0.first(Bool.self) } ? all : nil
+        let cpusByProcess = try allCPUs(cpus)
+        let differs = cpusByProcess.indices.contains { cpusByProcess[$0] != cpus && group.isOnThisMachine($0) }
+        return try group.share(ControlMessage(differs)).contains { $0.first(Bool.self) } ? cpusByProcess : nil
     }
 
     private func allCPUs(_ cpus: [Int]) throws(InputError) -> [[Int]] {
-        var own = ControlMessage()
-        own.add(all: cpus)
-        var all = try group.share(own)
-        return all.indices.map { all[$0].takeAll(Int.self) }
+        var message = ControlMessage()
+        message.add(all: cpus)
+        var cpusByProcess = try group.share(message)
+        return cpusByProcess.indices.map { cpusByProcess[$0].takeAll(Int.self) }
     }
 
     /// Returns the highest ratio of workers to CPUs on any machine. All processes must call this, each with the `cpus`
     /// that it may use.
     package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
-        let all = try allCPUs(cpus)
-        let neighbours = all.indices.filter { !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0) }
+        let cpusByProcess = try allCPUs(cpus)
+        let neighbours = cpusByProcess.indices.filter {
+            !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0)
+        }
         let count = neighbours.reduce(0) { $0 + ranks(of: $1, among: workers).count }
-        let usable = Set(neighbours.flatMap { all[$0] })
-        let shares = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
-        return shares.map { $0.first(Double.self) }.max() ?? 0
+        let usable = Set(neighbours.flatMap { cpusByProcess[$0] })
+        let ratios = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
+        return ratios.map { $0.first(Double.self) }.max() ?? 0
     }
 }

@@ -183,16 +183,17 @@ final class RunBridge {
 
     /// The ranks that this process is still waiting for at the current barrier.
     var missingRanks: [Int] {
-        let complete = atBarrier.first.flatMap { arrivals[$0.barrierNumber]?.processes } ?? []
+        let arrivedProcesses = atBarrier.first.flatMap { arrivals[$0.barrierNumber]?.processes } ?? []
         return (0..<fabric.count).filter { rank in
-            !complete.contains(processState.layout.process(of: rank)) && !atBarrier.contains { $0.from == rank }
+            !arrivedProcesses.contains(processState.layout.process(of: rank)) && !atBarrier.contains { $0.from == rank }
         }
     }
 
     private func note(leaver header: PacketHeader) {
         leaverCount += 1
         processState.wakeRanks()
-        if header.barrierNumber < earliestLeaver?.barrierNumber ?? .max { earliestLeaver = header }
+        let earliestBarrier = earliestLeaver?.barrierNumber ?? .max
+        if header.barrierNumber < earliestBarrier { earliestLeaver = header }
         finishBarrierIfDecided()
     }
 
@@ -201,7 +202,8 @@ final class RunBridge {
     private func finishBarrierIfDecided() {
         guard let number = atBarrier.first?.barrierNumber else { return }
         let isComplete = arrivals[number]?.ranks == fabric.count
-        guard isComplete || earliestLeaver?.barrierNumber ?? .max < number else { return }
+        let hasRankEndedEarlier = earliestLeaver.map { $0.barrierNumber < number } ?? false
+        guard isComplete || hasRankEndedEarlier else { return }
         let endsBefore = arrivals.removeValue(forKey: number)?.endsBefore ?? .max
         for request in atBarrier {
             var reply = request.reply

@@ -6,6 +6,7 @@ internal import Platform
 package struct StallWatch: Sendable {
     private let seconds: Double
     private let report: @Sendable (String) -> Void
+    /// When the wait began, and the seconds after which to report it next; nil until the first check after progress.
     private var wait: (start: UInt64, limit: Double)?
 
     package init(seconds: Double = .infinity, report: @escaping @Sendable (String) -> Void = { _ in }) {

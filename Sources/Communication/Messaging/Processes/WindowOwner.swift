@@ -86,34 +86,36 @@ extension WindowMemory {
             guard let (rule, payload) = self.rule else { preconditionFailure("an update of a window without a rule") }
             if isClosed || version - requestHeader.version >= requestHeader.bound { break }
             request.load(into: payload)
-            let found = rule.apply(
+            let outcome = rule.apply(
                 payload, from: rank, to: vector, serverState: serverState, t: version,
                 tau: version - requestHeader.version)
-            header.isUpdate = found.isUpdate
-            header.detail = Int32(found.part)
-            if found.isUpdate { advanceVersion(updatedBy: rank) }
+            header.isUpdate = outcome.isUpdate
+            header.detail = Int32(outcome.part)
+            if outcome.isUpdate { advanceVersion(updatedBy: rank) }
         }
         return Packet(header)
     }
 
+    /// The reply to a `read` request.
     private func copy(_ parts: WindowParts, for rank: Int, _ header: PacketHeader) -> Packet {
         var header = header
-        var tail = ControlMessage()
+        var encodedState = ControlMessage()
         if parts.contains(.state) {
             let state = state
             // Passes on the step at which ended ranks stopped, because the reader's process may not know it yet.
             header.endsBefore = min(header.endsBefore, signals.endKnownToLeavers)
-            tail.add(all: state.updates)
-            tail.add(all: state.ended)
-            tail.add(state.slowest)
+            encodedState.add(all: state.updates)
+            encodedState.add(all: state.ended)
+            encodedState.add(state.slowest)
         }
-        let head = parts.contains(.vector) ? 4 * vector.count : 0
-        let reply = Packet(header, byteCount: head + tail.bytes.count)
+        let vectorBytes = parts.contains(.vector) ? 4 * vector.count : 0
+        let reply = Packet(header, byteCount: vectorBytes + encodedState.bytes.count)
         if parts.contains(.vector) {
             reply.store(vector)
             rule?.rule.noteRead(of: vector, by: rank)
         }
-        unsafe UnsafeMutableRawBufferPointer(rebasing: reply.payload[head...]).copyBytes(from: tail.bytes)
+        unsafe UnsafeMutableRawBufferPointer(rebasing: reply.payload[vectorBytes...]).copyBytes(
+            from: encodedState.bytes)
         return reply
     }
 
@@ -131,7 +133,9 @@ extension WindowMemory {
 extension WindowState {
     /// Decodes the state from the reply to a `read` request, starting at byte `offset`.
     init(_ reply: Packet, at offset: Int) {
-        var tail = ControlMessage(bytes: unsafe Array(reply.payload[offset...]))
-        self.init(version: reply.header.version, updates: tail.takeAll(), ended: tail.takeAll(), slowest: tail.take())
+        var encodedState = ControlMessage(bytes: unsafe Array(reply.payload[offset...]))
+        self.init(
+            version: reply.header.version, updates: encodedState.takeAll(), ended: encodedState.takeAll(),
+            slowest: encodedState.take())
     }
 }

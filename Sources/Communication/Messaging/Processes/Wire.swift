@@ -95,10 +95,10 @@ internal import DequeModule
         guard unsafe link.takeHeader(into: memory, attempts: isTransferring ? 1 : attempts) else { return false }
         let header = receiveBuffer.header
         let peer = Int(header.process)
-        let isNext = incoming.isEmpty || incoming[peer] == nil
+        let isNextInOrder = incoming.isEmpty || incoming[peer] == nil
         if header.byteCount <= Self.inlineBytes {
-            if isNext { deliver(takeShort()) } else { receivePayload(of: takeShort(), from: peer) }
-        } else if isNext, let memory = unsafe destination(header) {
+            if isNextInOrder { deliver(takeShort()) } else { receivePayload(of: takeShort(), from: peer) }
+        } else if isNextInOrder, let memory = unsafe destination(header) {
             receivePayload(of: unsafe Packet(header, borrowing: memory), from: peer)
         } else {
             receivePayload(of: Packet(header, byteCount: header.byteCount), from: peer)
@@ -106,6 +106,8 @@ internal import DequeModule
         return true
     }
 
+    /// The packet in `receiveBuffer`. A message of the main program's collectives (lane 0) keeps that buffer if a spare
+    /// one can replace it. Other packets are copied.
     private func takeShort() -> Packet {
         if receiveBuffer.header.kind == .message, receiveBuffer.header.lane == 0, let spare = spare.take() {
             return exchange(&receiveBuffer, with: spare)

@@ -9,7 +9,7 @@ final class TimelineRecorder {
     private var work: [RankWork] = []
     private var stages: [RankStage] = []
     /// By rank, the index of its last computation in `work`.
-    private var last: [Int?]
+    private var lastComputation: [Int?]
     private var logs: [ActivityLog]
     /// The latest time in any rank's log.
     private var reachedSeconds = 0.0
@@ -17,7 +17,7 @@ final class TimelineRecorder {
     /// Records at most `most` messages and computations together.
     init(most: Int, ranks: Int) {
         self.most = most
-        last = Array(repeating: nil, count: ranks)
+        lastComputation = Array(repeating: nil, count: ranks)
         logs = Array(repeating: ActivityLog(capacity: nil), count: ranks)
     }
 
@@ -33,7 +33,7 @@ final class TimelineRecorder {
 
     func note(_ rank: Int, isCoding: Bool, from start: Double, to end: Double) {
         if isFull || end == start { return }
-        if !isCoding { last[rank] = work.count }
+        if !isCoding { lastComputation[rank] = work.count }
         work.append(RankWork(rank: rank, isCoding: isCoding, start: start, end: end))
         if isFull { endLogs(at: end) }
     }
@@ -61,12 +61,12 @@ final class TimelineRecorder {
     }
 
     func note(staleness: UInt64, of rank: Int) {
-        if let last = last[rank] { work[last].staleness = staleness }
-        last[rank] = nil
+        if let index = lastComputation[rank] { work[index].staleness = staleness }
+        lastComputation[rank] = nil
     }
 
     func timeline(cost: NetworkCost) -> Timeline {
-        var timeline = Timeline(recorded: passages, work: work, ranks: last.count, cost: cost)
+        var timeline = Timeline(recorded: passages, work: work, ranks: lastComputation.count, cost: cost)
         timeline.stages = stages
         timeline.activities = RunActivities(logs, from: 0, to: reachedSeconds)
         return timeline

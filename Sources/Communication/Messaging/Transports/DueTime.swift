@@ -1,5 +1,6 @@
-/// A moment on the wall clock, in two reckonings. They differ by the work that ranks did outside the model, such as a
-/// long optimizer step. Messages carry both, so the difference counts only the work that has delayed this moment.
+/// A moment on the wall clock, as a real time and as a modelled time. The two differ by the work that the clock does
+/// not model, such as a long optimizer step. Messages carry both times, so the difference counts only the work that has
+/// delayed this moment.
 package struct DueTime: Sendable, Equatable {
     /// The real time at which the moment is due. Ranks wait for this one.
     package var seconds: Double
@@ -22,7 +23,7 @@ package struct DueTime: Sendable, Equatable {
 
     static func - (time: DueTime, duration: Double) -> DueTime { time + -duration }
 
-    /// The later of two moments, in each reckoning.
+    /// The later of the two real times, and the later of the two modelled times.
     func delayed(until other: DueTime) -> DueTime {
         DueTime(seconds: max(seconds, other.seconds), modelled: max(modelled, other.modelled))
     }

@@ -233,6 +233,7 @@ internal import Synchronization
             second.withLock {
                 log?.enter(.transfer)
                 apply()
+                // `own` comes twice, so that both windows learn the smallest value.
                 for each in [own, window, own] { each.synchronize(endsBefore: &endsBefore) }
             }
         }

@@ -33,6 +33,7 @@ protocol RankTurns: AnyObject, Sendable {
     /// The address space that each rank takes.
     static var bytesPerRank: Int { stackBytes + guardBytes }
 
+    /// The argument of `begin`: which rank starts on the new stack.
     private struct Start {
         unowned(unsafe) let ranks: FiberRanks
         let rank: Int
@@ -43,7 +44,7 @@ protocol RankTurns: AnyObject, Sendable {
     /// The saved stack pointer of each rank; nil before the rank begins. The last entry is for the thread's own stack.
     /// The entries are only accessed through pointers, because no access to a Swift property may be open while stacks
     /// are switched.
-    private let left: UnsafeMutablePointer<UnsafeMutableRawPointer?>
+    private let stackPointers: UnsafeMutablePointer<UnsafeMutableRawPointer?>
     private let starts: UnsafeMutablePointer<Start>
     private var body: ((Int) -> Int?)?
 
@@ -55,8 +56,8 @@ protocol RankTurns: AnyObject, Sendable {
             nil, count * stride, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0)
         guard let memory = unsafe memory, unsafe memory != MAP_FAILED else { throw Self.refusal(count) }
         unsafe stacks = memory
-        unsafe left = .allocate(capacity: count + 1)
-        unsafe left.initialize(repeating: nil, count: count + 1)
+        unsafe stackPointers = .allocate(capacity: count + 1)
+        unsafe stackPointers.initialize(repeating: nil, count: count + 1)
         unsafe starts = .allocate(capacity: count)
         for rank in 0..<count {
             unsafe (starts + rank).initialize(to: Start(ranks: self, rank: rank))
@@ -66,7 +67,7 @@ protocol RankTurns: AnyObject, Sendable {
 
     deinit {
         unsafe munmap(stacks, count * (Self.stackBytes + Self.guardBytes))
-        unsafe left.deallocate()
+        unsafe stackPointers.deallocate()
         unsafe starts.deallocate()
     }
 
@@ -77,7 +78,7 @@ protocol RankTurns: AnyObject, Sendable {
     }
 
     func handOver(from rank: Int, to next: Int) {
-        unsafe Self.jump(from: left + rank, to: next, left, starts, stacks)
+        unsafe Self.jump(from: stackPointers + rank, to: next, stackPointers, starts, stacks)
     }
 
     /// All ranks share one extra thread, so that switching stacks never interrupts the code on the caller's thread.
@@ -95,10 +96,10 @@ protocol RankTurns: AnyObject, Sendable {
     /// Saves the current stack pointer in `slot` and switches to the stack of rank `next`.
     @inline(__always) private static func jump(
         from slot: UnsafeMutablePointer<UnsafeMutableRawPointer?>, to next: Int,
-        _ left: UnsafeMutablePointer<UnsafeMutableRawPointer?>, _ starts: UnsafeMutablePointer<Start>,
+        _ stackPointers: UnsafeMutablePointer<UnsafeMutableRawPointer?>, _ starts: UnsafeMutablePointer<Start>,
         _ stacks: UnsafeMutableRawPointer
     ) {
-        if let target = unsafe left[next] { return unsafe relaxed_switch_stack(slot, target) }
+        if let target = unsafe stackPointers[next] { return unsafe relaxed_switch_stack(slot, target) }
         let bottom = unsafe stacks + next * (stackBytes + guardBytes) + guardBytes
         unsafe relaxed_start_stack(slot, bottom, bottom + stackBytes, begin, starts + next)
     }
@@ -118,11 +119,11 @@ protocol RankTurns: AnyObject, Sendable {
     }
 
     @inline(never) private static func leaveForGood(_ start: UnsafePointer<Start>, for next: Int) {
-        let left = unsafe start.pointee.ranks.left
+        let stackPointers = unsafe start.pointee.ranks.stackPointers
         let starts = unsafe start.pointee.ranks.starts
         let stacks = unsafe start.pointee.ranks.stacks
-        let slot = unsafe left + start.pointee.rank
-        unsafe jump(from: slot, to: next, left, starts, stacks)
+        let slot = unsafe stackPointers + start.pointee.rank
+        unsafe jump(from: slot, to: next, stackPointers, starts, stacks)
         preconditionFailure("a rank continued after its end")
     }
 }

@@ -58,9 +58,9 @@ package final class ReservationBook: Sendable {
             sendPort.insert(&message)
             receivePorts[to].schedule.withLock { receivePort in
                 receivePort.insert(&message)
-                receivePort.makeRoom(for: message) { backlog.visits.append(($0, true)) }
+                receivePort.makeRoom(for: message) { backlog.visits.append(($0, isSendPort: true)) }
             }
-            sendPort.makeRoom(for: message) { backlog.visits.append(($0, false)) }
+            sendPort.makeRoom(for: message) { backlog.visits.append(($0, isSendPort: false)) }
             return message.end
         }
         while let (message, isSendPort) = backlog.visits.popFirst() {

@@ -8,11 +8,12 @@
 struct SendOrder {
     /// The two ports of each message. Rank r has the send port 2 r and the receive port 2 r + 1.
     private let ports: [(send: Int, receive: Int)]
+    /// The round of each message.
     private var rounds: [Int]
     /// The message that uses a port in a round, by (port, round).
     private var users: [SIMD2<Int>: Int] = [:]
     /// For each port, the round at which the search for a free round starts. The port is in use in all earlier rounds.
-    private var filled: [Int: Int] = [:]
+    private var searchStarts: [Int: Int] = [:]
 
     /// Returns the indices of `messages` in the order in which they should reserve their ports. Messages between the
     /// same two ranks keep their order.
@@ -25,11 +26,13 @@ struct SendOrder {
             .compactMap { waiting[pair($0)]?.popLast() }
     }
 
+    /// Assigns a round to a message. Round a is free at its send port, and round b at its receive port.
     private mutating func add(_ message: Int) {
         let (send, receive) = ports[message]
         let a = firstFree(send)
         let b = firstFree(receive)
         if users[SIMD2(send, b)] == nil { return place(message, in: b) }
+        // Follows the messages in rounds a, b, a, … from the receive port. Swapping their rounds frees a at that port.
         var path = [Int]()
         var port = receive
         var round = a
@@ -43,13 +46,13 @@ struct SendOrder {
             users[SIMD2(ports[other].receive, rounds[other])] = nil
         }
         for other in path { place(other, in: a + b - rounds[other]) }
-        filled[port] = min(filled[port] ?? 0, a, b)
+        searchStarts[port] = min(searchStarts[port] ?? 0, a, b)
         place(message, in: a)
     }
 
     private mutating func firstFree(_ port: Int) -> Int {
-        while users[SIMD2(port, filled[port] ?? 0)] != nil { filled[port, default: 0] += 1 }
-        return filled[port] ?? 0
+        while users[SIMD2(port, searchStarts[port] ?? 0)] != nil { searchStarts[port, default: 0] += 1 }
+        return searchStarts[port] ?? 0
     }
 
     private mutating func place(_ message: Int, in round: Int) {

@@ -23,6 +23,7 @@ extension UnsafeMutablePointer<VirtualMessage> {
 /// Each receiver has a small hash table of all ranks that have ever sent to it. So N ranks with few peers each take
 /// little memory, and a parameter server finds each of its N peers at once.
 @safe final class VirtualMail {
+    /// An entry of a hash table: the linked list of one sender's messages.
     @unsafe private struct Lane {
         /// The sender's rank plus one; 0 in a free entry.
         var sender = 0
@@ -30,6 +31,7 @@ extension UnsafeMutablePointer<VirtualMessage> {
         var last: UnsafeMutablePointer<VirtualMessage>?
     }
 
+    /// One receiver's hash table, with linear probing.
     @unsafe private struct Box {
         var lanes: UnsafeMutablePointer<Lane>?
         /// The number of entries: a power of two, and at least twice `used`.
@@ -130,8 +132,8 @@ extension UnsafeMutablePointer<VirtualMessage> {
         let mask = unsafe box.pointee.capacity - 1
         var index = sender & mask
         while true {
-            let found = unsafe lanes[index].sender
-            if found == sender + 1 || found == 0 { return unsafe lanes + index }
+            let storedSender = unsafe lanes[index].sender
+            if storedSender == sender + 1 || storedSender == 0 { return unsafe lanes + index }
             index = (index + 1) & mask
         }
     }

@@ -12,9 +12,10 @@ package final class VirtualRank: RankLink {
     private var scheduler: VirtualScheduler { transport.scheduler }
     /// For each lane, the queue of its unfinished tasks.
     private var queues: [Int: Deque<(number: Int, body: (VirtualRank) throws -> Void)>] = [:]
-    private var started = 0
+    private var taskCount = 0
     /// For a lane: the rank's main program, to which the lane's traffic is added.
     private var owner: VirtualRank?
+    /// The part of this rank's sent bytes that its lanes have sent.
     private var bytesOfLanes = 0
 
     /// Returns nil unless the communicator uses the virtual clock.
@@ -24,7 +25,8 @@ package final class VirtualRank: RankLink {
         self.transport = transport
     }
 
-    private func waiting<Value>(_ body: () -> Value) throws(FabricError) -> Value {
+    /// Runs `body`, which waits in the scheduler, and throws if the run has failed meanwhile.
+    private func checkingFailure<Value>(_ body: () -> Value) throws(FabricError) -> Value {
         let value = body()
         return try communicator.call { value }
     }
@@ -57,7 +59,7 @@ package final class VirtualRank: RankLink {
         communicator.count(.lost)
         let passage = scheduler.reserve(byteCount: byteCount, from: transport.rank, to: owner, at: transport.now)
         transport.queue(until: passage.start)
-        try waiting { scheduler.advance(transport.rank, to: passage.end) }
+        try checkingFailure { scheduler.advance(transport.rank, to: passage.end) }
     }
 
     package func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (
@@ -79,8 +81,10 @@ package final class VirtualRank: RankLink {
     private func firstToArrive(of peers: [Int], until deadline: Double) throws(FabricError) -> Int? {
         for peer in peers { try communicator.check(peer) }
         let first = transport.first
-        return try waiting { scheduler.firstToArrive(transport.rank, of: peers.map { first + $0 }, until: deadline) }
-            .map { $0 - first }
+        return try checkingFailure {
+            scheduler.firstToArrive(transport.rank, of: peers.map { first + $0 }, until: deadline)
+        }
+        .map { $0 - first }
     }
 
     package func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int {
@@ -104,7 +108,7 @@ package final class VirtualRank: RankLink {
     // MARK: Waiting for other ranks
 
     /// Waits until another rank resumes this one, or one of its tasks ends.
-    package func suspend() throws(FabricError) { try waiting { scheduler.suspend(transport.rank) } }
+    package func suspend() throws(FabricError) { try checkingFailure { scheduler.suspend(transport.rank) } }
     package func resume(_ rank: Int) { scheduler.resume(rank, by: transport.rank) }
 
     // MARK: Tasks
@@ -117,9 +121,9 @@ package final class VirtualRank: RankLink {
     /// Tasks are assigned to the lanes round robin. A task waits while its lane is busy.
     package func start(_ body: @escaping (_ number: Int, VirtualRank) throws -> Void) -> Int? {
         guard laneCount > 0 else { return nil }
-        started += 1
-        let number = started
-        let lane = 1 + started % laneCount
+        taskCount += 1
+        let number = taskCount
+        let lane = 1 + taskCount % laneCount
         queues[lane, default: []].append((number, { try body(number, $0) }))
         if queues[lane]?.count == 1 {
             scheduler.start(lane: lane * scheduler.owners + transport.rank) { self.serve(lane) }
@@ -127,19 +131,21 @@ package final class VirtualRank: RankLink {
         return number
     }
 
+    /// Runs the tasks of a lane until its queue is empty.
     private func serve(_ lane: Int) {
-        guard let own = VirtualRank(Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: lane))
+        guard let laneRank = VirtualRank(Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: lane))
         else { return }
-        own.owner = self
+        laneRank.owner = self
         while let task = queues[lane]?.first {
-            own.communicator.end(before: communicator.endsBefore)
-            do { try task.body(own) } catch { own.communicator.withdraw(because: error) }
-            communicator.end(before: own.communicator.endsBefore)
+            laneRank.communicator.end(before: communicator.endsBefore)
+            do { try task.body(laneRank) } catch { laneRank.communicator.withdraw(because: error) }
+            communicator.end(before: laneRank.communicator.endsBefore)
             _ = queues[lane]?.popFirst()
-            own.resume(transport.rank)
+            laneRank.resume(transport.rank)
         }
     }
 
+    /// Moves the traffic counts of a lane to this rank.
     private func absorb(from lane: Communicator) {
         let traffic = lane.traffic
         lane.traffic = Communicator.AllTraffic()

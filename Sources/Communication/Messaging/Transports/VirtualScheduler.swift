@@ -28,6 +28,7 @@ internal import SwitchModel
         /// Whether the rank has ever waited with a deadline. Such a wait may end before a message in flight arrives.
         var hasDeadlines = false
 
+        /// Values of `awaited`: no wait, or a wait in `awaitAny`, in `wait(_:for:of:)` or in `suspend`.
         static let nobody = -1
         static let anybody = -2
         static let window = -3
@@ -57,7 +58,8 @@ internal import SwitchModel
     /// The windows at which ranks may be waiting.
     private var awaitedWindows: [WindowMemory] = []
     private let mail: VirtualMail
-    private var active: Int
+    /// The number of ranks and lanes whose programs have not ended.
+    private var unfinishedCount: Int
     /// After a failure, the remaining ranks finish in rank order. All ranks below this index have already ended.
     private var firstActive = 0
     private let failure: FabricFailure
@@ -72,7 +74,7 @@ internal import SwitchModel
         let count = owners * (1 + lanes)
         self.owners = owners
         self.count = count
-        active = count
+        unfinishedCount = count
         ports = Switch(ranks: owners, cost: cost)
         overtakes = cost.hasCapacities
         self.failure = failure
@@ -170,7 +172,7 @@ internal import SwitchModel
     /// The rank that continues after the program of `rank` has ended; nil if all have ended.
     private func successor(of rank: Int) -> Int? {
         unsafe states[rank].hasEnded = true
-        active -= 1
+        unfinishedCount -= 1
         for lane in stride(from: rank + owners, to: count, by: owners) where rank < owners { resume(lane, by: rank) }
         // The end of this rank may make conditions true that other ranks wait for.
         for window in awaitedWindows {
@@ -178,7 +180,7 @@ internal import SwitchModel
             window.isAwaited = !window.waiting.isEmpty
         }
         awaitedWindows.removeAll { !$0.isAwaited }
-        if active == 0 { return nil }
+        if unfinishedCount == 0 { return nil }
         if !failure.isOver {
             if let next = nextRank() { return next }
             reportDeadlock(rank)
@@ -263,6 +265,7 @@ internal import SwitchModel
         batch.append((rank % owners, peer % owners, send))
     }
 
+    /// Sends the messages that `sendTogether` has batched.
     private func flush() {
         let all = batch
         batch = []
@@ -377,8 +380,8 @@ internal import SwitchModel
         var first: (arrival: Double, peer: Int)?
         for peer in peers {
             guard let message = unsafe mail.first(from: peer, to: rank) else { continue }
-            let found = (arrival: unsafe message.pointee.arrivalSeconds, peer: peer)
-            if first.map({ found < $0 }) ?? true { first = found }
+            let candidate = (arrival: unsafe message.pointee.arrivalSeconds, peer: peer)
+            if first.map({ candidate < $0 }) ?? true { first = candidate }
         }
         return first
     }

@@ -32,9 +32,9 @@ final class VirtualTransport: Transport {
 
     func endComputation(seconds: Double) throws(FabricError) { try advance(to: now + seconds) }
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool {
-        let isAtItsEnd = scheduler.advance(rank, to: now + seconds, untilMessageFrom: peer)
+        let isComplete = scheduler.advance(rank, to: now + seconds, untilMessageFrom: peer)
         try context.check()
-        return isAtItsEnd
+        return isComplete
     }
     func awaitSendPort() throws(FabricError) {
         try advance(to: max(now, scheduler.ports.sendPortFree(of: rank - first)))
@@ -138,10 +138,10 @@ final class VirtualTransport: Transport {
 
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
         var passage = Switch.Reservation(start: now, end: now)
-        var free = now
+        var portFreeTime = now
         if stream.owner != rank {
             passage = scheduler.reserve(byteCount: stream.byteCount, from: stream.owner, to: rank, at: now)
-            free = scheduler.ports.sendPortFree(of: stream.owner)
+            portFreeTime = scheduler.ports.sendPortFree(of: stream.owner)
         }
         queue(until: passage.start)
         try advance(to: passage.start)
@@ -150,7 +150,7 @@ final class VirtualTransport: Transport {
             window.synchronize(endsBefore: &endsBefore)
         }
         pulledSeconds = max(pulledSeconds, passage.end)
-        try advance(to: free)
+        try advance(to: portFreeTime)
     }
 
     func awaitPulled() throws(FabricError) { try advance(to: max(now, pulledSeconds)) }
@@ -162,12 +162,12 @@ final class VirtualTransport: Transport {
         let link = scheduler.ports.cost.between(rank, stream.owner)
         let transfer = isOwn ? 0 : link.transferSeconds(megabytes: Double(stream.byteCount) / 1e6)
         posted.append(end)
-        let known = endsBefore
+        let knownEnd = endsBefore
         for (place, window) in stream.windows.enumerated() {
             let seconds = place == stream.windows.count - 1 ? end : end - (1 - stream.share(until: place)) * transfer
             scheduler.perform(at: max(seconds, now), for: rank) {
-                var known = known
-                window.synchronize(endsBefore: &known)
+                var knownEnd = knownEnd
+                window.synchronize(endsBefore: &knownEnd)
                 apply(place, seconds)
             }
         }
@@ -184,12 +184,13 @@ final class VirtualTransport: Transport {
         _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
     ) throws(FabricError) {
         if window.owner != rank {
-            let there = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
-            let back = scheduler.reserve(byteCount: byteCount, from: window.owner, to: rank, at: now)
-            queue(until: max(there.start, back.start))
-            try advance(to: max(there.end, back.end))
+            let outbound = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
+            let inbound = scheduler.reserve(byteCount: byteCount, from: window.owner, to: rank, at: now)
+            queue(until: max(outbound.start, inbound.start))
+            try advance(to: max(outbound.end, inbound.end))
         }
         apply()
+        // `own` comes twice, so that both windows learn the smallest value.
         for each in [own, window, own] { each.synchronize(endsBefore: &endsBefore) }
         scheduler.announceChange(of: window, by: rank)
         scheduler.announceChange(of: own, by: rank)

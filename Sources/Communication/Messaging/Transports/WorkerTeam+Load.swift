@@ -12,11 +12,12 @@ extension WorkerTeam {
         let shares = Locked([Double](repeating: 0, count: count))
         run { rank in
             let start = monotonicNanoseconds()
-            let used = threadSeconds()
+            let processorStart = threadSeconds()
             let end = monotonicNanoseconds(in: seconds)
             while monotonicNanoseconds() < end { for _ in 0..<32 { relaxed_pause() } }
-            let own = (threadSeconds() - used) / (Double(max(1, monotonicNanoseconds() - start)) / 1e9)
-            shares.withLock { $0[rank] = max(0, 1 - own) }
+            let shareOnCore =
+                (threadSeconds() - processorStart) / (Double(max(1, monotonicNanoseconds() - start)) / 1e9)
+            shares.withLock { $0[rank] = max(0, 1 - shareOnCore) }
         }
         return shares.withLock { $0 }
     }
