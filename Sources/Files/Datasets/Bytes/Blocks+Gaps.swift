@@ -12,24 +12,26 @@ extension Blocks {
         between ranges: [Range<Int>], in start: UnsafeMutablePointer<Element>, spareBytes: Int = 4 << 20
     ) -> [Range<Int>] {
         let places = consecutiveRanges(ranges.map(\.count))
-        var round: [(from: Range<Int>, shift: Int)] = []
-        var spare = 0
+        var batch: [(from: Range<Int>, shift: Int)] = []
+        var savedBytes = 0
         for (range, place) in zip(ranges, places) where range != place {
             let shift = range.lowerBound - place.lowerBound
             for first in stride(from: range.lowerBound, to: range.upperBound, by: usualLength) {
                 let piece = first..<min(range.upperBound, first + usualLength)
-                round.append((piece, shift))
-                spare += min(shift, piece.count) * MemoryLayout<Element>.stride
-                if spare < spareBytes { continue }
-                unsafe moveDown(round, in: start)
-                round = []
-                spare = 0
+                batch.append((piece, shift))
+                savedBytes += min(shift, piece.count) * MemoryLayout<Element>.stride
+                if savedBytes < spareBytes { continue }
+                unsafe moveDown(batch, in: start)
+                batch = []
+                savedBytes = 0
             }
         }
-        unsafe moveDown(round, in: start)
+        unsafe moveDown(batch, in: start)
         return places
     }
 
+    /// Moves each piece down by its `shift`, in parallel. The tails, which the next piece may overwrite, are copied
+    /// first.
     private static func moveDown<Element: BitwiseCopyable>(
         _ pieces: [(from: Range<Int>, shift: Int)], in start: UnsafeMutablePointer<Element>
     ) {

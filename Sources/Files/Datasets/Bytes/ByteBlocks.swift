@@ -16,7 +16,7 @@ internal import Platform
     /// The number of zero bytes at the end of everything that `next` has returned so far.
     private(set) var trailingZeros = 0
     /// The number of bytes in the buffer that `next` has not returned yet.
-    private var waiting = 0
+    private var unreadCount = 0
     private var isAtEnd = false
 
     /// Reads from an open descriptor. The caller closes it, but not before the last read.
@@ -28,40 +28,40 @@ internal import Platform
 
     /// The first `count` bytes, or all bytes if there are fewer.
     func head(_ count: Int) throws(InputError) -> [UInt8] {
-        while waiting < count && !isAtEnd { try readMore() }
-        return (0..<min(count, waiting)).map { unsafe buffer.pointer[$0] }
+        while unreadCount < count && !isAtEnd { try readMore() }
+        return (0..<min(count, unreadCount)).map { unsafe buffer.pointer[$0] }
     }
 
     /// The next block, valid until the next call; empty at the end.
     func next() throws(InputError) -> UnsafeBufferPointer<UInt8> {
-        if waiting == 0 && !isAtEnd { try readMore() }
-        defer { waiting = 0 }
-        byteCount += waiting
-        let block = unsafe UnsafeBufferPointer(start: buffer.pointer, count: waiting)
-        let last = unsafe block.lastIndex { $0 != 0 }
-        trailingZeros = last.map { block.count - 1 - $0 } ?? trailingZeros + block.count
+        if unreadCount == 0 && !isAtEnd { try readMore() }
+        defer { unreadCount = 0 }
+        byteCount += unreadCount
+        let block = unsafe UnsafeBufferPointer(start: buffer.pointer, count: unreadCount)
+        let lastNonzero = unsafe block.lastIndex { $0 != 0 }
+        trailingZeros = lastNonzero.map { block.count - 1 - $0 } ?? trailingZeros + block.count
         return unsafe block
     }
 
     /// Skips `count` bytes without adding them to `byteCount`. Returns false if the input ends first.
     func discard(_ count: Int) throws(InputError) -> Bool {
-        var rest = count
-        while rest > 0 {
-            if waiting == 0 && !isAtEnd { try readMore() }
-            if waiting == 0 { return false }
-            let dropped = min(rest, waiting)
-            waiting -= dropped
-            rest -= dropped
-            unsafe buffer.pointer.update(from: buffer.pointer + dropped, count: waiting)
+        var remaining = count
+        while remaining > 0 {
+            if unreadCount == 0 && !isAtEnd { try readMore() }
+            if unreadCount == 0 { return false }
+            let dropped = min(remaining, unreadCount)
+            unreadCount -= dropped
+            remaining -= dropped
+            unsafe buffer.pointer.update(from: buffer.pointer + dropped, count: unreadCount)
         }
         return true
     }
 
     private func readMore() throws(InputError) {
         while true {
-            let count = unsafe read(descriptor, buffer.pointer + waiting, buffer.count - waiting)
+            let count = unsafe read(descriptor, buffer.pointer + unreadCount, buffer.count - unreadCount)
             if count >= 0 {
-                waiting += count
+                unreadCount += count
                 isAtEnd = count == 0
                 return
             }

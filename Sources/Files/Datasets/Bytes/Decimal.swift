@@ -20,6 +20,7 @@ package enum Decimal {
     /// Whether rounding this Double to Float may give the wrong result: it is within 8 ulp of the midpoint between two
     /// Floats.
     @inline(__always) static func isDoubtful(_ value: Double) -> Bool {
+        // A Float drops the low 29 bits of a Double, and the midpoint has 0x1000_0000 in them.
         (value.bitPattern & 0x1FFF_FFFF) &- 0x0FFF_FFF8 <= 16
     }
 
@@ -77,12 +78,12 @@ package enum Decimal {
         if unsafe p[0] == point {
             unsafe p += 1
             let fractionStart = unsafe p
-            var leftOutBehind = 0
-            unsafe digits(&p, &number.mantissa, leftOut: &leftOutBehind)
+            var leftOutOfFraction = 0
+            unsafe digits(&p, &number.mantissa, leftOut: &leftOutOfFraction)
             let count = unsafe p - fractionStart
             digitCount += count
-            number.exponent -= count - leftOutBehind
-            leftOut += leftOutBehind
+            number.exponent -= count - leftOutOfFraction
+            leftOut += leftOutOfFraction
         }
         if digitCount == 0 { return nil }
         number.isCut = leftOut > 0
@@ -136,8 +137,8 @@ package enum Decimal {
             return number.isNegative ? -magnitude : magnitude
         }
         let text = unsafe String(decoding: UnsafeBufferPointer(start: start, count: p - start), as: UTF8.self)
-        let usual = point == UInt8(ascii: ".") ? text : text.replacing(String(UnicodeScalar(point)), with: ".")
-        return Double(usual) ?? .nan
+        let textWithPoint = point == UInt8(ascii: ".") ? text : text.replacing(String(UnicodeScalar(point)), with: ".")
+        return Double(textWithPoint) ?? .nan
     }
 
     /// Returns the Double nearest to `mantissa` * 10^`exponent`, or nil if 64-bit arithmetic cannot determine it.
@@ -152,20 +153,20 @@ package enum Decimal {
         if exponent > 0 || exponent < -27 { return nil }
         // 10^-n is 5^-n * 2^-n, so divide by 5^n and adjust the binary exponent. The quotient has at least 63 bits. Its
         // last bit is set if there is a remainder, so that the conversion to Double rounds correctly.
-        var five = UInt64(1)
+        var powerOfFive = UInt64(1)
         var square = UInt64(5)
-        var rest = -exponent
-        while rest > 0 {
-            if rest & 1 == 1 { five &*= square }
+        var remainingExponent = -exponent
+        while remainingExponent > 0 {
+            if remainingExponent & 1 == 1 { powerOfFive &*= square }
             square &*= square
-            rest &>>= 1
+            remainingExponent &>>= 1
         }
         let a = mantissa.leadingZeroBitCount
-        let b = five.leadingZeroBitCount
+        let b = powerOfFive.leadingZeroBitCount
         let numerator = UInt64(mantissa) &<< UInt64(a)
-        let (quotient, left) = (five &<< UInt64(b)).dividingFullWidth((numerator &>> 1, numerator &<< 63))
+        let (quotient, remainder) = (powerOfFive &<< UInt64(b)).dividingFullWidth((numerator &>> 1, numerator &<< 63))
         return Double(sign: .plus, exponent: exponent - 63 - a + b, significand: 1)
-            * Double(quotient | (left == 0 ? 0 : 1))
+            * Double(quotient | (remainder == 0 ? 0 : 1))
     }
 
     /// Returns the error of rounding the integer in `text` to `value`, its nearest Double.

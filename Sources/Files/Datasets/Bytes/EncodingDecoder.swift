@@ -16,7 +16,7 @@ internal import Platform
     private var unread = 0..<0
     private var line = 1
     private var isAtEnd = false
-    /// Whether text in UTF-8 must be refused, because nobody has named the encoding for this file.
+    /// Whether text in UTF-8 must be refused, because the encoding comes from a model and not from the user.
     private var refusesUTF8: Bool
 
     /// `encoding` is a name that `iconv -l` lists. `name` is the file's name for errors. `isRemembered` means that the
@@ -63,14 +63,14 @@ internal import Platform
         .assumingMemoryBound(to: CChar.self)
         var target: UnsafeMutablePointer<CChar>? = unsafe UnsafeMutableRawPointer(output.pointer)
             .assumingMemoryBound(to: CChar.self)
-        // Without a source, iconv gives out the letter that some encodings hold back in case an accent follows.
+        // Without a source, iconv flushes the letter that some encodings hold back in case an accent follows.
         if isAtEnd { unsafe source = nil }
-        var left = unconverted.count
-        var room = output.count
-        let isInvalid = unsafe iconv(converter, &source, &left, &target, &room) == -1 && errno == EILSEQ
-        let converted = unconverted.dropLast(left)
-        unconverted = unconverted.suffix(left)
-        unread = 0..<output.count - room
+        var inputLeft = unconverted.count
+        var outputLeft = output.count
+        let isInvalid = unsafe iconv(converter, &source, &inputLeft, &target, &outputLeft) == -1 && errno == EILSEQ
+        let converted = unconverted.dropLast(inputLeft)
+        unconverted = unconverted.suffix(inputLeft)
+        unread = 0..<output.count - outputLeft
         if refusesUTF8 { try refuseUTF8(in: converted) }
         line += unread.count { unsafe output.pointer[$0] == UInt8(ascii: "\n") }
         if isInvalid { throw refusal("bytes that are not text in \(encoding)") }

@@ -11,9 +11,9 @@ internal import Platform
     private let byteCount: Int
     private let mappedBytes: Int
     private let roundBytes: Int
-    private let cutGuard: MappingGuard
+    private let truncationGuard: MappingGuard
     private var round = 0..<0
-    private var released = 0
+    private var releasedBytes = 0
     private static let page = sysconf(Int32(_SC_PAGESIZE))
 
     /// Maps the open file. The caller may close it afterwards.
@@ -34,7 +34,7 @@ internal import Platform
             unsafe munmap(reserved, mappedBytes)
             throw InputError(at: name, found: "a file that cannot be mapped", expected: "a regular file")
         }
-        cutGuard = unsafe MappingGuard(UnsafeRawBufferPointer(start: reserved, count: byteCount), name: name)
+        truncationGuard = unsafe MappingGuard(UnsafeRawBufferPointer(start: reserved, count: byteCount), name: name)
     }
 
     deinit { unsafe munmap(base, mappedBytes) }
@@ -51,8 +51,8 @@ internal import Platform
     ///
     /// This is done for whole rounds, not for chunks, because every call interrupts all processors that run workers.
     func prepareNext() {
-        advise(released..<round.lowerBound, MADV_DONTNEED)
-        released = round.lowerBound
+        advise(releasedBytes..<round.lowerBound, MADV_DONTNEED)
+        releasedBytes = round.lowerBound
         advise(round.upperBound..<min(round.upperBound + roundBytes, byteCount), MADV_WILLNEED)
     }
 

@@ -3,20 +3,20 @@
 /// Looks up the index of a string in a list, ignoring differences of spelling. No-break spaces count as spaces, and
 /// `true` and `false` may have any case. In a list of truth values, they also match 1 and 0.
 package struct Spellings {
-    private var places: [String: Int] = [:]
+    private var indices: [String: Int] = [:]
     /// The indices of false and true, by 0 and 1. Empty if the list has other strings.
-    private var truths: [Int: Int] = [:]
+    private var truthIndices: [Int: Int] = [:]
 
     /// An exact match takes priority, so a model that distinguishes two spellings keeps doing so.
     init(_ texts: [String]) {
-        for (place, text) in texts.enumerated().reversed() { places[Self.key(text)] = place }
-        for (place, text) in texts.enumerated().reversed() { places[text] = place }
+        for (place, text) in texts.enumerated().reversed() { indices[Self.key(text)] = place }
+        for (place, text) in texts.enumerated().reversed() { indices[text] = place }
         guard Self.areTruthValues(texts) else { return }
-        for (place, value) in texts.compactMap(Self.truthValue).enumerated().reversed() { truths[value] = place }
+        for (place, value) in texts.compactMap(Self.truthValue).enumerated().reversed() { truthIndices[value] = place }
     }
 
     subscript(text: String) -> Int? {
-        places[text] ?? places[Self.key(text)] ?? Self.truthValue(text).flatMap { truths[$0] }
+        indices[text] ?? indices[Self.key(text)] ?? Self.truthValue(text).flatMap { truthIndices[$0] }
     }
 
     /// 1 for a spelling of true, 0 for one of false, and nil for any other string.
@@ -50,6 +50,7 @@ package struct Spellings {
     /// A quick test of whether the string might have other spellings. If it returns false, the string certainly has
     /// none.
     static func mayVary(_ bytes: some Collection<UInt8>) -> Bool {
+        // The two pairs are the last bytes of the no-break spaces U+00A0 and U+202F in UTF-8.
         zip(bytes, bytes.dropFirst()).contains { $0 == (0xC2, 0xA0) || $0 == (0x80, 0xAF) }
             || bytes.count < 6 && ["true", "false"].contains { $0.utf8.elementsEqual(bytes) { $0 == $1 | 0x20 } }
     }
@@ -81,7 +82,7 @@ package struct Spellings {
         return isWholeNumber(digits) ? digits : nil
     }
 
-    /// The one spelling that stands for all those which a column of categories joins; nil if that is `bytes` itself.
+    /// The normalised spelling of a category, which all its spellings share; nil if `bytes` is already normalised.
     static func joined(_ bytes: some BidirectionalCollection<UInt8>) -> [UInt8]? {
         if let digits = wholeNumber(bytes) { return digits }
         guard mayVary(bytes) || isDecomposed(bytes) else { return nil }
@@ -89,6 +90,7 @@ package struct Spellings {
         return plain.elementsEqual(bytes) ? nil : Array(plain)
     }
 
+    /// Replaces no-break spaces between words with one plain space, and drops those at the ends.
     private static func spaced(_ text: String) -> String {
         let words = text.split { $0 == "\u{A0}" || $0 == "\u{202F}" }
         return words.isEmpty ? text : words.joined(separator: " ")

@@ -10,16 +10,17 @@ internal import Platform
     private let decoder: any Decoder
     private var current: PageBuffer<UInt8>
     private var next: PageBuffer<UInt8>
-    /// `currentBytes` counts all bytes in `current`, and `currentLines` counts the bytes of its whole lines. The
+    /// `currentBytes` counts all bytes in `current`, and `currentLineBytes` counts those of its whole lines. The
     /// incomplete line at the end is carried over to the next portion of text.
-    private var currentLines = 0
+    private var currentLineBytes = 0
     private var currentBytes = 0
-    private var nextLines = 0
+    private var nextLineBytes = 0
     private var nextBytes = 0
     private var isPrepared = false
     private var isAtEnd = false
     private var failure: InputError?
 
+    /// The number of zero bytes after the end of the text, for parsers that read ahead.
     private static let readAhead = 64
 
     init(_ decoder: any Decoder, roundBytes: Int) throws(InputError) {
@@ -34,10 +35,10 @@ internal import Platform
         if !isPrepared { prepareNext() }
         if let failure { throw failure }
         swap(&current, &next)
-        currentLines = nextLines
+        currentLineBytes = nextLineBytes
         currentBytes = nextBytes
         isPrepared = false
-        return currentLines == 0 ? nil : unsafe UnsafeBufferPointer(start: current.pointer, count: currentLines)
+        return currentLineBytes == 0 ? nil : unsafe UnsafeBufferPointer(start: current.pointer, count: currentLineBytes)
     }
 
     func prepareNext() {
@@ -49,11 +50,12 @@ internal import Platform
         isPrepared = true
     }
 
+    /// Fills `next` with the incomplete line of `current` and more text, until it has a whole line or the text ends.
     private func fillNext() throws(InputError) {
-        let carried = currentBytes - currentLines
+        let carried = currentBytes - currentLineBytes
         var capacity = max(roundBytes, 2 * carried)
         if next.count < capacity + Self.readAhead { try next.resize(to: capacity + Self.readAhead) }
-        unsafe memcpy(next.pointer, current.pointer + currentLines, carried)
+        unsafe memcpy(next.pointer, current.pointer + currentLineBytes, carried)
         nextBytes = carried
         while true {
             while nextBytes < capacity && !isAtEnd {
@@ -62,12 +64,12 @@ internal import Platform
                 nextBytes += count
             }
             if isAtEnd {
-                nextLines = nextBytes
+                nextLineBytes = nextBytes
                 break
             }
             let text = unsafe UnsafeBufferPointer(start: next.pointer, count: nextBytes)
             if let end = unsafe endOfLastLine(in: text, carried..<nextBytes) {
-                nextLines = end
+                nextLineBytes = end
                 break
             }
             // The line is longer than the buffer.

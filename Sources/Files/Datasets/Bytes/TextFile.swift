@@ -36,7 +36,7 @@ package struct TextFile: ~Copyable {
         self.expected = expected
     }
 
-    /// No file, but only the name of data that are in memory.
+    /// A placeholder for data that are in memory. It has a name, but no descriptor.
     init(standingFor name: String) {
         self.name = name
         descriptor = -1

@@ -24,6 +24,7 @@ extension WorkerTeam {
         _ chunks: inout [Chunk], meanwhile source: (any TextSource)? = nil,
         _ body: @Sendable (_ number: Int, _ chunk: inout Chunk) -> Void
     ) {
+        // The index -1 stands for preparing the next round.
         let claimed = Atomic<Int>(source == nil ? 0 : -1)
         // Only one worker uses the source until the run ends.
         nonisolated(unsafe) let source = source

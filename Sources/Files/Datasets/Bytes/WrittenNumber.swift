@@ -35,6 +35,7 @@ struct WrittenNumber {
     ///
     /// Thousands may be separated by commas (points if the decimal mark is a comma), apostrophes or blanks of any kind.
     init?(_ text: UnsafeBufferPointer<UInt8>, decimal: DecimalMark) {
+        // A number has a digit or a minus. Full-width digits begin with the byte 0xEF.
         guard text.count <= Self.mostBytes, !text.isEmpty,
             unsafe text.contains(where: { $0 &- 48 < 10 || $0 >= 0xEF || $0 == UInt8(ascii: "-") })
         else { return nil }
@@ -54,6 +55,7 @@ struct WrittenNumber {
             unsafe rest.skipBlanks()
         }
         if isInBrackets && isSigned { return nil }
+        // Clearing bit 5 turns a lower-case ASCII letter into a capital, 65 to 90.
         if unsafe isNegative && unit != .none && rest.isEmpty && !(65...90).contains(text[0] & 0xDF) {
             // Spreadsheets in accounting format write 0 as `$ -`. But `CAD-` is more likely a category.
             self.value = 0
@@ -102,6 +104,7 @@ struct WrittenNumber {
 
     var isEmpty: Bool { unsafe text.isEmpty }
 
+    /// Consumes `mark` if the text begins with it, and returns whether it does.
     mutating func take(_ mark: StaticString) -> Bool {
         let bytes = unsafe UnsafeBufferPointer(start: mark.utf8Start, count: mark.utf8CodeUnitCount)
         guard unsafe text.starts(with: bytes) else { return false }
@@ -130,16 +133,17 @@ struct WrittenNumber {
         guard let first = unsafe text.first, unsafe first >= 0xC2 || Self.currencyInitials[Int(first)] else {
             return nil
         }
-        let isOne =
+        let isCurrency =
             unsafe take("US$") || take("$") || take("€") || take("£") || take("¥") || take("₹") || take("₩")
             || take("₽") || take("R$") || take("kr") || take("Kč") || take("zł")
             || take("USD") || take("EUR") || take("GBP") || take("CHF") || take("JPY") || take("CAD") || take("AUD")
             || take("SEK") || take("NOK") || take("DKK") || take("PLN") || take("INR") || take("CNY") || take("BRL")
-        if !isOne { return nil }
+        if !isCurrency { return nil }
         let mark = unsafe before[..<text.startIndex]
         return .currency(unsafe mark.reduce(0) { $0 << 8 | UInt64($1) })
     }
 
+    /// For each byte, whether it is an ASCII character that may begin a currency.
     private static let currencyInitials = (0...UInt8.max).map("$USEGCJANDPIBRKkz".utf8.contains)
 
     /// Consumes a digit, which may be a full-width Unicode digit.
@@ -149,6 +153,7 @@ struct WrittenNumber {
             unsafe text = unsafe text.dropFirst()
             return byte
         }
+        // The full-width digits are EF BC 90 to EF BC 99 in UTF-8.
         if unsafe byte == 0xEF && text.count > 2 {
             let start = unsafe text.startIndex
             let last = unsafe text[start + 2] &- 0x90
@@ -160,7 +165,8 @@ struct WrittenNumber {
         return nil
     }
 
-    /// Takes a thousands separator and returns a number for its kind; 0 if there is none.
+    /// Consumes a thousands separator and returns its kind: 1 for an apostrophe, 2 for a blank, 3 for a comma or point,
+    /// and 0 if there is none.
     private mutating func takeGroupMark(_ decimal: DecimalMark) -> Int {
         if unsafe take("'") || take("\u{2019}") { return 1 }
         if unsafe takeBlank() { return 2 }
@@ -177,40 +183,40 @@ struct WrittenNumber {
         let beginsWithZero = unsafe text.first == 48
         var mark = 0
         var groups = 0
-        var length = 0
+        var groupLength = 0
         var digits = 0
         // Whether the inner groups of digits have two digits, as in the Indian `1,23,456`, or the usual three.
         var hasPairs = false
         var hasTriples = false
         while true {
-            length = 0
+            groupLength = 0
             while let digit = unsafe takeDigit() {
                 plain[count] = digit
                 count += 1
-                length += 1
+                groupLength += 1
             }
-            digits += length
+            digits += groupLength
             let before = unsafe self
-            let found = unsafe takeGroupMark(decimal)
-            if found == 0 { break }
+            let nextMark = unsafe takeGroupMark(decimal)
+            if nextMark == 0 { break }
             // The character is a thousands separator only if a digit follows. In `12 USD`, for example, the space
             // precedes a unit.
-            let isFollowed = unsafe text.first.map { $0 &- 48 < 10 } ?? false
-            let changesMark = mark > 0 && mark != found
-            if !isFollowed || beginsWithZero || changesMark || length == 0 || length > 3 {
+            let isDigitNext = unsafe text.first.map { $0 &- 48 < 10 } ?? false
+            let changesMark = mark > 0 && mark != nextMark
+            if !isDigitNext || beginsWithZero || changesMark || groupLength == 0 || groupLength > 3 {
                 unsafe self = unsafe before
                 break
             }
             if groups > 0 {
-                if length == 2 { hasPairs = true } else { hasTriples = true }
-                if length == 1 { return false }
+                if groupLength == 2 { hasPairs = true } else { hasTriples = true }
+                if groupLength == 1 { return false }
             }
-            mark = found
+            mark = nextMark
             groups += 1
         }
         if groups > 0 {
             let hasMisplacedPairs = hasPairs && (hasTriples || mark != 3 || decimal == .comma)
-            if length != 3 || hasMisplacedPairs { return false }
+            if groupLength != 3 || hasMisplacedPairs { return false }
         }
         if unsafe take(decimal == .point ? "." : ",") || take(decimal == .point ? "\u{FF0E}" : "\u{FF0C}") {
             plain[count] = UInt8(ascii: ".")
@@ -235,12 +241,12 @@ struct WrittenNumber {
             plain[count] = UInt8(ascii: isMinus ? "-" : "+")
             count += 1
         }
-        let digits = count
+        let firstDigit = count
         while let digit = unsafe takeDigit() {
             plain[count] = digit
             count += 1
         }
-        if count == digits {
+        if count == firstDigit {
             count = start
             unsafe self = unsafe before
         }

@@ -44,6 +44,7 @@ internal import Platform
         return unsafe archive_read_open_memory(archive, bytes.pointer, byteCount)
     }
 
+    /// Whether the bytes begin with the signature of a zip entry, or of an empty zip file.
     static func isZip(_ head: [UInt8]) -> Bool {
         head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6])
     }
@@ -71,8 +72,8 @@ internal import Platform
                 at: name, found: "a zip file with \(files.count) files" + (files.isEmpty ? "" : ": \(shown)"),
                 expected: "a zip file with a single table, or the unpacked table")
         }
-        let again = try ZipArchive(self)
-        while let name = try again.nextFile() { if name == file { return (file, again) } }
+        let reopened = try ZipArchive(self)
+        while let name = try reopened.nextFile() { if name == file { return (file, reopened) } }
         throw InputError(at: name, found: "a file that changed while it was read", expected: TextFile.untouched)
     }
 }

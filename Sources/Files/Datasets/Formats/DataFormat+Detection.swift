@@ -20,7 +20,8 @@ extension DataFormat {
     /// The binary format that begins with these bytes; nil if there is none.
     static func ofArray(head: [UInt8]) -> DataFormat? {
         if head.starts(with: NPYHeader.magic) { return .npy }
-        if head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6]) { return .npz }
+        if ZipFile.isZip(head) { return .npz }
+        // An IDX file begins with two zeros, the type, and the number of dimensions.
         return head.count >= 4 && head[0] == 0 && head[1] == 0 && head[3] > 0 ? .idx : nil
     }
 }

@@ -189,7 +189,8 @@ public final class DataInput {
     /// The first bytes, at most `byteCount`.
     let head: [UInt8]
     private let decoder: (any Decoder)?
-    private var given = 0
+    /// The number of bytes of `head` that `read` has returned.
+    private var deliveredCount = 0
 
     /// A decoder without bytes.
     init() {
@@ -210,10 +211,10 @@ public final class DataInput {
     }
 
     func read(into target: UnsafeMutablePointer<UInt8>, capacity: Int) throws(InputError) -> Int {
-        let count = min(capacity, head.count - given)
+        let count = min(capacity, head.count - deliveredCount)
         if count == 0 { return unsafe try decoder?.read(into: target, capacity: capacity) ?? 0 }
-        for k in 0..<count { unsafe target[k] = head[given + k] }
-        given += count
+        for k in 0..<count { unsafe target[k] = head[deliveredCount + k] }
+        deliveredCount += count
         return count
     }
 }

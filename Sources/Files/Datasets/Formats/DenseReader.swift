@@ -165,10 +165,10 @@ public struct DenseReader: Sendable {
             let format = try? DataInput(path).format
             return format == .idx || format == .npy
         }
-        let found = images.compactMap { $0 }.flatMap(IDXHeader.labelPaths).filter { path in
+        let besideImages = images.compactMap { $0 }.flatMap(IDXHeader.labelPaths).filter { path in
             unsafe access(path, F_OK) == 0
         }
-        return named + found
+        return named + besideImages
     }
 
     private func labelPath(_ input: DataInput) -> String? {

@@ -35,10 +35,10 @@ package struct ReadingRules: Codable, Sendable, Equatable {
 
     /// Parses saved rules. `place` names the file in errors.
     package init(json: String, at place: String) throws(InputError) {
-        guard let found = try? JSONDecoder().decode(Self.self, from: Data(json.utf8)), found.isValid else {
+        guard let decoded = try? JSONDecoder().decode(Self.self, from: Data(json.utf8)), decoded.isValid else {
             throw InputError(at: place, found: "damaged rules for reading data", expected: "the text that train wrote")
         }
-        self = found
+        self = decoded
     }
 
     /// The rules as JSON; nil if there are none.
@@ -50,7 +50,8 @@ package struct ReadingRules: Codable, Sendable, Equatable {
 
     /// Whether rules that were read from a file are consistent.
     package var isValid: Bool {
-        table?.isValid != false && classes?.isValid != false && fieldCount ?? 1 > 0
+        let hasValidFieldCount = fieldCount.map { $0 > 0 } ?? true
+        return table?.isValid != false && classes?.isValid != false && hasValidFieldCount
     }
 
     /// Records the format of a training file, unless an earlier one had another format.
@@ -64,11 +65,11 @@ package struct ReadingRules: Codable, Sendable, Equatable {
 
     /// The format of a later file, which begins with `head` and looks like `recognised`.
     func format(recognised: DataFormat, head: [UInt8]) -> DataFormat {
-        guard let own = format.flatMap(DataFormat.init) else { return recognised }
+        guard let trained = format.flatMap(DataFormat.init) else { return recognised }
         // A text without a known separator is recognised as LIBSVM, even if it has no INDEX:VALUE.
         let isUnknown = recognised == .libsvm && !head.contains(UInt8(ascii: ":"))
-        let isAlike = recognised.rawValue == mistakenFormat || own == .ratings && recognised == .csv
-        return isUnknown || isAlike ? own : recognised
+        let isAlike = recognised.rawValue == mistakenFormat || trained == .ratings && recognised == .csv
+        return isUnknown || isAlike ? trained : recognised
     }
 
     /// Whether the user has named or declared this column of the training file as categorical.

@@ -6,9 +6,11 @@ package import Platform
 package struct TableReader {
     /// The rows that the caller wants.
     package enum Form {
+        /// Dense rows, unless a column has too many categories or the model needs sparse rows.
         case automatic
         /// Sparse rows. With `hashing`, all categories are hashed into that many features.
         case sparse(hashing: Int?)
+        /// Sparse rows with the features of a model's encoding.
         case like(TableEncoding)
     }
 
@@ -80,6 +82,7 @@ package struct TableReader {
         }
     }
 
+    /// The rows, before their reading time and notes are known.
     private enum Made {
         case dense(DenseDataset, TableSpelling)
         case sparse(SparseTable)

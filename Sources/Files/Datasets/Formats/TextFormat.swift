@@ -9,6 +9,7 @@ package struct TextFormat {
     /// Whether the sample was the whole text or had enough complete rows. If not, more bytes may change `format`.
     let isCertain: Bool
 
+    /// The number of rows that make the result certain. The vote also ends when one side leads by this many.
     private static let leastRows = 25
 
     /// Examines the first bytes of a text. Unless `isWhole`, they may end in the middle of a line.
@@ -75,9 +76,9 @@ package struct TextFormat {
         if tokens.prefix(2).contains(where: { !$0.contains(UInt8(ascii: ":")) && isDate($0) }) { return false }
         // A time of day can also look like INDEX:VALUE, as in `7,lunch at 12:30` or `7 12:30 0.5`. So if all pairs
         // could be times, the line must consist of a numeric label and pairs only.
-        let timed = tokens[first...].filter { $0.contains(UInt8(ascii: ":")) }
-        guard timed.allSatisfy({ WrittenDate(Array($0), isDayFirst: false) != nil }) else { return true }
-        return isNumber(tokens[0]) && timed.count == tokens.count - first
+        let pairs = tokens[first...].filter { $0.contains(UInt8(ascii: ":")) }
+        guard pairs.allSatisfy({ WrittenDate(Array($0), isDayFirst: false) != nil }) else { return true }
+        return isNumber(tokens[0]) && pairs.count == tokens.count - first
     }
 
     /// Whether a token is INDEX:VALUE.

@@ -9,6 +9,7 @@ internal import Platform
     private let mapped: MappedText?
     private let buffer: PageBuffer<UInt8>
 
+    /// The number of zero bytes after the end of the text, for parsers that read ahead.
     private static let readAhead = 64
 
     init(_ input: DataInput) throws(InputError) {

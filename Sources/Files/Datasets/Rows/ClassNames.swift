@@ -29,11 +29,11 @@ extension SparseDataset {
         guard case .distinct(let counts) = labelSummary() else {
             throw InputError(at: name, found: "labels \(labelSummary().brief)", expected: "classes")
         }
-        let own = counts.map(\.label)
+        let classes = counts.map(\.label)
         let indexed = SparseDataset(
             name: name, featureCount: featureCount, countsFromZero: countsFromZero, nonzeros: nonzeros,
-            labels: try labels.mapped { Float(own.place(of: $0) ?? 0) }, permutation: permutation)
-        return (indexed, own.map(\.text))
+            labels: try labels.mapped { Float(classes.place(of: $0) ?? 0) }, permutation: permutation)
+        return (indexed, classes.map(\.text))
     }
 
     /// Converts labels that index `own` to those of a model with the `known` classes, or with numeric labels if nil.

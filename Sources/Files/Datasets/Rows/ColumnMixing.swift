@@ -16,13 +16,13 @@ package struct ColumnMixing: Equatable {
     package init(_ column: [Float], workers: Int) throws(InputError) {
         let partitions = try RowPartitions(
             .sorted, rowCount: column.count, values: column, workers: workers, seed: 0, name: "the column")
-        var holders: [Float: Int] = [:]
+        var workerCounts: [Float: Int] = [:]
         for worker in 0..<workers {
-            let own = Set(partitions.rows(of: worker).lazy.map { column[Int($0)] })
-            if own.count > 1 { mixedWorkers += 1 }
-            for value in own { holders[value, default: 0] += 1 }
+            let workerValues = Set(partitions.rows(of: worker).lazy.map { column[Int($0)] })
+            if workerValues.count > 1 { mixedWorkers += 1 }
+            for value in workerValues { workerCounts[value, default: 0] += 1 }
         }
-        values = holders.count
-        splitValues = holders.values.count { $0 > 1 }
+        values = workerCounts.count
+        splitValues = workerCounts.values.count { $0 > 1 }
     }
 }

@@ -16,10 +16,10 @@ extension DenseDataset {
                 at: name, found: "more than \(LabelSummary.limit) different labels",
                 expected: "class labels")
         }
-        let own = counts.map { count in classNames.map { $0[Int(count.label.value)] } ?? count.label.text }
-        let names = names ?? own
+        let labelTexts = counts.map { count in classNames.map { $0[Int(count.label.value)] } ?? count.label.text }
+        let names = names ?? labelTexts
         var classes: [(label: Label, number: Float)] = []
-        for (count, (text, number)) in zip(counts, zip(own, names.places(ofLabels: own))) {
+        for (count, (text, number)) in zip(counts, zip(labelTexts, names.places(ofLabels: labelTexts))) {
             guard let number else {
                 let known = names.prefix(20).joined(separator: ", ") + (names.count > 20 ? ", …" : "")
                 throw InputError(
@@ -105,8 +105,8 @@ extension [String] {
             throw InputError(
                 at: "\(Setting.positive)", unknown: positive[missing], expected: Array(prefix(20)), as: "a label: ")
         }
-        let sides = [false, true].map { side in indices.filter { chosen.contains($0) == side }.map { self[$0] } }
-        let second = sides[1].joined(separator: " or ")
-        return [sides[0].count == 1 ? sides[0][0] : "not \(second)", second]
+        let negatives = indices.filter { !chosen.contains($0) }.map { self[$0] }
+        let positiveName = indices.filter { chosen.contains($0) }.map { self[$0] }.joined(separator: " or ")
+        return [negatives.count == 1 ? negatives[0] : "not \(positiveName)", positiveName]
     }
 }

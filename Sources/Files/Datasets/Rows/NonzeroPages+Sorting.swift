@@ -19,26 +19,27 @@ extension NonzeroPages {
         // Relaxed ordering suffices: the end of the loop orders the stores before the load.
         let hasRepeats = Atomic(false)
         team.forEachBlock(of: rows, length: length) { block in
+            // Each pair has the feature in its upper 32 bits and the value in its lower ones, so it sorts by feature.
             var pairs: [UInt64] = []
             for row in block {
-                let own = unsafe offsets[row]..<offsets[row + 1]
+                let nonzeros = unsafe offsets[row]..<offsets[row + 1]
                 pairs.removeAll(keepingCapacity: true)
-                for k in own { unsafe pairs.append(UInt64(features[k]) << 32 | UInt64(numbers[k].bitPattern)) }
+                for k in nonzeros { unsafe pairs.append(UInt64(features[k]) << 32 | UInt64(numbers[k].bitPattern)) }
                 pairs.sort()
-                for (k, pair) in zip(own, pairs) {
+                for (k, pair) in zip(nonzeros, pairs) {
                     unsafe features[k] = UInt32(pair >> 32)
                     unsafe numbers[k] = Float(bitPattern: UInt32(truncatingIfNeeded: pair))
                 }
-                let repeats = own.dropFirst().contains { unsafe features[$0] == features[$0 - 1] }
+                let repeats = nonzeros.dropFirst().contains { unsafe features[$0] == features[$0 - 1] }
                 if repeats && !hasRepeats.load(ordering: .relaxed) { hasRepeats.store(true, ordering: .relaxed) }
             }
         }
-        var next = indices.count
+        var nonzeroCount = indices.count
         if hasRepeats.load(ordering: .relaxed) {
-            next = unsafe addRepeats(offsets, features, numbers, rows: rows, length: length)
+            nonzeroCount = unsafe addRepeats(offsets, features, numbers, rows: rows, length: length)
         }
-        try indices.resize(to: next)
-        try values.resize(to: next)
+        try indices.resize(to: nonzeroCount)
+        try values.resize(to: nonzeroCount)
         return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
     }
 

@@ -37,8 +37,9 @@ struct RatingColumns {
 
     init(_ fields: [String]) {
         let names = fields.map { $0.lowercased() }
-        var rivals: [Int] = []
+        var equalMatches: [Int] = []
         func isID(_ k: Int) -> Bool { names[k].hasSuffix("id") }
+        /// The unassigned column that suits `words` best: one with exactly such a name, else one that contains it.
         func first(_ words: [String]) -> Int? {
             if let exact = names.indices.first(where: { !isTaken($0) && words.contains(names[$0]) }) { return exact }
             let matches = names.indices.filter { k in
@@ -51,14 +52,14 @@ struct RatingColumns {
             // `user_id` is a better match than `user_age`.
             let alike = usable.filter { k in words.contains { names[k].contains($0) && names[match].contains($0) } }
             if let id = alike.first(where: isID) { return id }
-            if alike.count > 1 { rivals = alike }
+            if alike.count > 1 { equalMatches = alike }
             return match
         }
         func isTaken(_ k: Int) -> Bool { k == rating || k == user || k == item }
         rating = first(Self.ratings)
         user = first(Self.users)
         item = first(Self.items)
-        ambiguous = rivals
+        ambiguous = equalMatches
         others = names.indices.filter { k in
             !isTaken(k) && !["", "id", "#"].contains(names[k]) && !Self.never.contains { names[k].contains($0) }
         }
@@ -69,6 +70,7 @@ struct RatingColumns {
 
     /// The columns of the user, the item and, if there is one, the rating.
     func columns(_ fields: [String], needsRatings: Bool, name: String) throws(InputError) -> [Int] {
+        // Up to three columns with unknown names are taken in order, unless the third looks like a time.
         if user == nil && item == nil && fields.count <= 3 && (rating ?? 2) == 2 {
             let third = rating == nil && fields.count == 3 ? fields[2].lowercased() : ""
             if !["time", "date", "year"].contains(where: { third.contains($0) }) { return Array(fields.indices) }

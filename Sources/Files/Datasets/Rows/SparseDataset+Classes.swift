@@ -17,18 +17,20 @@ extension SparseDataset {
                 at: name, found: "labels \(labelSummary().brief)",
                 expected: "classes; \(Setting.objective) squared fits real values")
         }
-        let own = counts.map(\.label)
-        if labels == nil && own.count < 2 { throw InputError.oneClass(own.first?.text ?? "", in: name) }
-        let known = labels ?? own
+        let distinctLabels = counts.map(\.label)
+        if labels == nil && distinctLabels.count < 2 {
+            throw InputError.oneClass(distinctLabels.first?.text ?? "", in: name)
+        }
+        let known = labels ?? distinctLabels
         let numbers = Dictionary(known.enumerated().map { ($1, Float($0)) }, uniquingKeysWith: { first, _ in first })
-        if let stranger = own.first(where: { numbers[$0] == nil }) {
+        if let unknownLabel = distinctLabels.first(where: { numbers[$0] == nil }) {
             let names = known.prefix(20).map(\.text).joined(separator: ", ") + (known.count > 20 ? ", …" : "")
             throw InputError(
-                at: name, found: "label \(stranger.text)",
+                at: name, found: "label \(unknownLabel.text)",
                 expected: "one of the model's \(known.count) classes \(names)")
         }
-        let ownNumbers = own.map { numbers[$0]! }
-        let indices = try self.labels.mapped { ownNumbers[own.place(of: $0)!] }
+        let classIndices = distinctLabels.map { numbers[$0]! }
+        let indices = try self.labels.mapped { classIndices[distinctLabels.place(of: $0)!] }
         return SparseDataset(
             name: name, featureCount: featureCount, countsFromZero: countsFromZero, classLabels: known,
             nonzeros: nonzeros,

@@ -67,11 +67,11 @@ extension DenseDataset {
         // The number of rows of each category.
         let values = unsafe values.numbers
         let fields = packing.fields
-        let texts = fields.indices.filter { fields[$0].categories != nil }
+        let categoricalFields = fields.indices.filter { fields[$0].categories != nil }
         let blocks = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
             var counts = [Int](repeating: 0, count: packing.width)
             for row in rows {
-                for k in texts {
+                for k in categoricalFields {
                     let value = unsafe values[row * fields.count + k]
                     if value >= 0 { counts[fields[k].first + Int(value)] += 1 }
                 }
@@ -83,10 +83,10 @@ extension DenseDataset {
             if field.categories == nil { return [stored] }
             return field.indicators.map { column in
                 let category = column - field.first
-                let own = counts[column]
+                let rowsInCategory = counts[column]
                 let parts = [
-                    (own, packing.indicator(column, category, of: Double(category))),
-                    (rowCount - own - stored.missing, packing.indicator(column, category, of: -1)),
+                    (rowsInCategory, packing.indicator(column, category, of: Double(category))),
+                    (rowCount - rowsInCategory - stored.missing, packing.indicator(column, category, of: -1)),
                     (stored.missing, packing.indicator(column, category, of: .nan)),
                 ]
                 return ColumnStatistics(parts.filter { $0.0 > 0 }, rowCount: rowCount)

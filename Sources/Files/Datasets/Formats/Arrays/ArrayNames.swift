@@ -54,7 +54,7 @@ extension DeclaredLabels {
             if array.key == key { json = try array.numbers().bytes }
         }
         guard let json else { return nil }
-        if let found = DeclaredLabels(json: json) { return found }
+        if let declared = DeclaredLabels(json: json) { return declared }
         throw InputError(at: arrays.name, found: "unusable classes", expected: "a distinct name for each class")
     }
 }

@@ -42,9 +42,9 @@ internal import Platform
     func header(_ wanted: Int) throws(InputError) -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < wanted {
-            let got = try fill(min(buffer.count, wanted - bytes.count))
-            unsafe bytes.append(contentsOf: UnsafeBufferPointer(start: buffer.pointer, count: got))
-            if got == 0 { break }
+            let readCount = try fill(min(buffer.count, wanted - bytes.count))
+            unsafe bytes.append(contentsOf: UnsafeBufferPointer(start: buffer.pointer, count: readCount))
+            if readCount == 0 { break }
         }
         headerBytes += bytes.count
         return bytes
@@ -57,13 +57,13 @@ internal import Platform
         var done = unsafe numbersOnAllCores(wanted, type, into: target)
         while done < wanted {
             let bytes = min(buffer.count, (wanted - done) * type.byteCount)
-            let got = try fill(bytes)
-            unsafe Value.take(got / type.byteCount, type, at: buffer.pointer, into: target + done)
+            let readCount = try fill(bytes)
+            unsafe Value.take(readCount / type.byteCount, type, at: buffer.pointer, into: target + done)
             if keepsRemainders {
-                unsafe remainders += type.remainders(got / type.byteCount, at: buffer.pointer, firstRow: done)
+                unsafe remainders += type.remainders(readCount / type.byteCount, at: buffer.pointer, firstRow: done)
             }
-            done += got / type.byteCount
-            if got < bytes { break }
+            done += readCount / type.byteCount
+            if readCount < bytes { break }
         }
         return done
     }
@@ -80,14 +80,15 @@ internal import Platform
         let blocks = Blocks.map(of: wanted) { block -> [LabelRemainder]? in
             let raw = UnsafeMutableRawPointer.allocate(byteCount: block.count * size, alignment: 8)
             defer { unsafe raw.deallocate() }
-            let got = unsafe try? read(at: start + block.lowerBound * size, into: raw, capacity: block.count * size)
-            guard got == block.count * size else { return nil }
+            let readCount = unsafe try? read(
+                at: start + block.lowerBound * size, into: raw, capacity: block.count * size)
+            guard readCount == block.count * size else { return nil }
             unsafe Value.take(block.count, type, at: raw, into: target + block.lowerBound)
             return keepsRemainders ? unsafe type.remainders(block.count, at: raw, firstRow: block.lowerBound) : []
         }
-        let whole = blocks.prefix { $0 != nil }.compactMap(\.self)
-        remainders += whole.joined()
-        let done = min(wanted, whole.count * Blocks.usualLength)
+        let completeBlocks = blocks.prefix { $0 != nil }.compactMap(\.self)
+        remainders += completeBlocks.joined()
+        let done = min(wanted, completeBlocks.count * Blocks.usualLength)
         count += done * size
         return done
     }
@@ -103,9 +104,10 @@ internal import Platform
     private func fill(_ wanted: Int) throws(InputError) -> Int {
         var filled = 0
         while filled < wanted {
-            let got = unsafe try read(at: count + filled, into: buffer.pointer + filled, capacity: wanted - filled)
-            if got == 0 { break }
-            filled += got
+            let readCount = unsafe try read(
+                at: count + filled, into: buffer.pointer + filled, capacity: wanted - filled)
+            if readCount == 0 { break }
+            filled += readCount
         }
         count += filled
         return filled
@@ -120,8 +122,8 @@ internal import Platform
             unsafe UnsafeMutableRawBufferPointer(start: target, count: capacity).copyMemory(from: part)
             return part.count
         case .file(let descriptor, let name):
-            let got = unsafe pread(descriptor, target, capacity, position)
-            if got >= 0 { return got }
+            let readCount = unsafe pread(descriptor, target, capacity, position)
+            if readCount >= 0 { return readCount }
             let reason = unsafe String(cString: strerror(errno)).lowercased()
             throw InputError(at: name, found: "bytes that cannot be read (\(reason))", expected: "a readable file")
         }

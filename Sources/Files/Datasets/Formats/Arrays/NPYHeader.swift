@@ -73,7 +73,7 @@ struct NPYHeader {
         alias = nil
     }
 
-    /// The size of the numbers. Throws unless it is one that memory could have.
+    /// The size of all numbers in bytes. Throws if an extent is negative or the size overflows.
     func byteCount(name: String) throws(InputError) -> Int {
         if shape.allSatisfy({ $0 >= 0 }), case let bytes = shape.reduce(type.byteCount, { $0.multiplied(by: $1) }),
             bytes < .max

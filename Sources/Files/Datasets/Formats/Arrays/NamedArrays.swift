@@ -4,7 +4,7 @@ internal import Platform
 
 /// Arrays with names.
 protocol NamedArrays {
-    /// The name of the whole, for messages.
+    /// The name of the file or of the program's arrays, for messages.
     var name: String { get }
     /// Calls `body` with each array, which it can read once, and only during that call.
     func forEachArray(_ body: (NamedArray) throws(InputError) -> Void) throws(InputError)
@@ -18,6 +18,7 @@ extension NamedArrays {
     }
 }
 
+/// One array of `NamedArrays`, whose numbers have not been read yet.
 struct NamedArray {
     enum Content {
         /// An NPY file.
@@ -26,7 +27,7 @@ struct NamedArray {
     }
 
     let key: String
-    /// The name of the whole and the key, for messages.
+    /// `NamedArrays.name` and the key, for messages.
     let name: String
     let content: Content
 

@@ -1,4 +1,4 @@
-// Describes an array whose numbers are in memory as a program or a file has them. Any thread may read it.
+// Describes an array in memory whose numbers have not been converted. Any thread may read it.
 
 package import Platform
 

@@ -28,15 +28,15 @@ package struct SparseMatrix {
     package init?(_ input: DataInput) throws(InputError) {
         guard input.isSparseMatrix, let arrays = input.arrays else { return nil }
         let name = arrays.name
-        var found: [String: RawArray] = [:]
+        var arraysByKey: [String: RawArray] = [:]
         var labels: NumberArray?
         try arrays.forEachArray { array throws(InputError) in
             if array.key == "format" { try Self.requireRows(array, of: name) }
-            if Self.keys.contains(array.key) { found[array.key] = try array.raw() }
+            if Self.keys.contains(array.key) { arraysByKey[array.key] = try array.raw() }
             if array.key == "y", input.declaredLabels != nil { labels = try array.numbers(asLabels: true) }
         }
         func array(_ key: String) throws(InputError) -> RawArray {
-            if let array = found[key] { return array }
+            if let array = arraysByKey[key] { return array }
             throw InputError(at: name, found: "no array \(key)", expected: Self.expected)
         }
         (rowCount, columnCount) = try Self.extents(array("shape"), of: name)
@@ -67,7 +67,9 @@ package struct SparseMatrix {
                 at: name, found: "a sparse array with \(shape.count) dimension\(shape.count == 1 ? "" : "s")",
                 expected: "rows and columns")
         }
-        if let error = oddNumber(in: shape, named: "\(name): shape", atMost: Int(UInt32.max) - 1) { throw error }
+        if let error = firstInvalidInteger(in: shape, named: "\(name): shape", atMost: Int(UInt32.max) - 1) {
+            throw error
+        }
         if shape[0] == 0 { throw InputError(at: name, found: "no rows", expected: "at least one") }
         return (Int(shape[0]), Int(shape[1]))
     }
@@ -126,8 +128,9 @@ package struct SparseMatrix {
         let numbers = unsafe try PageBuffer<Float>(count: ends[count], hugePages: true)
         let (firstFeature, firstNumber) = unsafe (features.pointer, numbers.pointer)
         let findings = Blocks.map(of: count, length: rows(with: Blocks.copyLength(of: Float.self))) { rows in
-            let own = unsafe ends + rows.lowerBound
-            return unsafe copyNonzeros(own, rows: rows.count, firstFeature + own[0], firstNumber + own[0])
+            let blockOffsets = unsafe ends + rows.lowerBound
+            return unsafe copyNonzeros(
+                blockOffsets, rows: rows.count, firstFeature + blockOffsets[0], firstNumber + blockOffsets[0])
         }
         let nonzeros: NonzeroPages
         switch findings.max() ?? .sorted {
@@ -158,7 +161,7 @@ package struct SparseMatrix {
         unsafe values.copy(places, into: numbers)
         if unsafe firstNonFinite(numbers, count: places.count) < places.count { return .unusable }
         var descents = unsafe Self.descents(features, count: places.count)
-        // The features may begin anew with each row.
+        // A descent at the start of a row does not count.
         for row in 0..<rows where unsafe ends[row] > ends[0] && ends[row] < ends[row + 1] {
             let k = unsafe ends[row] - ends[0]
             unsafe descents &-= features[k] <= features[k - 1] ? 1 : 0
@@ -182,10 +185,10 @@ package struct SparseMatrix {
 
     /// Searches the arrays for the reason why a conversion has failed.
     private var refusal: InputError {
-        let odd =
-            Self.oddNumber(in: offsets, named: "\(name): indptr", atMost: values.count)
-            ?? Self.oddNumber(in: indices, named: "\(name): indices", atMost: columnCount - 1)
-        if let odd { return odd }
+        let invalidInteger =
+            Self.firstInvalidInteger(in: offsets, named: "\(name): indptr", atMost: values.count)
+            ?? Self.firstInvalidInteger(in: indices, named: "\(name): indices", atMost: columnCount - 1)
+        if let invalidInteger { return invalidInteger }
         guard let place = Blocks.firstIndex(of: values.count, where: { !Float(values[$0]).isFinite }) else {
             return misfit
         }
@@ -195,7 +198,8 @@ package struct SparseMatrix {
             expected: "finite 32-bit floats")
     }
 
-    private static func oddNumber(in array: RawArray, named name: String, atMost limit: Int) -> InputError? {
+    /// The error for the first number that is not an integer from 0 to `limit`; nil if there is none.
+    private static func firstInvalidInteger(in array: RawArray, named name: String, atMost limit: Int) -> InputError? {
         let expected = "whole numbers from 0 to \(limit)"
         if array.header.type.kind == .real { return InputError(at: name, found: "floats", expected: expected) }
         let place = Blocks.firstIndex(of: array.count) { array[$0] < 0 || array[$0] > Double(limit) }

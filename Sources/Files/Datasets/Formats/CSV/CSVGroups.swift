@@ -91,12 +91,13 @@ struct CSVGroups {
             try RowGroups.check(texts.count + missing.count, in: name)
         }
         let sorted = texts.keys.sorted(by: precedes)
-        let places = Dictionary(uniqueKeysWithValues: zip(sorted, UInt32(0)...))
-        let ofParts = Blocks.elements(of: parts.count, length: 1) { k in
+        let groupByKey = Dictionary(uniqueKeysWithValues: zip(sorted, UInt32(0)...))
+        let groupsByPart = Blocks.elements(of: parts.count, length: 1) { k in
             let part = parts[k]
-            let groups = part.fields.map { $0.flatMap { places[key($0)] } ?? UInt32(sorted.count) }
+            let groups = part.fields.map { $0.flatMap { groupByKey[key($0)] } ?? UInt32(sorted.count) }
             return part.ofRow.map { groups[Int($0)] }
         }
-        return RowGroups(column: name, values: sorted.map { texts[$0] } + missing, ofRow: Blocks.concatenated(ofParts))
+        return RowGroups(
+            column: name, values: sorted.map { texts[$0] } + missing, ofRow: Blocks.concatenated(groupsByPart))
     }
 }

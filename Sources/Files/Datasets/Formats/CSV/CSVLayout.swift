@@ -53,8 +53,8 @@ struct CSVLayout {
             return written.contains("\(k + 1)") ? "Unnamed: \(k)" : "\(k + 1)"
         }
         var seen: Set<String> = []
-        if let twice = names.first(where: { !seen.insert($0).inserted }) {
-            throw InputError(at: "\(name):1", found: "two columns \"\(twice)\"", expected: "distinct column names")
+        if let duplicate = names.first(where: { !seen.insert($0).inserted }) {
+            throw InputError(at: "\(name):1", found: "two columns \"\(duplicate)\"", expected: "distinct column names")
         }
         if head.names == nil, let like = options.like,
             let given = Self.names(
@@ -66,6 +66,7 @@ struct CSVLayout {
         }
         self.names = names
 
+        // The numeric field that made the first line count as data.
         let number = options.header == .automatic && head.names == nil ? head.number : nil
         let headerHint = number.flatMap { number in
             fields.contains { $0.contains(where: \.isLetter) }
@@ -73,14 +74,14 @@ struct CSVLayout {
                 : nil
         }
         self.headerHint = headerHint
-        let known = names.prefix(100).joined(separator: ", ") + (names.count > 100 ? ", …" : "")
+        let columnList = names.prefix(100).joined(separator: ", ") + (names.count > 100 ? ", …" : "")
         let places = ColumnNames(names)
         func column(_ wanted: String) -> Int? { places.place(ofNameOrNumber: wanted) }
         func index(of wanted: String, by option: String) throws(InputError) -> Int {
             if let k = column(wanted) { return k }
             throw InputError(
                 at: option, found: "\"\(wanted)\"",
-                expected: "one of the \(names.count) columns of \(name): \(known)"
+                expected: "one of the \(names.count) columns of \(name): \(columnList)"
                     + (fields.contains(wanted) ? headerHint ?? "" : ""))
         }
         let label =
@@ -104,21 +105,21 @@ struct CSVLayout {
             features = try groups.map { group throws(InputError) in
                 if let k = column(group.source) { return k }
                 throw InputError(
-                    at: name, found: "the columns \(known)",
+                    at: name, found: "the columns \(columnList)",
                     expected: "a column \"\(group.source)\", as in the training data"
                         + (fields.contains(group.source) ? headerHint ?? "" : remedy))
             }
             categories = groups.map(\.categories)
-            guard Set(features).count == features.count,
-                categories.allSatisfy({ Set($0 ?? []).count == $0?.count ?? 0 })
-            else {
+            let areCategoriesDistinct = categories.compactMap(\.self).allSatisfy { Set($0).count == $0.count }
+            guard Set(features).count == features.count, areCategoriesDistinct else {
                 throw InputError(
                     at: name, found: "one column that matches two columns of the training data",
                     expected: "distinct columns")
             }
             try Self.refuseChanges(by: options, to: features, categories, column)
-            let passed = options.ignored.compactMap(column) + (table.usual?.columns ?? []).compactMap(places.place(of:))
-            let expected = Set(features + [label, group].compactMap(\.self) + passed)
+            let knownUnused =
+                options.ignored.compactMap(column) + (table.usual?.columns ?? []).compactMap(places.place(of:))
+            let expected = Set(features + [label, group].compactMap(\.self) + knownUnused)
             let unused = (head.names ?? []).enumerated().filter { !expected.contains($0) && !$1.isEmpty }.map(\.element)
             if options.notesUnusedColumns, !unused.isEmpty {
                 let list = unused.prefix(10).map { TextLines.shown($0) }.joined(separator: ", ")
@@ -144,24 +145,26 @@ struct CSVLayout {
         }
         self.notes = notes
         let isUnnamed = { (k: Int) in head.names.map { $0[k].isEmpty } ?? (k == 0) }
-        let called = names.indices.filter { k in
+        let rowNumberCandidates = names.indices.filter { k in
             let name = names[k].lowercased()
             return isUnnamed(k) || name.hasSuffix("id") || Self.rowNumberNames.contains(name)
         }
         hasIndexColumn = ["", "Unnamed: 0"].contains(head.names?.first)
-        possibleRowNumbers = options.like == nil ? Set(called) : []
+        possibleRowNumbers = options.like == nil ? Set(rowNumberCandidates) : []
         let joining = options.like.map { like in
-            like.compactMap { known -> Int? in
-                guard known.joinsWholeNumbers == true, case .indicator(let source, _) = known.kind else { return nil }
+            like.compactMap { trained -> Int? in
+                guard trained.joinsWholeNumbers == true, case .indicator(let source, _) = trained.kind else {
+                    return nil
+                }
                 return column(source)
             }
         }
         joiningWholeNumbers = Set(joining ?? features)
-        for known in options.like ?? [] where known.kind == .numeric {
-            guard let k = column(known.name) else { continue }
-            isDayFirst[k] = known.isDayFirst
-            years[k] = known.firstYear.map(YearWindow.init(first:)) ?? .usual
-            if known.hasDates == true { dateColumns.insert(k) }
+        for trained in options.like ?? [] where trained.kind == .numeric {
+            guard let k = column(trained.name) else { continue }
+            isDayFirst[k] = trained.isDayFirst
+            years[k] = trained.firstYear.map(YearWindow.init(first:)) ?? .usual
+            if trained.hasDates == true { dateColumns.insert(k) }
         }
     }
 

@@ -27,20 +27,20 @@ struct CSVReader {
     private func read<Rows>(
         _ file: UnsafeBufferPointer<UInt8>, decimal: DecimalMark?, _ make: (TableFields) throws(InputError) -> Rows
     ) throws(InputError) -> (rows: Rows, notes: [String]) {
-        let known = TableOptions(
+        let tableOptions = TableOptions(
             expected: "rows of fields separated by commas, semicolons or tabs", hasNames: options.header.hasNames,
             separator: options.separator, decimal: decimal, missing: options.missing + (options.earlier?.missing ?? []),
             categories: categoricalColumns, keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table)
-        let table = unsafe try Table(file, name: name, options: known)
+        let table = unsafe try Table(file, name: name, options: tableOptions)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)
         let literal = literalColumns(of: table, layout)
         layout.syntax.literalColumns = literal ?? []
         var notes = table.form.notes + layout.notes
-        var (chunks, room) = try table.chunks(ofBytes: chunkBytes, team: team)
+        var (chunks, rowCapacity) = try table.chunks(ofBytes: chunkBytes, team: team)
         let width = layout.features.count
-        let values = try PageBuffer<Double>(count: room * width, hugePages: true)
-        var labels = try PageBuffer<Double>(count: room)
+        let values = try PageBuffer<Double>(count: rowCapacity * width, hugePages: true)
+        var labels = try PageBuffer<Double>(count: rowCapacity)
         var target = unsafe CSVTarget(slots: layout.slots, width: width, values: values.pointer, labels: labels.pointer)
 
         unsafe try parse(table.text, &chunks, layout, target)
@@ -48,19 +48,19 @@ struct CSVReader {
         // all named columns do look non-numeric.
         let named = layout.features.filter { Double(layout.names[$0]) == nil }
         if named.allSatisfy({ column in chunks.contains { $0.textColumns[column] } }),
-            case let again = table.repeatedHeaders(in: chunks), !again.isEmpty
+            case let repeatedHeaders = table.repeatedHeaders(in: chunks), !repeatedHeaders.isEmpty
         {
-            let edited = unsafe try EditedText(table.text, blanking: again)
+            let edited = unsafe try EditedText(table.text, blanking: repeatedHeaders)
             defer { withExtendedLifetime(edited) {} }
             return unsafe try read(edited.text, decimal: decimal, make)
         }
         notes += try table.checkStrayQuotes(in: chunks)
         let unlabelled = chunks.flatMap(\.unlabelled)
         let hadLabel = layout.label != nil
-        let rest = unsafe try handle(
+        let labelledText = unsafe try handle(
             unlabelled, in: table.text, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
-        defer { withExtendedLifetime(rest) {} }
-        let text = unsafe rest?.text ?? table.text
+        defer { withExtendedLifetime(labelledText) {} }
+        let text = unsafe labelledText?.text ?? table.text
         let slots = layout.slots
         if hadLabel && !unlabelled.isEmpty {
             // Parse again, because the first pass inferred the column types from rows that have now been dropped.
@@ -119,7 +119,7 @@ struct CSVReader {
             spelling: spelling, team: team
         )
         chunks = []
-        try fields.removeRowNumbers(leftOut: rest == nil ? 0 : unlabelled.count)
+        try fields.removeRowNumbers(leftOut: labelledText == nil ? 0 : unlabelled.count)
         fields.convertDates()
         fields.joinWholeNumbers()
         return (try make(fields), notes + fields.notes)
@@ -152,7 +152,7 @@ struct CSVReader {
     }
 
     /// The categorical columns in which words such as `NA` are categories: those that the table declares, and those
-    /// that had such a category in training. Nil if the rules for these data know no such columns.
+    /// that had such a category in training. Nil if neither the table nor the model's rules list such columns.
     private func literalColumns(of table: Table, _ layout: CSVLayout) -> Set<Int>? {
         let declared = table.form.declared?.categories
         guard let earlier = options.earlier else { return declared.map { Set($0) } }
@@ -170,6 +170,7 @@ struct CSVReader {
 
     // MARK: The passes over the text
 
+    /// The first pass: parses all numbers, and finds the columns that have other strings.
     private func parse(
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [CSVChunk], _ layout: CSVLayout, _ target: CSVTarget
     ) throws(InputError) {
@@ -193,6 +194,7 @@ struct CSVReader {
         }
     }
 
+    /// The second pass: numbers the distinct strings of `textColumns` within each chunk.
     private func categorise(
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [CSVChunk], _ layout: CSVLayout, _ target: CSVTarget,
         _ textColumns: [Bool]
@@ -210,6 +212,7 @@ struct CSVReader {
         }
     }
 
+    /// The third pass: parses the columns that have a decimal mark in `marks` as numbers such as `1,036` or `$5`.
     private func convert(
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [CSVChunk], _ layout: CSVLayout, _ target: CSVTarget,
         _ marks: [DecimalMark?]
@@ -251,19 +254,23 @@ struct CSVReader {
                 expected: "dates such as 2024-12-31")
         }
         for column in layout.features where !given.contains(column) {
-            guard let own = texts[column], own.dates != nil, let trained = layout.isDayFirst[column] else { continue }
-            if let fault = unsafe own.table.strayDate(dayFirst: trained, base: text.baseAddress!) {
+            guard let strings = texts[column], strings.dates != nil, let trained = layout.isDayFirst[column] else {
+                continue
+            }
+            if let fault = unsafe strings.table.strayDate(dayFirst: trained, base: text.baseAddress!) {
                 faults.append(fault)
             }
         }
-        let judged = (layout.features + [layout.label].compactMap(\.self)).filter { column in
-            guard let own = texts[column], !given.contains(column), own.dates == nil else { return false }
-            return !own.areHexCodes || options.like != nil && column != layout.label
+        let undecidedColumns = (layout.features + [layout.label].compactMap(\.self)).filter { column in
+            guard let strings = texts[column], !given.contains(column), strings.dates == nil else { return false }
+            return !strings.areHexCodes || options.like != nil && column != layout.label
         }
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
-            chunk.tallies = judged.map { [tables = chunk.tables] in unsafe tables[$0].tally(layout.syntax, base: base) }
+            chunk.tallies = undecidedColumns.map { [tables = chunk.tables] in
+                unsafe tables[$0].tally(layout.syntax, base: base)
+            }
         }
-        for (place, column) in judged.enumerated() {
+        for (place, column) in undecidedColumns.enumerated() {
             let tally = chunks.reduce(into: FieldTally()) { $0 += $1.tallies[place] }
             let usual = layout.syntax.decimal.map { layout.otherDecimalColumns.contains(column) ? $0.other : $0 }
             let verdict = tally.verdict(column: layout.names[column], usual: usual)

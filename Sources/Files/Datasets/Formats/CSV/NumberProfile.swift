@@ -7,15 +7,16 @@ internal import Platform
 struct NumberProfile {
     private var count = 0
     private var nonzeros = 0
-    private var exponents = 0
+    private var exponentSum = 0
     private var least = Double.infinity
     private var greatest = -Double.infinity
     private(set) var areWhole = true
+    /// Whether 2 or 3 occurs, as in a column of counts.
     private var hasSmallCount = false
 
     /// Whether the largest magnitude is over 32 times the typical one. The typical magnitude is the geometric mean of
     /// the nonzero magnitudes, each rounded down to a power of 2.
-    var hasHeavyTail: Bool { nonzeros > 0 && max(greatest, -least) > 32 * exp2(Double(exponents) / Double(nonzeros)) }
+    var hasHeavyTail: Bool { nonzeros > 0 && max(greatest, -least) > 32 * exp2(Double(exponentSum) / Double(nonzeros)) }
 
     /// Whether the numbers are integers with a wider range than a 0/1 flag.
     var hasSeveralWholeNumbers: Bool { areWhole && greatest - least > 1 }
@@ -34,7 +35,7 @@ struct NumberProfile {
         count += 1
         if x != 0 {
             nonzeros += 1
-            exponents += Int(x.exponent)
+            exponentSum += Int(x.exponent)
         }
         least = min(least, x)
         greatest = max(greatest, x)
@@ -46,7 +47,7 @@ struct NumberProfile {
     mutating func join(_ other: NumberProfile) {
         count += other.count
         nonzeros += other.nonzeros
-        exponents += other.exponents
+        exponentSum += other.exponentSum
         least = min(least, other.least)
         greatest = max(greatest, other.greatest)
         areWhole = areWhole && other.areWhole
@@ -55,10 +56,10 @@ struct NumberProfile {
 
     /// The profile of each feature in the training rows. A column of strings has an empty profile.
     static func all(of fields: TableFields) -> [NumberProfile] {
-        fields.reduceNumbers(NumberProfile()) { own, _, x in
-            own.add(x)
-        } joining: { own, later in
-            own.join(later)
+        fields.reduceNumbers(NumberProfile()) { profile, _, x in
+            profile.add(x)
+        } joining: { profile, later in
+            profile.join(later)
         }
     }
 
@@ -109,6 +110,7 @@ struct NumberProfile {
         }
     }
 
+    /// Whether the column is centred on its mean: most values are nonzero, and they are not all equal.
     private var isCentred: Bool { 2 * nonzeros > count && least < greatest }
 }
 
@@ -129,14 +131,14 @@ extension TableFields {
         // The values are only read.
         nonisolated(unsafe) let values = unsafe values.pointer
         team.share(&blocks) { block, results in
-            var own = results
+            var partial = results
             for row in block * length..<min(rows, (block + 1) * length) where isHeldOut?[row] != true {
                 for k in features {
                     let x = unsafe values[row * width + k]
-                    if !x.isNaN { add(&own[k], k, x) }
+                    if !x.isNaN { add(&partial[k], k, x) }
                 }
             }
-            results = own
+            results = partial
         }
         for block in blocks { for k in features { join(&total[k], block[k]) } }
         return total

@@ -51,6 +51,7 @@ extension TableFields {
         unsafe NumberColumn(first: values.pointer + k, width: width, rowCount: rowCount)
     }
 
+    /// Whether feature k only numbers the rows. `most` is the number of rows, including those that were dropped.
     private func numbersRows(_ k: Int, most: Double) throws(InputError) -> Bool {
         let numbers = column(k)
         let (least, greatest) = numbers.range
@@ -87,11 +88,11 @@ extension TableFields {
     }
 
     var risesInWholeSteps: Bool {
-        let other = Blocks.firstIndex(of: rowCount - 1, length: Blocks.shortLength) { row in
+        let firstException = Blocks.firstIndex(of: rowCount - 1, length: Blocks.shortLength) { row in
             let step = self[row + 1] - self[row]
             return !(step >= 1 && step == step.rounded())
         }
-        return other == nil
+        return firstException == nil
     }
 
     /// The number of rows whose value also occurs in an earlier row.
@@ -101,7 +102,9 @@ extension TableFields {
     }
 
     func hasDistinctIntegers() throws(InputError) -> Bool {
-        let fraction = Blocks.firstIndex(of: rowCount, length: Blocks.shortLength) { self[$0] != self[$0].rounded() }
-        return fraction == nil ? try repeats() == 0 : false
+        let firstFraction = Blocks.firstIndex(of: rowCount, length: Blocks.shortLength) {
+            self[$0] != self[$0].rounded()
+        }
+        return firstFraction == nil ? try repeats() == 0 : false
     }
 }

@@ -35,6 +35,7 @@ extension TableFields {
         else { return false }
         let sample = 0..<min(table.count, 100)
         let long = sample.count { table.names[$0].split(whereSeparator: \.isWhitespace).count >= Self.leastWords }
+        // Most sampled strings are long, and a string occurs fewer than four times on average.
         return 2 * long > sample.count && 4 * table.count > table.counts.reduce(0, +)
     }
 }

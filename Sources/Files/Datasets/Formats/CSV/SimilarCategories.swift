@@ -4,7 +4,7 @@ extension TableFields {
     /// Returns a note if categories differ only in case, spaces, full-width letters or a final period, such as `Oslo`
     /// and `oslo`; otherwise nil.
     static func note(onSimilar categories: [String], in column: String) -> String? {
-        var first: [String: String] = [:]
+        var firstSpellings: [String: String] = [:]
         var pairs: [(String, String)] = []
         for category in categories {
             // Convert full-width letters, which East Asian keyboards produce, to ASCII.
@@ -15,7 +15,11 @@ extension TableFields {
                     }))
             var plain = narrow.lowercased().split(whereSeparator: \.isWhitespace).joined(separator: " ")
             while plain.last == "." { plain.removeLast() }
-            if let other = first[plain] { pairs.append((other, category)) } else { first[plain] = category }
+            if let other = firstSpellings[plain] {
+                pairs.append((other, category))
+            } else {
+                firstSpellings[plain] = category
+            }
         }
         guard let (a, b) = pairs.first else { return nil }
         let noun = pairs.count > 2 ? "pairs" : "pair"

@@ -80,11 +80,11 @@ extension TableFields {
                     "a number (\(Setting.missing) WORD reads a word as a missing value, \(Setting.category) \(title) reads the whole column as categories)"
             )
         }
-        let first = (0..<min(table.count, CategoryTable.limit)).map { table.names[$0] }
-        if let note = Self.note(onQuantities: first, of: table.count, in: title) { notes.append(note) }
+        let sample = (0..<min(table.count, CategoryTable.limit)).map { table.names[$0] }
+        if let note = Self.note(onQuantities: sample, of: table.count, in: title) { notes.append(note) }
         // Report similar categories only if there are few. Among many, such as IDs in base 64, some differ only in case
         // by chance.
-        if first.count == table.count, let note = Self.note(onSimilar: Spellings.distinct(first), in: title) {
+        if sample.count == table.count, let note = Self.note(onSimilar: Spellings.distinct(sample), in: title) {
             notes.append(note)
         }
     }
@@ -105,10 +105,11 @@ extension TableFields {
             hasLabels = false
         }
         if !hasLabels { labels = LabelPages(try PageBuffer<Float>(count: rowCount)) }
-        let firsts = encoding.firstFeatures
-        renumber(featuresOfCodes(encoding, firsts))
+        let firstFeatures = encoding.firstFeatures
+        renumber(featuresOfCodes(encoding, firstFeatures))
         let dataset = SparseDataset(
-            name: name, featureCount: encoding.featureCount, nonzeros: try nonzeros(encoding, firsts), labels: labels)
+            name: name, featureCount: encoding.featureCount, nonzeros: try nonzeros(encoding, firstFeatures),
+            labels: labels)
         return SparseTable(
             dataset: dataset, encoding: encoding, hasLabels: hasLabels, groups: groups, spelling: spelling)
     }
@@ -118,24 +119,24 @@ extension TableFields {
         if known == classNames { return labels }
         let numbers = Spellings((known ?? []).map { Label(parsing: $0)?.text ?? $0 })
         // Map each class of this file to its index among the known classes, or to NaN if it is unknown.
-        let ofTexts = classNames.map { names in
+        let indexByClass = classNames.map { names in
             (known?.places(ofLabels: names) ?? names.map(Spellings.truthValue)).map { $0.map(Float.init) ?? .nan }
         }
-        let indices = try labels.mapped { ofTexts?[Int($0.value)] ?? numbers[$0.text].map(Float.init) ?? .nan }
+        let indices = try labels.mapped { indexByClass?[Int($0.value)] ?? numbers[$0.text].map(Float.init) ?? .nan }
         let found = unsafe indices.buffer.pointer
         if let row = Blocks.firstIndex(of: rowCount, where: { unsafe found[$0].isNaN }) {
             let text = classNames?[Int(labels[row].value)] ?? labels[row].text
-            let odd = known == nil ? classNames?.first { Double($0) == nil } : nil
+            let nonNumericLabel = known == nil ? classNames?.first { Double($0) == nil } : nil
             throw InputError(
-                at: name, found: "the unknown label \(TextLines.shown(odd ?? text))",
+                at: name, found: "the unknown label \(TextLines.shown(nonNumericLabel ?? text))",
                 expected: "labels like those of the training data")
         }
         return indices
     }
 
-    /// Maps each string of each categorical column to its feature index, or to NaN if the string is unknown. `firsts`
-    /// has the index of each column's first feature.
-    private func featuresOfCodes(_ encoding: TableEncoding, _ firsts: [Int]) -> [[Double]?] {
+    /// Maps each string of each categorical column to its feature index, or to NaN if the string is unknown.
+    /// `firstFeatures` has the index of each column's first feature.
+    private func featuresOfCodes(_ encoding: TableEncoding, _ firstFeatures: [Int]) -> [[Double]?] {
         var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
         team.share(columns: &columns, sizes: columns.map { $0.table?.count ?? 0 }) { k, column in
             let codes = encoding.columns[k].codes?.table
@@ -146,7 +147,7 @@ extension TableFields {
             if let codes, composes || codes.count <= 2 || table.hasOtherSpellings {
                 let places = Spellings((0..<codes.count).map { codes[$0] })
                 column.features = (0..<table.count).map {
-                    places[table.names[$0]].map { Double(firsts[k] + $0) } ?? .nan
+                    places[table.names[$0]].map { Double(firstFeatures[k] + $0) } ?? .nan
                 }
                 return
             }
@@ -162,9 +163,9 @@ extension TableFields {
                         var key = Spellings.key(composes ? Spellings.composed(text) : text)
                         hash = key.withUTF8 { unsafe TableEncoding.hash($0, column: k) }
                     }
-                    return Double(firsts.last! + Int(hash % hashed))
+                    return Double(firstFeatures.last! + Int(hash % hashed))
                 }
-                return unsafe codes.number(ofPadded: field.text).map { Double(firsts[k] + $0) } ?? .nan
+                return unsafe codes.number(ofPadded: field.text).map { Double(firstFeatures[k] + $0) } ?? .nan
             }
         }
         noteUnknownCodes(columns.map(\.features), encoding)
@@ -173,28 +174,33 @@ extension TableFields {
 
     /// Adds notes on the strings that have no feature, and on the columns that were empty in training.
     private func noteUnknownCodes(_ features: [[Double]?], _ encoding: TableEncoding) {
-        var all = 0
+        var fieldCount = 0
         var unknown = 0
         var names: [String] = []
         for case (let k, let features?) in features.enumerated() {
             let counts = texts(ofFeature: k)?.table.counts ?? []
-            let own = Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + (features[$1].isNaN ? counts[$1] : 0) } }
-            all += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + counts[$1] } }
-            unknown += own
-            if own > 0 { names.append(TextLines.shown(name(ofFeature: k))) }
+            let unmatched = Blocks.sum(of: counts.count) {
+                $0.reduce(0) { $0 + (features[$1].isNaN ? counts[$1] : 0) }
+            }
+            fieldCount += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + counts[$1] } }
+            unknown += unmatched
+            if unmatched > 0 { names.append(TextLines.shown(name(ofFeature: k))) }
             if encoding.columns[k].wasEmpty == true && !counts.isEmpty {
                 notes.append(
                     "column \"\(name(ofFeature: k))\" was empty in the model's first file, so its values are "
-                        + "\(own > 0 ? "left out" : "read as categories"); a new model would fit this column to them")
+                        + "\(unmatched > 0 ? "left out" : "read as categories"); a new model would fit this column to them"
+                )
             }
         }
         if unknown == 0 { return }
         notes.append(
-            "\(unknown) of \(all) text fields have a code that the model lacks, and are left out; they are in "
+            "\(unknown) of \(fieldCount) text fields have a code that the model lacks, and are left out; they are in "
                 + names.prefix(5).joined(separator: ", ") + (names.count > 5 ? ", …" : ""))
     }
 
-    private func nonzeros(_ encoding: TableEncoding, _ firsts: [Int]) throws(InputError) -> NonzeroPages {
+    /// Builds the sparse arrays in two passes. The first scales the numbers in place and counts the nonzeros, with NaN
+    /// for a field without an entry. The second writes them.
+    private func nonzeros(_ encoding: TableEncoding, _ firstFeatures: [Int]) throws(InputError) -> NonzeroPages {
         let width = width
         let scales = encoding.columns.map(\.scale)
         let fills = scales.indices.compactMap { k in scales[k]?.fill.map { (k, $0) } }
@@ -207,14 +213,14 @@ extension TableFields {
             var count = 0
             let most = Double(Float.greatestFiniteMagnitude)
             for row in chunk.rows {
-                let own = unsafe fields + row * width
-                for (k, fill) in fills where unsafe own[k].isNaN { unsafe own[k] = fill }
-                for k in 0..<width where unsafe !own[k].isNaN {
+                let rowFields = unsafe fields + row * width
+                for (k, fill) in fills where unsafe rowFields[k].isNaN { unsafe rowFields[k] = fill }
+                for k in 0..<width where unsafe !rowFields[k].isNaN {
                     if let scale = scales[k] {
-                        let x = unsafe min(max(scale(own[k]), -most), most)
-                        unsafe own[k] = Float(x) == 0 ? .nan : x
+                        let x = unsafe min(max(scale(rowFields[k]), -most), most)
+                        unsafe rowFields[k] = Float(x) == 0 ? .nan : x
                     }
-                    if unsafe !own[k].isNaN { count += 1 }
+                    if unsafe !rowFields[k].isNaN { count += 1 }
                 }
             }
             chunk.nonzeros = count
@@ -232,7 +238,7 @@ extension TableFields {
                     let x = unsafe fields[row * width + k]
                     if x.isNaN { continue }
                     unsafe (indices[next], values[next]) =
-                        scales[k] == nil ? (UInt32(x), 1) : (UInt32(firsts[k]), Float(x))
+                        scales[k] == nil ? (UInt32(x), 1) : (UInt32(firstFeatures[k]), Float(x))
                     next += 1
                 }
                 unsafe ends[row] = next

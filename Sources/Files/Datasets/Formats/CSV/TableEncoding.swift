@@ -91,11 +91,11 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     func addingCodes(of fields: TableFields) -> TableEncoding {
         var grown = self
         for (k, column) in columns.enumerated() {
-            guard let known = column.codes?.table, let found = fields.texts(ofFeature: k)?.table else { continue }
+            guard let known = column.codes?.table, let fileCodes = fields.texts(ofFeature: k)?.table else { continue }
             // `1` and `0` may be this file's spellings of `true` and `false`.
             let wereTruthValues = known.count == 2 && Spellings.areTruthValues([known[0], known[1]])
-            if wereTruthValues && found.areTruthValues { continue }
-            grown.columns[k].codes = Codes(known.adding(found.codes(composingAccents: composesAccents == true)))
+            if wereTruthValues && fileCodes.areTruthValues { continue }
+            grown.columns[k].codes = Codes(known.adding(fileCodes.codes(composingAccents: composesAccents == true)))
         }
         return grown
     }
@@ -164,11 +164,11 @@ extension TableEncoding {
     package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
         try MemoryEstimate(ofNamesIn: json).requireFit(at: place, "a list of categories")
         guard String(validating: json, as: UTF8.self) != nil,
-            let found = try? JSONDecoder().decode(Self.self, from: Data(json)), found.isValid
+            let decoded = try? JSONDecoder().decode(Self.self, from: Data(json)), decoded.isValid
         else {
             throw InputError(at: place, found: "a damaged list of columns", expected: "the line that train wrote")
         }
-        self = found
+        self = decoded
     }
 
     private var isValid: Bool {

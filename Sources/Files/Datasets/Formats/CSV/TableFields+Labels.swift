@@ -16,6 +16,7 @@ extension TableFields {
         let profiles = NumberProfile.all(of: self)
         let names = layout.names
         let hasNames = !names.allSatisfy { Int($0) != nil }
+        // The features that could be labels: numbers that vary and are not dates, or strings that could be classes.
         let usable = (0..<width).filter { k in
             guard let count = texts(ofFeature: k)?.table.count else {
                 return profiles[k].range != nil && !hasDates(feature: k)

@@ -90,10 +90,10 @@ final class TableFields {
                     dayFirst: isDayFirst(feature: $0), years: layout.years[layout.features[$0]]) : nil
         }
         renumber(dates.map { $0?.days })
-        for case (let k, let own?) in dates.enumerated() {
-            if let doubt = own.doubt { notes.append("column \"\(name(ofFeature: k))\" \(doubt)") }
-            layout.isDayFirst[layout.features[k]] = own.isDayFirst
-            layout.years[layout.features[k]] = own.years
+        for case (let k, let parsed?) in dates.enumerated() {
+            if let doubt = parsed.doubt { notes.append("column \"\(name(ofFeature: k))\" \(doubt)") }
+            layout.isDayFirst[layout.features[k]] = parsed.isDayFirst
+            layout.years[layout.features[k]] = parsed.years
             layout.dateColumns.insert(layout.features[k])
             texts[layout.features[k]] = nil
         }
@@ -142,17 +142,19 @@ final class TableFields {
         nonisolated(unsafe) let values = unsafe values.pointer
         var chunks = chunks
         team.share(&chunks) { chunk, rows in
-            var own = [Double]()
+            var replacements = [Double]()
             var starts = [Int]()
             for (k, numbers) in zip(features, numbers) {
                 let places = places[k]!
-                starts.append(own.count)
-                own += numbers[chunk].map { places[Int($0)] }
+                starts.append(replacements.count)
+                replacements += numbers[chunk].map { places[Int($0)] }
             }
             for row in rows {
                 for i in features.indices {
                     let field = unsafe values + row * width + features[i]
-                    if unsafe !field.pointee.isNaN { unsafe field.pointee = own[starts[i] + Int(field.pointee)] }
+                    if unsafe !field.pointee.isNaN {
+                        unsafe field.pointee = replacements[starts[i] + Int(field.pointee)]
+                    }
                 }
             }
         }
@@ -192,7 +194,7 @@ final class TableFields {
         }
         let columns = (0..<width).flatMap { k -> [DenseColumn] in
             let name = name(ofFeature: k)
-            guard let own = categories[k] else {
+            guard let columnCategories = categories[k] else {
                 return [
                     DenseColumn(
                         name: name, hasDates: hasDates(feature: k), isDayFirst: isDayFirst(feature: k),
@@ -200,7 +202,7 @@ final class TableFields {
                 ]
             }
             let joins = joinsWholeNumbers(feature: k)
-            return own.map {
+            return columnCategories.map {
                 DenseColumn(column: name, category: $0, joinsWholeNumbers: joins && Spellings.isWholeNumber($0.utf8))
             }
         }
@@ -218,10 +220,11 @@ final class TableFields {
     /// Adds notes on categories that the user may not have intended.
     private func noteOdd(_ categories: [[String]?]) {
         let all = Array(zip(layout.features, categories)) + (layout.label.map { [($0, classNames)] } ?? [])
-        for case (let column, let own?) in all.sorted(by: { $0.0 < $1.0 }) where texts[column]?.areHexCodes != true {
+        for case (let column, let columnCategories?) in all.sorted(by: { $0.0 < $1.0 })
+        where texts[column]?.areHexCodes != true {
             let name = layout.names[column]
-            let quantities = layout.named.contains(column) ? nil : Self.note(onQuantities: own, in: name)
-            notes += [Self.note(onSimilar: own, in: name), quantities].compactMap(\.self)
+            let quantities = layout.named.contains(column) ? nil : Self.note(onQuantities: columnCategories, in: name)
+            notes += [Self.note(onSimilar: columnCategories, in: name), quantities].compactMap(\.self)
         }
         noteIntegerCodes(isLog: texts.values.contains(where: \.areHexCodes))
     }

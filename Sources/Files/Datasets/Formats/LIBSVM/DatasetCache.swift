@@ -135,18 +135,18 @@ struct DatasetCache {
             for row in header.rowCount * rank / team.count..<header.rowCount * (rank + 1) / team.count {
                 let begin = unsafe rows.rowOffsets[row]
                 let end = unsafe rows.rowOffsets[row + 1]
-                var least = 0
+                var smallestNextIndex = 0
                 var isRowSound =
                     unsafe begin >= 0 && begin <= end && end <= header.nonzeroCount && rows.labels[row].isFinite
                     && (header.doubleCount == 0 || doubles[row].isFinite)
                 if isRowSound {
                     for k in begin..<end {
                         let index = unsafe Int(rows.indices[k])
-                        isRowSound = unsafe isRowSound && index >= least && rows.values[k].isFinite
-                        least = index + 1
+                        isRowSound = unsafe isRowSound && index >= smallestNextIndex && rows.values[k].isFinite
+                        smallestNextIndex = index + 1
                     }
                 }
-                if !isRowSound || least > header.featureCount {
+                if !isRowSound || smallestNextIndex > header.featureCount {
                     isSound.withLock { $0 = false }
                     return
                 }

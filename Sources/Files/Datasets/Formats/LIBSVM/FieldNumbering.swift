@@ -23,7 +23,7 @@ internal import Synchronization
     /// The F that keeps different features apart: 1 unless several fields use one index.
     ///
     /// Hashed indices collide on purpose, to limit the model's size. So a large model also needs a sign that the fields
-    /// count by themselves: most of them use the index 0 or 1.
+    /// number their features independently: most of them use the index 0 or 1.
     func neededFieldCount() throws(InputError) -> Int {
         let greatestFields = Blocks.map(of: count) { block in
             block.reduce(0) { unsafe max($0, Int(fields[$1])) }
@@ -31,10 +31,10 @@ internal import Synchronization
         let fieldCount = (greatestFields.max() ?? 0) + 1
         guard let features = featureCount(fieldCount: fieldCount) else { return 1 }
         if features > Self.fewFeatures {
-            let counting = Blocks.map(of: count) { block in
+            let fieldsWithLowIndex = Blocks.map(of: count) { block in
                 Set(block.filter { unsafe indices[$0] &+ 1 <= 1 }.map { unsafe fields[$0] })
             }
-            if 2 * Set(counting.joined()).count <= fieldCount { return 1 }
+            if 2 * Set(fieldsWithLowIndex.joined()).count <= fieldCount { return 1 }
         }
         return try sharesIndex() ? fieldCount : 1
     }
@@ -64,7 +64,8 @@ internal import Synchronization
         return indexCount <= Int(UInt32.max) / fieldCount ? indexCount * fieldCount : nil
     }
 
-    /// Whether two fields use one index. Fields that count by themselves share the small indices, so these suffice.
+    /// Whether two fields use one index. Independently numbered fields share the small indices, so only those are
+    /// checked.
     private func sharesIndex() throws(InputError) -> Bool {
         let limit = min(greatestIndex + 1, Self.fewFeatures)
         let pages = try PageBuffer<UInt32>(count: limit)

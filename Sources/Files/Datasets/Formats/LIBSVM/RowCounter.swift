@@ -36,21 +36,21 @@ struct RowCounts: Equatable {
             let steps = unsafe min(255, (end - p) / 32)
             var newlines = Lanes.zero
             var colons = Lanes.zero
-            var odd = Mask(repeating: false)
+            var needsSlowPath = Mask(repeating: false)
             for _ in 0..<steps {
                 let text = unsafe UnsafeRawPointer(p).loadUnaligned(as: Lanes.self)
                 let following = unsafe UnsafeRawPointer(p + 1).loadUnaligned(as: Lanes.self)
-                let ends = text .== Lanes(repeating: UInt8(ascii: "\n"))
-                let begins =
+                let isNewline = text .== Lanes(repeating: UInt8(ascii: "\n"))
+                let isNumberNext =
                     (Self.and(following, 0xF0) .== Lanes(repeating: 0x30))
                     .| (Self.and(following, 0xF8) .== Lanes(repeating: 0x28))
-                newlines = Self.count(ends, into: newlines)
+                newlines = Self.count(isNewline, into: newlines)
                 colons = Self.count(text .== Lanes(repeating: UInt8(ascii: ":")), into: colons)
-                odd .|= (ends .& .!begins) .| (text .== Lanes(repeating: UInt8(ascii: "#")))
-                odd .|= text .== Lanes(repeating: UInt8(ascii: "q"))
+                needsSlowPath .|= (isNewline .& .!isNumberNext) .| (text .== Lanes(repeating: UInt8(ascii: "#")))
+                needsSlowPath .|= text .== Lanes(repeating: UInt8(ascii: "q"))
                 unsafe p += 32
             }
-            if odd != Mask(repeating: false) { return nil }
+            if needsSlowPath != Mask(repeating: false) { return nil }
             for lane in 0..<32 {
                 counts.newlines += Int(newlines[lane])
                 counts.colons += Int(colons[lane])

@@ -104,6 +104,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
                     greatest = max(greatest, previous)
                     previous = 0
                 }
+                // The fast path: an index of 1 to 8 digits, followed by a colon.
                 let text = unsafe Decimal.load(p)
                 let length = Decimal.nonDigits(text).trailingZeroBitCount &>> 3
                 var index = UInt32(
@@ -119,6 +120,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
                     unsafe q = unsafe p + long.length
                 }
                 if index <= previous {
+                    // Index 0 is allowed at the start of a row, or anywhere with fields. Other indices must ascend.
                     if index > 0 || n > first && !hasFields { throw unsafe pairFault(at: p, previous) }
                     hasZero = true
                 }

@@ -60,11 +60,11 @@ struct RatingsLayout {
         }
         let fields = names ?? table.head.firstFields
         let usual = options.columns == nil ? table.usual : nil
-        let named = names.flatMap { usual?.ratingColumns(namedIn: $0) }
-        let areKnown = named != nil || names.map { RatingColumns($0).areKnown } == true
-        let placed = areKnown ? nil : try usual?.ratingColumns(among: fields.count, in: name)
+        let columnsByName = names.flatMap { usual?.ratingColumns(namedIn: $0) }
+        let areKnown = columnsByName != nil || names.map { RatingColumns($0).areKnown } == true
+        let columnsByPosition = areKnown ? nil : try usual?.ratingColumns(among: fields.count, in: name)
         let columns =
-            if let earlier = named ?? placed { earlier } else {
+            if let earlier = columnsByName ?? columnsByPosition { earlier } else {
                 try Self.columns(fields, areNames: names != nil, name: name, options: options)
             }
         guard columns.count == 3 || columns.count == 2 && !options.needsRatings else {
@@ -82,8 +82,8 @@ struct RatingsLayout {
         columnNames = columns.map { titles[$0] }
 
         // Detect the decimal mark from the ratings only, because the names of users and items may look like numbers.
-        let shown = columns.count == 3 ? table.decimal(ofColumn: columns[2]) : (mark: .point, isDoubtful: false)
-        let decimal = options.decimal ?? shown.mark ?? .comma
+        let detected = columns.count == 3 ? table.decimal(ofColumn: columns[2]) : (mark: .point, isDoubtful: false)
+        let decimal = options.decimal ?? detected.mark ?? .comma
         syntax = CSVSyntax(
             separator: table.form.syntax.separator, decimal: decimal, missing: [],
             emptyRows: table.form.syntax.emptyRows)
@@ -91,12 +91,12 @@ struct RatingsLayout {
             spelling = table.spelling(columns: titles, hasNames: names != nil, decimal: decimal)
             spelling?.ratingColumns = columns
         }
-        if placed != nil {
+        if columnsByPosition != nil {
             notes.append(
                 "users are in column \(columns[0] + 1) and items in column \(columns[1] + 1), following the training "
                     + "data; \(Setting.columns) changes that")
         }
-        if options.decimal == nil && shown.isDoubtful {
+        if options.decimal == nil && detected.isDoubtful {
             notes.append(
                 "commas in ratings are read as \(decimal == .comma ? "decimal marks" : "thousands separators"); "
                     + "\(Setting.decimal) \(decimal.other.rawValue) changes that")
@@ -140,10 +140,11 @@ extension TableSpelling {
     fileprivate func ratingColumns(namedIn fields: [String]) -> [Int]? {
         guard hasNames, let ratingColumns else { return nil }
         let names = ColumnNames(fields)
-        let found = ratingColumns.map { names.place(of: columns[$0]) }
-        guard let user = found[0], let item = found[1] else { return nil }
+        let matches = ratingColumns.map { names.place(of: columns[$0]) }
+        guard let user = matches[0], let item = matches[1] else { return nil }
         let detected = (try? RatingColumns(fields).columns(fields, needsRatings: false, name: "")) ?? []
-        let rating = found[2] ?? detected.dropFirst(2).first { $0 != user && $0 != item }
+        // If no column has the name of this file's ratings, a column with a usual name for ratings is taken.
+        let rating = matches[2] ?? detected.dropFirst(2).first { $0 != user && $0 != item }
         return [user, item] + [rating].compactMap(\.self)
     }
 

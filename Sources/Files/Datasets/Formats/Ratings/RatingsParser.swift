@@ -69,12 +69,12 @@ import Platform
                     continue
                 }
                 // Use the slow path, because the line has quotes, spaces, unusual numbers or too few fields.
-                unsafe rows[row] = try careful(&cursor, &users, &items, &unrated)
+                unsafe rows[row] = try parseSlowly(&cursor, &users, &items, &unrated)
                 row += 1
                 continue lines
             }
             if unsafe !Self.skipLine(&q, end) {
-                unsafe rows[row] = try careful(&cursor, &users, &items, &unrated)
+                unsafe rows[row] = try parseSlowly(&cursor, &users, &items, &unrated)
             } else {
                 unsafe cursor.p = unsafe q
                 unsafe rows[row] = rating
@@ -172,7 +172,7 @@ import Platform
     // MARK: Field by field
 
     /// Parses the rating at the cursor, whatever notation its fields use.
-    private func careful(
+    private func parseSlowly(
         _ cursor: inout CSVCursor, _ users: inout NameTable, _ items: inout NameTable, _ unrated: inout [Range<Int>]
     ) throws(CSVFault) -> Rating {
         let roles = unsafe layout.roles

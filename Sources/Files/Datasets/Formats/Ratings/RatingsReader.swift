@@ -70,30 +70,30 @@ package struct RatingsReader: Sendable {
     /// finite number. Also throws if a Matrix Market file does not match its header.
     package func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
-        let (found, textBytes) = try input.unchanged { () throws(InputError) in
+        let (result, textBytes) = try input.unchanged { () throws(InputError) in
             let whole = try input.wholeText()
             defer { withExtendedLifetime(whole) {} }
-            let found = unsafe try read(file: whole.text, name: input.name)
-            return (found, unsafe whole.text.count)
+            let result = unsafe try read(file: whole.text, name: input.name)
+            return (result, unsafe whole.text.count)
         }
         return Loaded(
-            dataset: found.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
-            notes: found.notes, spelling: found.spelling)
+            dataset: result.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
+            notes: result.notes, spelling: result.spelling)
     }
 
     private func read(file text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {
-        var known = RatingsLayout.tableOptions(options)
+        var tableOptions = RatingsLayout.tableOptions(options)
         guard let header = unsafe try MatrixMarketHeader(text, name: name, needsValues: options.needsRatings) else {
-            return unsafe try read(Table(text, name: name, options: known), name: name)
+            return unsafe try read(Table(text, name: name, options: tableOptions), name: name)
         }
         let half = unsafe try header.otherHalf(of: text)
         let whole = half.count == 0 ? nil : unsafe try EditedText(text, appending: half.text)
         defer { withExtendedLifetime(whole) {} }
-        known.linesAbove = header.lineCount
-        known.hasNames = false
-        known.usual = nil
-        known.separator = UInt8(ascii: " ")
-        var result = unsafe try read(Table(whole?.text ?? text, name: name, options: known), name: name)
+        tableOptions.linesAbove = header.lineCount
+        tableOptions.hasNames = false
+        tableOptions.usual = nil
+        tableOptions.separator = UInt8(ascii: " ")
+        var result = unsafe try read(Table(whole?.text ?? text, name: name, options: tableOptions), name: name)
         result.spelling = nil
         try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
         return result
@@ -104,10 +104,10 @@ package struct RatingsReader: Sendable {
         let text = unsafe table.text
         var layout = try RatingsLayout(table, name: name, options: options)
         let chunkBytes = chunkBytes ?? max(1 << 16, text.count / (team.count == 1 ? 1 : 4 * team.count) + 1)
-        let (parts, room) = try table.chunks(ofBytes: chunkBytes, team: team)
+        let (parts, rowCapacity) = try table.chunks(ofBytes: chunkBytes, team: team)
         var chunks = parts.map { Chunk(text: $0) }
-        if room == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
-        var ratings = try PageBuffer<Rating>(count: room, hugePages: true)
+        if rowCapacity == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
+        var ratings = try PageBuffer<Rating>(count: rowCapacity, hugePages: true)
         unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
         let unrated = chunks.flatMap(\.text.unlabelled)
         var notes = try table.notes + layout.notes + table.checkStrayQuotes(in: chunks.map(\.text))
@@ -124,10 +124,10 @@ package struct RatingsReader: Sendable {
             }
             notes.append(unsafe "left out: " + EditedText.describe(unrated, lacking: "rating", in: text))
             // Parse again without these lines, which also drops the users and items that occur only in them.
-            let rest = unsafe try EditedText(text, blanking: unrated)
-            defer { withExtendedLifetime(rest) {} }
+            let ratedText = unsafe try EditedText(text, blanking: unrated)
+            defer { withExtendedLifetime(ratedText) {} }
             chunks = chunks.map { Chunk(text: $0.text) }
-            unsafe try parse(rest.text, &chunks, layout, into: ratings.pointer, name)
+            unsafe try parse(ratedText.text, &chunks, layout, into: ratings.pointer, name)
         }
         let names = number(&chunks, in: ratings)
         let rowCount =

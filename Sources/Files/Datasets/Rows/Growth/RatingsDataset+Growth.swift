@@ -39,6 +39,7 @@ extension RatingsDataset {
         return (train, try renumbered(heldRows, as: names, name: held.name))
     }
 
+    /// The ratings in the rows `chosen`, with the numbers that their users and items have in `names`.
     private func renumbered(_ chosen: some RandomAccessCollection<Int>, as names: Names, name: String)
         throws(InputError)
         -> RatingsDataset
@@ -55,15 +56,15 @@ extension RatingsDataset {
                     user: userNumbers[Int(rating.user)], item: itemNumbers[Int(rating.item)], value: rating.value)
             }
         }
-        let strange = Blocks.indices(of: chosen.count) { unsafe target[$0].pair == nil }
-        func strangers(_ numbers: [UInt32], _ number: (Rating) -> UInt32) -> Int {
-            let met = Self.marks(below: numbers.count, in: strange.count) { Int(number(old(strange[$0]))) }
-            return Blocks.matches(of: numbers.count) { met[$0] != 0 && numbers[$0] == Rating.unknown }
+        let unknownRows = Blocks.indices(of: chosen.count) { unsafe target[$0].pair == nil }
+        func unknownNameCount(_ numbers: [UInt32], _ number: (Rating) -> UInt32) -> Int {
+            let occurs = Self.marks(below: numbers.count, in: unknownRows.count) { Int(number(old(unknownRows[$0]))) }
+            return Blocks.matches(of: numbers.count) { occurs[$0] != 0 && numbers[$0] == Rating.unknown }
         }
         var unknown = Unknown()
-        unknown.ratings = strange.count
-        unknown.users = strangers(userNumbers) { $0.user }
-        unknown.items = strangers(itemNumbers) { $0.item }
+        unknown.ratings = unknownRows.count
+        unknown.users = unknownNameCount(userNumbers) { $0.user }
+        unknown.items = unknownNameCount(itemNumbers) { $0.item }
         return RatingsDataset(
             name: name, users: names.users, items: names.items, unknown: unknown, ratings: ratings,
             columnNames: columnNames)

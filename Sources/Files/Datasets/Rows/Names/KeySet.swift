@@ -19,8 +19,8 @@ package struct KeySet: ~Copyable {
         repeats = Blocks.sum(of: count, length: Blocks.shortLength) { rows in
             let keys = rows.compactMap(key)
             return keys.indices.count { k in
-                let later = keys[min(k + 8, keys.count - 1)]
-                unsafe prefetchForReading(slots + Self.place(of: later, among: capacity))
+                let upcomingKey = keys[min(k + 8, keys.count - 1)]
+                unsafe prefetchForReading(slots + Self.place(of: upcomingKey, among: capacity))
                 return unsafe !Self.insert(keys[k], into: slots, capacity)
             }
         }
@@ -42,11 +42,11 @@ package struct KeySet: ~Copyable {
         while true {
             let slot = unsafe (slots + place).atomic
             // Relaxed ordering suffices: a slot is written once, and publishes no other data.
-            var found = unsafe slot.pointee.load(ordering: .relaxed)
-            if found == 0 {
-                found = unsafe slot.pointee.compareExchange(expected: 0, desired: ~key, ordering: .relaxed).original
+            var stored = unsafe slot.pointee.load(ordering: .relaxed)
+            if stored == 0 {
+                stored = unsafe slot.pointee.compareExchange(expected: 0, desired: ~key, ordering: .relaxed).original
             }
-            if found == 0 || found == ~key { return found == 0 }
+            if stored == 0 || stored == ~key { return stored == 0 }
             place = place + 1 == capacity ? 0 : place + 1
         }
     }

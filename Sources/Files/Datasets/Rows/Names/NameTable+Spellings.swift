@@ -33,11 +33,11 @@ extension NameTable {
     package func numbers(ofAnySpelling other: NameTable) -> [UInt32] {
         let exact = numbers(of: other)
         guard exact.contains(Rating.unknown) else { return exact }
-        let own = joinedSpellings
-        let others = other.joinedSpellings
-        if own == nil && others == nil { return exact }
+        let normalised = joinedSpellings
+        let otherNormalised = other.joinedSpellings
+        if normalised == nil && otherNormalised == nil { return exact }
         // This table's names come first, so a known name first occurs at its number.
-        let merged = MergedNames([own ?? list, others ?? other.list])
+        let merged = MergedNames([normalised ?? list, otherNormalised ?? other.list])
         return Blocks.elements(of: exact.count) { k in
             let first = merged.firsts[Int(merged.numbers[count + k])]
             return exact[k] == Rating.unknown && first < count ? UInt32(first) : exact[k]

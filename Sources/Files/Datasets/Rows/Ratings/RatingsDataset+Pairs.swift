@@ -23,10 +23,10 @@ extension RatingsDataset {
     ///
     /// - Precondition: `test` was read with the names of this data set.
     package func pairs(in test: RatingsDataset) throws(InputError) -> Int {
-        let own = try pairs()
+        let knownPairs = try pairs()
         return Blocks.matches(of: test.rowCount, length: Blocks.shortLength) { row in
             guard let pair = test[row].pair else { return false }
-            return own.contains(pair)
+            return knownPairs.contains(pair)
         }
     }
 

@@ -88,11 +88,11 @@ private struct Remaining {
             Blocks.forEach(of: isHeld.count) { rows in
                 for row in rows {
                     let first = unsafe (firstRows + Int(number(row))).atomic
-                    let own = isHeld[row] ? onlyHeld : row
+                    let candidate = isHeld[row] ? onlyHeld : row
                     // Relaxed ordering suffices: only the minimum matters, and the end of the loop orders it. Loading
                     // first avoids repeated writes to the cache line of a frequent name.
-                    if unsafe own < first.pointee.load(ordering: .relaxed) {
-                        unsafe first.pointee.min(own, ordering: .relaxed)
+                    if unsafe candidate < first.pointee.load(ordering: .relaxed) {
+                        unsafe first.pointee.min(candidate, ordering: .relaxed)
                     }
                 }
             }
