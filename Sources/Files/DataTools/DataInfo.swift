@@ -68,16 +68,17 @@ package struct DataInfo {
         ]
         lines += sparsity.lines
 
-        let counts = Array(sequence(first: 1) { $0 * 10 }.prefix { $0 < used })
-        let first = dataset.countsFromZero ? 0 : 1
+        // 1, 10, 100, …, below the number of features that occur.
+        let topCounts = Array(sequence(first: 1) { $0 * 10 }.prefix { $0 < used })
+        let firstIndex = dataset.countsFromZero ? 0 : 1
         let features = profile.features.prefix(top).map { feature in
             (
-                index: feature.feature + first, rows: feature.rows, ofRows: Double(feature.rows) / Double(rows),
+                index: feature.feature + firstIndex, rows: feature.rows, ofRows: Double(feature.rows) / Double(rows),
                 ofUpdates: Double(feature.rows) / Double(nonzeros)
             )
         }
         let shares = TextTable(
-            counts,
+            topCounts,
             [
                 .number("most frequent features") { Quantity.grouped($0) },
                 .number("share of updates") { Quantity.percent(profile.shareOfUpdates(onTop: $0)) },
@@ -94,7 +95,7 @@ package struct DataInfo {
             "density": profile.density,
             "nonzerosPerRow": ["min": profile.leastNonzeros, "mean": mean, "max": profile.mostNonzeros] as JSONObject,
             "classes": classes, "csrBytes": dataset.byteCount, "fromCache": loaded.isFromCache,
-            "topShares": counts.map {
+            "topShares": topCounts.map {
                 ["features": $0, "shareOfUpdates": profile.shareOfUpdates(onTop: $0)] as JSONObject
             },
             "topFeatures": features.map {
@@ -105,7 +106,7 @@ package struct DataInfo {
         ]
         self.init(
             record.merging(labels.record).merging(reading.record), lines,
-            [labels.table, counts.isEmpty ? nil : shares.rendered(), features.isEmpty ? nil : table.rendered()])
+            [labels.table, topCounts.isEmpty ? nil : shares.rendered(), features.isEmpty ? nil : table.rendered()])
     }
 
     // MARK: Dense rows
@@ -193,8 +194,8 @@ package struct DataInfo {
         }
         let deviation = (squares / Double(rows)).squareRoot()
         let density = try dataset.density()
-        let scale = values.count > Self.mostRatingValues ? nil : values.sorted { $0.key < $1.key }
-        let best = counts.items.indices.sorted { (counts.items[$1], $0) < (counts.items[$0], $1) }.prefix(top).map {
+        let ratingCounts = values.count > Self.mostRatingValues ? nil : values.sorted { $0.key < $1.key }
+        let topItems = counts.items.indices.sorted { (counts.items[$1], $0) < (counts.items[$0], $1) }.prefix(top).map {
             (name: dataset.items[$0], ratings: counts.items[$0], mean: sums[$0] / Double(counts.items[$0]))
         }
         func spread(_ counts: [Int]) -> (record: JSONObject, text: String) {
@@ -222,9 +223,9 @@ package struct DataInfo {
             ("mean", "\(Quantity.number(mean)), standard deviation \(Quantity.number(deviation))"),
             ("in memory", Quantity.bytes(dataset.byteCount)), ("read", reading.line),
         ]
-        let scaleTable = scale.map { scale in
+        let scaleTable = ratingCounts.map { ratingCounts in
             TextTable(
-                scale,
+                ratingCounts,
                 [
                     .number("rating") { Quantity.number(Double($0.key)) },
                     .number("rows") { Quantity.grouped($0.value) },
@@ -232,7 +233,7 @@ package struct DataInfo {
                 ])
         }
         let items = TextTable(
-            best,
+            topItems,
             [
                 .text("item") { $0.name }, .number("ratings") { Quantity.grouped($0.ratings) },
                 .number("mean rating") { Quantity.number($0.mean) },
@@ -241,15 +242,15 @@ package struct DataInfo {
             "data": name, "ratings": rows, "users": dataset.users.count, "items": dataset.items.count,
             "density": density, "ratingsPerUser": perUser.record, "ratingsPerItem": perItem.record, "mean": mean,
             "standardDeviation": deviation,
-            "values": scale?.map { ["rating": $0.key, "rows": $0.value] as JSONObject },
-            "topItems": best.map {
+            "values": ratingCounts?.map { ["rating": $0.key, "rows": $0.value] as JSONObject },
+            "topItems": topItems.map {
                 ["item": $0.name, "ratings": $0.ratings, "meanRating": $0.mean] as JSONObject
             },
             "bytes": dataset.byteCount, "hogwildSparsity": sparsity,
         ]
         self.init(
             record.merging(reading.record), lines + sparsity.lines, indent: 16,
-            [scaleTable?.rendered(), best.isEmpty ? nil : items.rendered()])
+            [scaleTable?.rendered(), topItems.isEmpty ? nil : items.rendered()])
     }
 
     // MARK: Common parts

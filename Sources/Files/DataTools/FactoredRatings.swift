@@ -25,6 +25,7 @@ package struct FactoredRatings {
         func normals(_ count: Int, _ deviation: Double) -> [Double] {
             (0..<count).map { _ in deviation * stream.nextNormal() }
         }
+        // With this standard deviation, <p_u, q_i> has variance 1.
         let spread = pow(Double(factors), -0.25)
         let p = normals(users * factors, spread)
         let q = normals(items * factors, spread)

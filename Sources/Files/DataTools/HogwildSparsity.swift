@@ -16,6 +16,7 @@ struct HogwildSparsity: Encodable {
     /// The number of rows from which `rho` is estimated. The estimate is too high if overlaps are rare.
     let sampledRows: Int
 
+    /// The limits of the sample for `rho`. `mostNeighbours` has one bit for each of 2,048 rows.
     private static let mostRows = 2_048
     private static let mostNonzeros = 1 << 18
 
@@ -63,7 +64,7 @@ struct HogwildSparsity: Encodable {
     private static func mostNeighbours(in nonzeros: [UInt64], rowCount: Int) -> Int {
         // One bit for each row of the sample.
         typealias RowSet = SIMD32<UInt64>
-        var met = [RowSet](repeating: .zero, count: rowCount)
+        var overlapping = [RowSet](repeating: .zero, count: rowCount)
         var start = 0
         while start < nonzeros.count {
             var end = start + 1
@@ -72,11 +73,11 @@ struct HogwildSparsity: Encodable {
                 let rows = nonzeros[start..<end].map { Int(UInt32(truncatingIfNeeded: $0)) }
                 var sharing = RowSet.zero
                 for row in rows { sharing[row / 64] |= 1 << UInt64(row % 64) }
-                for row in rows { met[row] |= sharing }
+                for row in rows { overlapping[row] |= sharing }
             }
             start = end
         }
-        return met.reduce(0) { max($0, Int($1.nonzeroBitCount.wrappedSum()) - 1) }
+        return overlapping.reduce(0) { max($0, Int($1.nonzeroBitCount.wrappedSum()) - 1) }
     }
 
     /// The lines of `relaxed data info`.

@@ -46,6 +46,7 @@ package struct QuadraticRows {
         }
         let d = Double(parameters)
         let intervals: Double = max(1, d - 1)
+        // The eigenvalues fall linearly from the Lipschitz constant to a quarter of it.
         eigenvalues = (0..<parameters).map { k -> Double in
             let decline: Double = 0.75 * Double(k) / intervals
             return lipschitz * (1 - decline)
@@ -76,13 +77,14 @@ package struct QuadraticRows {
         let n = Double(workers)
         let rounds = max(1, (rows + 2 * d * workers - 1) / (2 * d * workers))
         for worker in 0..<workers {
-            let place = workers == 1 ? 0 : (2 * Double(worker) - n + 1) * (3 / (n * n - 1)).squareRoot()
+            // p_n: evenly spaced, with mean 0 and mean square 1.
+            let offset = workers == 1 ? 0 : (2 * Double(worker) - n + 1) * (3 / (n * n - 1)).squareRoot()
             for _ in 0..<rounds {
                 for (i, eigenvalue) in eigenvalues.enumerated() {
-                    for sign in [noise, -noise] {
+                    for signedNoise in [noise, -noise] {
                         // The sign of the shift alternates between coordinates. Otherwise one worker would have the
                         // largest targets in every coordinate.
-                        let target = center + (i.isMultiple(of: 2) ? shift : -shift) * place + sign
+                        let target = center + (i.isMultiple(of: 2) ? shift : -shift) * offset + signedNoise
                         try file.add("\(Float(target)) \(i + 1):\(Float((Double(d) * eigenvalue).squareRoot()))\n")
                     }
                 }

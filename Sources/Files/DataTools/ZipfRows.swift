@@ -18,26 +18,29 @@ package struct ZipfRows {
     }
 
     package func write(rows: Int, seed: UInt64, to file: inout RowWriter) throws {
-        let ranks = log(Double(features + 30) / 30)
+        let logRange = log(Double(features + 30) / 30)
         var stream = RandomStream(seed: seed, for: .madeUpData)
         let value = 1 / Double(nonzeros).squareRoot()
         // The weights of the most frequent features are computed only once.
         let frequent = (0..<min(features, 1 << 16)).map(weight)
         for _ in 0..<rows {
-            var found: Set<Int> = []
+            var rowFeatures: Set<Int> = []
             var sum = 0.0
-            while found.count < nonzeros {
-                let rank = min(features - 1, Int(30 * (exp(ranks * stream.nextUnitDouble()) - 1)))
-                if found.insert(rank).inserted { sum += rank < frequent.count ? frequent[rank] : weight(rank) }
+            while rowFeatures.count < nonzeros {
+                // Inverts the cumulative distribution, which grows as log(r + 30).
+                let rank = min(features - 1, Int(30 * (exp(logRange * stream.nextUnitDouble()) - 1)))
+                if rowFeatures.insert(rank).inserted { sum += rank < frequent.count ? frequent[rank] : weight(rank) }
             }
-            let isWrong = stream.next(upperBound: 20) == 0
+            // The label is the sign of the sum, but one label in 20 is flipped.
+            let isFlipped = stream.next(upperBound: 20) == 0
             try file.addSparse(
-                Label((sum > 0) != isWrong ? 1 : -1), found.sorted().map { (index: $0, value: Double(Float(value))) })
+                Label((sum > 0) != isFlipped ? 1 : -1),
+                rowFeatures.sorted().map { (index: $0, value: Double(Float(value))) })
         }
     }
 
     private func weight(_ rank: Int) -> Double {
-        var own = RandomStream(seed: weightSeed, for: .madeUpData, rank: UInt32(rank))
-        return own.nextNormal()
+        var stream = RandomStream(seed: weightSeed, for: .madeUpData, rank: UInt32(rank))
+        return stream.nextNormal()
     }
 }
