@@ -5,8 +5,8 @@ package import Platform
 
 /// The features that have had one value in all training rows so far, such as the month of a monthly file.
 ///
-/// The rows cannot tell such a feature from the intercept, so training gives it a part of the intercept. That part would
-/// act on later values.
+/// The rows cannot tell such a feature from the intercept, so training gives it a part of the intercept. That part
+/// would distort predictions once the feature has another value.
 package struct ConstantFeatures: Codable, Sendable, Equatable {
     private struct Entry: Codable, Hashable {
         let feature: UInt32
@@ -36,17 +36,19 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
         return grown
     }
 
+    /// Keeps the `candidates` that have their value in every row; nil if none does.
     private init?(_ candidates: [Entry], in data: SparseDataset) {
-        let ofBlocks = Blocks.map(of: data.rowCount, length: data.blockRows) { block in
+        let constantByBlock = Blocks.map(of: data.rowCount, length: data.blockRows) { block in
             var constant = candidates
             for row in block where !constant.isEmpty { Self.remove(from: &constant, unlessIn: row, of: data) }
             return constant
         }
-        let everywhere = ofBlocks.reduce(Set(ofBlocks.first ?? [])) { $0.intersection($1) }
-        if everywhere.isEmpty { return nil }
-        entries = everywhere.sorted { $0.feature < $1.feature }
+        let inAllBlocks = constantByBlock.reduce(Set(constantByBlock.first ?? [])) { $0.intersection($1) }
+        if inAllBlocks.isEmpty { return nil }
+        entries = inAllBlocks.sorted { $0.feature < $1.feature }
     }
 
+    /// Removes the entries that `row` lacks, or has with another value.
     private static func remove(from entries: inout [Entry], unlessIn row: Int, of data: SparseDataset) {
         let rows = unsafe data.rows
         let end = unsafe rows.rowOffsets[row + 1]

@@ -10,6 +10,7 @@ extension DenseDataset {
         return packing.fields.enumerated().filter { $1.categories == nil }.map { ($0, $1.first) }
     }
 
+    /// The numeric columns whose values have a heavy tail, as `NumberProfile` defines it.
     var heavyTailedColumns: [Int] {
         defer { withExtendedLifetime(self) {} }
         let values = unsafe values.numbers
@@ -27,6 +28,7 @@ extension DenseDataset {
         return measurements.filter { profiles[$0.place].hasHeavyTail }.map(\.column)
     }
 
+    /// Returns a copy in which each value x of the `chosen` columns is sign(x) ln(1 + |x|).
     func takingLogarithms(of chosen: [Int]) throws(InputError) -> DenseDataset {
         if chosen.isEmpty { return self }
         let values = values

@@ -17,18 +17,18 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     /// Fits the scales to the rows; nil if nothing would change. A feature is centred only if most rows have it.
     /// Targets are centred only if their mean is further from 0 than their standard deviation.
     package init?(
-        fitting data: SparseDataset, _ scaling: ColumnScaling, except kept: Set<UInt32>, hasIntercept: Bool,
+        fitting data: SparseDataset, _ scaling: ColumnScaling, except excluded: Set<UInt32>, hasIntercept: Bool,
         centresTargets: Bool
     ) throws(InputError) {
-        let all = scaling == .unscaled ? [] : try FeatureMoments.all(of: data)
+        let allMoments = scaling == .unscaled ? [] : try FeatureMoments.all(of: data)
         let rows = data.rowCount
-        for own in all where scaling == .all || !own.isIndicator {
-            if kept.contains(own.feature) { continue }
-            let deviation = hasIntercept ? own.deviation(rows: rows) : nil
-            let isCentred = deviation != nil && 2 * own.count > rows
-            features.append(own.feature)
-            offsets.append(isCentred ? own.mean(rows: rows) : 0)
-            divisors.append(isCentred || scaling == .all ? deviation ?? own.size : own.size)
+        for moments in allMoments where scaling == .all || !moments.isIndicator {
+            if excluded.contains(moments.feature) { continue }
+            let deviation = hasIntercept ? moments.deviation(rows: rows) : nil
+            let isCentred = deviation != nil && 2 * moments.count > rows
+            features.append(moments.feature)
+            offsets.append(isCentred ? moments.mean(rows: rows) : 0)
+            divisors.append(isCentred || scaling == .all ? deviation ?? moments.size : moments.size)
         }
         if hasIntercept, centresTargets, case let targets = data.labels.statistics,
             abs(targets.mean) > targets.deviation
@@ -54,22 +54,22 @@ package struct FeatureScales: Codable, Sendable, Equatable {
 
     /// Returns wider scales for the features whose values in `data` are out of range. This includes new features.
     package func widened(to data: SparseDataset) throws(InputError) -> FeatureScales {
-        var all = byFeature
+        var scales = byFeature
         var isChanged = false
-        for own in try FeatureMoments.all(of: data) where !own.isIndicator {
-            let scale = all[own.feature] ?? FeatureScale()
-            let mean = (own.mean(rows: data.rowCount) - scale.offset) / scale.divisor
-            let deviation = (own.deviation(rows: data.rowCount) ?? 0) / scale.divisor
+        for moments in try FeatureMoments.all(of: data) where !moments.isIndicator {
+            let scale = scales[moments.feature] ?? FeatureScale()
+            let mean = (moments.mean(rows: data.rowCount) - scale.offset) / scale.divisor
+            let deviation = (moments.deviation(rows: data.rowCount) ?? 0) / scale.divisor
             // A feature that is not centred must keep its zeros.
             let wider = scale.widened(
                 count: data.rowCount, mean: scale.offset == 0 ? 0 : mean,
                 meanSquare: mean * mean + deviation * deviation)
             guard let wider else { continue }
-            all[own.feature] = wider
+            scales[moments.feature] = wider
             isChanged = true
         }
         guard isChanged else { return self }
-        let sorted = all.sorted { $0.key < $1.key }
+        let sorted = scales.sorted { $0.key < $1.key }
         var widened = self
         widened.features = sorted.map(\.key)
         widened.offsets = sorted.map(\.value.offset)
@@ -97,6 +97,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
 
     // MARK: Rows
 
+    /// Returns the rows with scaled features, and with centred targets if the labels are not classes.
     package func applied(to data: SparseDataset) throws(InputError) -> SparseDataset {
         var labels = data.labels
         if targetOffset != 0 && data.classes == nil && data.classLabels == nil {
@@ -109,6 +110,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
             nonzeros: end == 0 ? data.nonzeros : try nonzeros(of: data, scaledBelow: end), labels: labels)
     }
 
+    /// The scaled nonzeros. `end` is one more than the last feature that is scaled.
     private func nonzeros(of data: SparseDataset, scaledBelow end: Int) throws(InputError) -> NonzeroPages {
         // For each feature, its index in `features` plus 1, or 0 if it is not scaled.
         let table = try PageBuffer<UInt32>(count: end)
@@ -125,9 +127,9 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         let rows = unsafe data.rows
         let length = data.blockRows
         let starts = Blocks.starts(of: data.rowCount, length: length) { block in
-            let own = unsafe rows.rowOffsets[block.lowerBound]..<rows.rowOffsets[block.upperBound]
-            let others = own.count { k in unsafe place(rows.indices[k]).map { offsets[$0] == 0 } ?? true }
-            return others + (centred.count - 1) * block.count
+            let nonzeros = unsafe rows.rowOffsets[block.lowerBound]..<rows.rowOffsets[block.upperBound]
+            let uncentred = nonzeros.count { k in unsafe place(rows.indices[k]).map { offsets[$0] == 0 } ?? true }
+            return uncentred + (centred.count - 1) * block.count
         }
         try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + data.rowCount, bytes: 8, at: data.name)
         let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
@@ -136,6 +138,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         Blocks.forEach(of: data.rowCount, length: length) { block in
             var next = starts[block.lowerBound / length]
             for row in block {
+                // Merge two ascending lists: the row's nonzeros (at k) and the centred features (at c).
                 var k = unsafe rows.rowOffsets[row]
                 var c = 0
                 while true {
@@ -143,7 +146,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
                     let feature = min(stored, centred[c])
                     if feature == .max { break }
                     var value = unsafe feature == stored ? rows.values[k] : 0
-                    if let own = place(feature) { value = Self.finite((Double(value) - offsets[own]) / divisors[own]) }
+                    if let i = place(feature) { value = Self.finite((Double(value) - offsets[i]) / divisors[i]) }
                     unsafe indices.pointer[next] = feature
                     unsafe values.pointer[next] = value
                     next += 1
@@ -157,6 +160,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
     }
 
+    /// Rounds to the nearest finite Float.
     private static func finite(_ x: Double) -> Float {
         min(max(Float(x), -.greatestFiniteMagnitude), .greatestFiniteMagnitude)
     }
@@ -215,6 +219,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return scaled
     }
 
+    /// A copy of `parameters` in which each weight w of a scaled feature is `scale(w, divisor)`.
     private func weights(_ parameters: [Float], _ outputs: Int, _ scale: (Double, Double) -> Double) -> [Float] {
         var result = unsafe parameters.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) }
         unsafe result.withUnsafeMutableBufferPointer { buffer in

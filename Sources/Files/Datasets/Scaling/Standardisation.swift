@@ -61,15 +61,15 @@ package struct Standardisation: Codable, Sendable, Equatable {
         var offsets = [Double](repeating: 0, count: statistics.count)
         var scales = [Double](repeating: 1, count: statistics.count)
         for (c, column) in dataset.columns.enumerated() {
-            var own = statistics[c]
-            if case .indicator = column.kind, own.missing > 0 {
-                own = own.fillingZeros(rowCount: dataset.rowCount)
+            var columnStatistics = statistics[c]
+            if case .indicator = column.kind, columnStatistics.missing > 0 {
+                columnStatistics = columnStatistics.fillingZeros(rowCount: dataset.rowCount)
                 fills[c] = 0
             }
             switch (method, column.kind) {
             case (.all, _), (.byKind, .numeric):
-                offsets[c] = own.mean
-                scales[c] = own.scale
+                offsets[c] = columnStatistics.mean
+                scales[c] = columnStatistics.scale
             case (.byKind, .pixel):
                 if brightest > 0 { scales[c] = brightest }
             case (.byKind, .indicator), (.none, _): break
@@ -78,6 +78,7 @@ package struct Standardisation: Codable, Sendable, Equatable {
         self.init(offsets: offsets, scales: scales, fills: fills)
     }
 
+    /// Fits the standardisation that `scaling` asks for. A logarithmic one first finds the heavy-tailed columns.
     package init(fitting dataset: DenseDataset, scaling: ColumnScaling) throws(InputError) {
         let heavy = scaling == .logarithmic ? dataset.heavyTailedColumns : []
         let method: Method =
@@ -139,13 +140,13 @@ package struct Standardisation: Codable, Sendable, Equatable {
         let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
         // Stored category numbers must stay unchanged, so they get offset 0, scale 1 and no fill value.
-        let kept = Standardisation(
+        let ofStoredFields = Standardisation(
             offsets: fields.map { $0.categories == nil ? offsets[$0.first] : 0 },
             scales: fields.map { $0.categories == nil ? scales[$0.first] : 1 },
             fills: fields.map { $0.categories == nil ? fills[$0.first] : .nan })
         switch unsafe values {
-        case .floats(let source): unsafe kept.scale(source, rowCount: dataset.rowCount, into: floats)
-        case .doubles(let source): unsafe kept.scale(source, rowCount: dataset.rowCount, into: floats)
+        case .floats(let source): unsafe ofStoredFields.scale(source, rowCount: dataset.rowCount, into: floats)
+        case .doubles(let source): unsafe ofStoredFields.scale(source, rowCount: dataset.rowCount, into: floats)
         case .bytes: preconditionFailure("\(dataset.name): packed rows of bytes")
         }
         let packed = dataset.with(values: .floats(ValuePages(target)), packing: try packing.scaled(scaled))
@@ -204,6 +205,7 @@ package struct Standardisation: Codable, Sendable, Equatable {
             let target = unsafe target + row * width
             for c in 0..<width {
                 let value = unsafe source[c].number
+                // Only NaN, which marks a missing value, differs from itself.
                 let present = unsafe value == value ? value : fills[unchecked: c]
                 unsafe target[c] = unsafe Float((present - offsets[unchecked: c]) / scales[unchecked: c])
             }
@@ -228,15 +230,15 @@ extension Standardisation {
         var scales = scales
         var fills = fills
         let statistics = try dataset.takingLogarithms(of: logarithmicColumns).columnStatistics()
-        for (c, own) in statistics.enumerated() where dataset.columns[c].kind == .numeric {
-            let mean = (own.mean - offsets[c]) / scales[c]
-            let deviation = own.deviation / scales[c]
-            if unused.contains(c) && own.missing < dataset.rowCount {
-                offsets[c] = own.mean
-                scales[c] = own.scale
-                fills[c] = own.mean
+        for (c, column) in statistics.enumerated() where dataset.columns[c].kind == .numeric {
+            let mean = (column.mean - offsets[c]) / scales[c]
+            let deviation = column.deviation / scales[c]
+            if unused.contains(c) && column.missing < dataset.rowCount {
+                offsets[c] = column.mean
+                scales[c] = column.scale
+                fills[c] = column.mean
             } else if let wider = scale(of: c).widened(
-                count: dataset.rowCount - own.missing, mean: mean, meanSquare: mean * mean + deviation * deviation)
+                count: dataset.rowCount - column.missing, mean: mean, meanSquare: mean * mean + deviation * deviation)
             {
                 offsets[c] = wider.offset
                 scales[c] = wider.divisor

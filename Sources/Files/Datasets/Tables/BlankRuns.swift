@@ -20,19 +20,19 @@ package import Platform
     /// The number of words in a line. A quoted string counts as one word.
     static func words(in text: UnsafeBufferPointer<UInt8>, _ range: Range<Int>) -> Int {
         var count = 0
-        var isBlank = true
+        var followsBlank = true
         var isQuoted = false
         var lastQuote: Int?
-        let last = range.last.map { unsafe text[$0] == UInt8(ascii: "\r") } ?? false
-        for k in last ? range.dropLast() : range {
+        let endsWithReturn = range.last.map { unsafe text[$0] == UInt8(ascii: "\r") } ?? false
+        for k in endsWithReturn ? range.dropLast() : range {
             let byte = unsafe text[k]
-            if byte == UInt8(ascii: "\"") && (isBlank || isQuoted || lastQuote == k - 1) {
+            if byte == UInt8(ascii: "\"") && (followsBlank || isQuoted || lastQuote == k - 1) {
                 isQuoted.toggle()
                 lastQuote = k
             }
             let isSeparator = !isQuoted && isBlankByte(byte)
-            if isBlank && !isSeparator { count += 1 }
-            isBlank = isSeparator
+            if followsBlank && !isSeparator { count += 1 }
+            followsBlank = isSeparator
         }
         return count
     }
@@ -41,7 +41,7 @@ package import Platform
     package convenience init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
         // A quoted field may continue in the next line, so a text with quotes is processed as one piece.
         let quotes = Blocks.map(of: text.count, length: Self.pieceBytes) { block in
-            unsafe memchr(text.baseAddress! + block.lowerBound, 0x22, block.count) != nil
+            unsafe memchr(text.baseAddress! + block.lowerBound, Int32(UInt8(ascii: "\"")), block.count) != nil
         }
         unsafe try self.init(text, pieceBytes: quotes.contains(true) ? text.count : Self.pieceBytes, Self.copyRuns)
     }
@@ -77,8 +77,8 @@ package import Platform
     private static func copyRuns(_ text: UnsafeBufferPointer<UInt8>, _ target: UnsafeMutablePointer<UInt8>) -> Int {
         var count = 0
         var isQuoted = false
-        // Whether a separator is pending: blanks have followed a field, and a tab is due if another field follows.
-        var isWaiting = false
+        // Blanks have followed a field. The tab is written only if another field follows.
+        var isTabPending = false
         var isAtStart = true
         var lastQuote: Int?
         for k in text.indices {
@@ -90,24 +90,24 @@ package import Platform
             if byte == UInt8(ascii: "\n") && !isQuoted {
                 unsafe target[count] = byte
                 count += 1
-                isWaiting = false
+                isTabPending = false
                 isAtStart = true
                 continue
             }
             if !isQuoted && Self.isBlankByte(byte) {
-                isWaiting = !isAtStart
+                isTabPending = !isAtStart
                 continue
             }
             // A doubled quote closes the quoted text and opens it again.
-            let toggles = byte == UInt8(ascii: "\"") && (isAtStart || isWaiting || isQuoted || lastQuote == k - 1)
+            let toggles = byte == UInt8(ascii: "\"") && (isAtStart || isTabPending || isQuoted || lastQuote == k - 1)
             if toggles {
                 isQuoted.toggle()
                 lastQuote = k
             }
-            if isWaiting {
-                unsafe target[count] = 9
+            if isTabPending {
+                unsafe target[count] = UInt8(ascii: "\t")
                 count += 1
-                isWaiting = false
+                isTabPending = false
             }
             isAtStart = false
             unsafe target[count] = byte
@@ -122,7 +122,7 @@ package import Platform
         var k = 0
         while k < text.count {
             let isDouble = unsafe text[k] == colon && k + 1 < text.count && text[k + 1] == colon
-            unsafe target[count] = isDouble ? 9 : text[k]
+            unsafe target[count] = isDouble ? UInt8(ascii: "\t") : text[k]
             count += 1
             k += isDouble ? 2 : 1
         }

@@ -12,6 +12,7 @@ struct CSVChunk {
     /// blank and no field contains a newline.
     var lines = 0
     var rows = 0..<0
+    /// For each column: whether it has strings, its distinct strings, and how many of them are numbers.
     var textColumns: [Bool] = []
     var tables: [CategoryTable] = []
     var tallies: [FieldTally] = []
@@ -30,12 +31,12 @@ struct CSVChunk {
     static func joined(_ chunks: [CSVChunk], count: Int) -> [CSVChunk] {
         let count = min(count, chunks.count)
         return (0..<count).map { k in
-            let own = chunks[chunks.count * k / count..<chunks.count * (k + 1) / count]
-            let first = own.first!
-            let last = own.last!
+            let group = chunks[chunks.count * k / count..<chunks.count * (k + 1) / count]
+            let first = group.first!
+            let last = group.last!
             return CSVChunk(
                 text: first.text.lowerBound..<last.text.upperBound, rows: first.rows.lowerBound..<last.rows.upperBound,
-                remainders: own.flatMap(\.remainders))
+                remainders: group.flatMap(\.remainders))
         }
     }
 
@@ -59,7 +60,7 @@ struct CSVChunk {
         var isQuoted = false
         var begin = start
         for k in chunks.indices {
-            isQuoted = isQuoted != !chunks[k].quotes.isMultiple(of: 2)
+            if !chunks[k].quotes.isMultiple(of: 2) { isQuoted.toggle() }
             // If a record spans several chunks, its end is searched for only once.
             let limit = chunks[k].text.upperBound
             let end = begin >= limit ? begin : unsafe endOfRecord(text, from: limit, isQuoted: isQuoted)

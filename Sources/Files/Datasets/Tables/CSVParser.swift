@@ -39,7 +39,7 @@ internal import Platform
         let missingNumbers = unsafe syntax.missingNumbers
         let powers = unsafe Decimal.powers
         let slots = unsafe target.slots
-        let last = slots.count - 1
+        let lastColumn = slots.count - 1
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
         let emptyRows = unsafe syntax.emptyRows
         var row = firstRow
@@ -53,7 +53,7 @@ internal import Platform
                 continue
             }
             var isUnlabelled = false
-            for column in 0...last {
+            for column in 0...lastColumn {
                 let slot = slots[column]
                 var q = unsafe cursor.p
                 var value = Double.nan
@@ -94,7 +94,7 @@ internal import Platform
                 } else if unsafe slot == CSVTarget.label {
                     unsafe target.labels[row] = value
                 }
-                if unsafe cursor.endRecord() != (column == last) { throw unsafe ragged(start, last + 1) }
+                if unsafe cursor.endRecord() != (column == lastColumn) { throw unsafe ragged(start, lastColumn + 1) }
             }
             if isUnlabelled { unsafe unlabelled.append(start - base..<cursor.p - base) }
             row += 1
@@ -198,6 +198,7 @@ internal import Platform
         unsafe q += isNegative ? 1 : 0
         let text = unsafe Decimal.load(q)
         let length = Decimal.nonDigits(text).trailingZeroBitCount &>> 3
+        // One unsigned comparison rejects both 0 digits and 8.
         if UInt(bitPattern: length &- 1) > 6 { return nil }
         let integer = Decimal.eightDigits(text &<< UInt64(truncatingIfNeeded: 64 &- 8 &* length))
         unsafe q += length
@@ -222,6 +223,7 @@ internal import Platform
         unsafe CSVFault(position: p - base, found: quoted(Array(field.text)), expected: expected)
     }
 
+    /// The error for the record at `start`, which does not have the `expected` number of fields.
     private func ragged(_ start: UnsafePointer<UInt8>, _ expected: Int) -> CSVFault {
         var cursor = unsafe CSVCursor(base: base, end: end, separator: syntax.separator, p: start)
         var count = 0

@@ -18,7 +18,7 @@ struct CSVSyntax {
     /// The columns in which words such as `NA` are categories.
     var literalColumns: Set<Int> = []
 
-    private static let never: UInt8 = 0xFF
+    private static let absentByte: UInt8 = 0xFF
 
     init(separator: UInt8, decimal: DecimalMark?, missing: [String], emptyRows: EmptyRows = .skipped) {
         self.emptyRows = emptyRows
@@ -34,7 +34,7 @@ struct CSVSyntax {
         unsafe field.isMissing || !missing.isEmpty && missing.contains(Array(field.text))
     }
 
-    /// Like `isMissing`, but a literal column has only the empty field and the words of the options.
+    /// Like `isMissing`, but in one of the `literalColumns`, only an empty field or a word of the options is missing.
     func isMissing(_ field: CSVField, in column: Int) -> Bool {
         guard unsafe isMissing(field) else { return false }
         return unsafe field.text.isEmpty || !literalColumns.contains(column) || missing.contains(Array(field.text))
@@ -42,7 +42,7 @@ struct CSVSyntax {
 
     /// The decimal mark of unquoted numbers. If the mark is also the field separator, unquoted numbers cannot contain
     /// it. The result is then 0xFF, which never occurs in UTF-8 text.
-    var barePoint: UInt8 { point == separator ? Self.never : point }
+    var barePoint: UInt8 { point == separator ? Self.absentByte : point }
 
     /// The value of a plain number, infinite beyond the range of Double; nil for any other field.
     func number(_ field: CSVField) -> Double? {
@@ -78,6 +78,7 @@ extension CSVField {
     /// Whether the field is empty, `NA`, `N/A`, `NaN`, `null` or `?`, in upper or lower case.
     var isMissing: Bool {
         if unsafe text.isEmpty { return true }
+        // Reject most fields without making a string. Setting bit 0x20 makes an ASCII letter lowercase.
         if unsafe text.count > 4 || text[0] | 0x20 != UInt8(ascii: "n") && text[0] != UInt8(ascii: "?") { return false }
         return unsafe ["na", "n/a", "nan", "null", "?"].contains(String(decoding: text, as: UTF8.self).lowercased())
     }

@@ -89,12 +89,14 @@ internal import Synchronization
     /// `5939e862`.
     var areHexCodes: Bool {
         guard let length = unsafe fields.first?.text.count, length >= 8 else { return false }
+        func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
+        func isHexLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- UInt8(ascii: "a") < 6 }
         func isCode(_ field: CSVField) -> Bool {
-            unsafe field.text.count == length && field.text.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 6 }
+            unsafe field.text.count == length && field.text.allSatisfy { isDigit($0) || isHexLetter($0) }
         }
         if unsafe contains(where: { unsafe !isCode($0) }) { return false }
         // If over three quarters have only digits, the few with letters are more likely typing errors.
-        return unsafe 4 * matches { unsafe $0.text.allSatisfy { $0 &- 48 < 10 } } <= 3 * count
+        return unsafe 4 * matches { unsafe $0.text.allSatisfy(isDigit) } <= 3 * count
     }
 
     /// Counts how many of the strings are numbers. `base` is the start of the file's text.

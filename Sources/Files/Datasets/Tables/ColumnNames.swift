@@ -6,6 +6,7 @@ struct ColumnNames {
     private let exact: [String: Int]
     /// The columns by their lowercase names. The value is nil if several columns share that name.
     private let lowercase: [String: Int?]
+    /// Like `lowercase`, for the names without a comment mark.
     private let unmarked: [String: Int?]
 
     init(_ names: [String]) {

@@ -30,15 +30,17 @@ struct DateColumn {
     func read(dayFirst trained: Bool?, years known: YearWindow?)
         -> (days: [Double], isDayFirst: Bool?, years: YearWindow, doubt: String?)
     {
-        let own: Bool? =
+        let isDayFirst: Bool? =
             if monthFirst == dayFirst { nil } else if isAmbiguous { trained ?? false } else { monthFirst == nil }
         var doubts: [String] = []
-        if let own, let trained {
-            if own != trained { doubts.append("the \(own ? "day" : "month") comes first, unlike in training") }
+        if let isDayFirst, let trained {
+            if isDayFirst != trained {
+                doubts.append("the \(isDayFirst ? "day" : "month") comes first, unlike in training")
+            }
         } else if isAmbiguous {
             doubts.append("the month is taken to come first, so write them as 2024-12-31 if it does not")
         }
-        let days = (own == true ? dayFirst : monthFirst) ?? []
+        let days = (isDayFirst == true ? dayFirst : monthFirst) ?? []
         let short = Set(shortYears.lazy.compactMap(\.self))
         let years = known ?? (short.isEmpty ? YearWindow(days: days.compactMap(\.self)) : YearWindow(shortYears: short))
         if short.contains(where: { years != .usual || (30..<69).contains($0) }) {
@@ -56,7 +58,7 @@ struct DateColumn {
         let shifted = zip(days, shortYears).map { ($0 ?? .nan) + ($1.map(years.shift) ?? 0) }
         let kind = if hasDuration { "durations" } else if hasDate { "dates" } else { "times" }
         let doubt = doubts.isEmpty ? nil : "has \(kind); " + doubts.joined(separator: "; ")
-        return (shifted, trained ?? own, years, doubt)
+        return (shifted, trained ?? isDayFirst, years, doubt)
     }
 
     init?(_ table: CategoryTable) {
@@ -67,8 +69,9 @@ struct DateColumn {
         shortYears = first.shortYears
         hasDate = first.hasDate ?? true
         hasDuration = first.hasDuration
+        let valuesRecur = table.counts.reduce(0, +) >= 2 * table.count
         areMonths =
-            hasDate && (2...CategoryTable.limit).contains(table.count) && table.counts.reduce(0, +) >= 2 * table.count
+            hasDate && (2...CategoryTable.limit).contains(table.count) && valuesRecur
             && readings.contains { $0?.areMonthsApart == true }
         mayBeCodes =
             table.count <= CategoryTable.mostDatesAsCategories
@@ -102,15 +105,16 @@ private struct DateReading {
     /// nothing.
     init?(_ table: CategoryTable, isDayFirst: Bool, allowsOthers: Bool) {
         // The parsed dates from string `first` on. All cores parse them, in batches of growing size.
-        var round: (first: Int, dates: [WrittenDate?]) = (0, [])
+        var batch: (first: Int, dates: [WrittenDate?]) = (0, [])
         for k in 0..<table.count {
-            if k == round.first + round.dates.count {
+            if k == batch.first + batch.dates.count {
                 let dates = Blocks.elements(of: min(table.count - k, 1 + 15 * k), length: 512) {
                     unsafe WrittenDate(Array(table.fields[k + $0].text), isDayFirst: isDayFirst)
                 }
-                round = (k, dates)
+                batch = (k, dates)
             }
-            if let date = round.dates[k - round.first], date.hasDate == hasDate ?? date.hasDate {
+            // A column has either dates or times of day, and its first value decides which.
+            if let date = batch.dates[k - batch.first], hasDate == nil || hasDate == date.hasDate {
                 days.append(date.days)
                 shortYears.append(date.shortYear)
                 hasDate = date.hasDate
@@ -130,14 +134,15 @@ extension CategoryTable {
     /// A column with at most this many distinct dates works as categories, so a word among them is not an error.
     fileprivate static let mostDatesAsCategories = 20
 
-    /// Returns an error for the first of a few dates that are valid only with the day and the month in the other order
-    /// than in training.
+    /// Returns an error for the first date that is invalid in the training order of day and month. Returns nil if
+    /// there is none, or if there are so many that the file clearly uses the other order.
     func strayDate(dayFirst: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
-        guard let reading = DateReading(self, isDayFirst: dayFirst, allowsOthers: true), let odd = reading.others.first,
+        guard let reading = DateReading(self, isDayFirst: dayFirst, allowsOthers: true),
+            let firstOther = reading.others.first,
             !TableSpelling.isClear(reading.others.reduce(0) { $0 + counts[$1] }, of: counts.reduce(0, +))
         else { return nil }
         return unsafe CSVFault(
-            position: fields[odd].text.baseAddress! - base, found: quoted(Array(fields[odd].text)),
+            position: fields[firstOther].text.baseAddress! - base, found: quoted(Array(fields[firstOther].text)),
             expected: "a date with the \(dayFirst ? "day" : "month") first, as in training, or dates such as 2024-12-31"
         )
     }
@@ -149,13 +154,14 @@ extension CategoryTable {
     /// string is enough for the error.
     func faultAmongDates(column: String, isNumeric: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
         let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsOthers: true) }
-        guard let best = readings.min(by: { $0.others.count < $1.others.count }), let odd = best.others.first else {
+        guard let best = readings.min(by: { $0.others.count < $1.others.count }), let firstOther = best.others.first
+        else {
             return nil
         }
-        let text = unsafe quoted(Array(fields[odd].text))
-        let position = unsafe fields[odd].text.baseAddress! - base
+        let text = unsafe quoted(Array(fields[firstOther].text))
+        let position = unsafe fields[firstOther].text.baseAddress! - base
         if isNumeric {
-            guard best.days[..<odd].contains(where: { $0 != nil }) else { return nil }
+            guard best.days[..<firstOther].contains(where: { $0 != nil }) else { return nil }
             return CSVFault(position: position, found: text, expected: "a date, as in the rows above")
         }
         let dates = best.days.indices.filter { best.days[$0] != nil }

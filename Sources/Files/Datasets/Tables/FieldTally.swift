@@ -90,10 +90,13 @@ struct FieldTally {
         tally.overflow = Sample.first(tally.overflow, later.overflow)
         tally.point += later.point
         tally.comma += later.comma
-        if let other = later.ambiguous, other.sample.position < tally.ambiguous?.sample.position ?? .max {
+        if let other = later.ambiguous, tally.precedesAmbiguous(other.sample.position) {
             tally.ambiguous = other
         }
     }
+
+    /// Whether `position` comes before all ambiguous numbers found so far.
+    private func precedesAmbiguous(_ position: Int) -> Bool { ambiguous.map { position < $0.sample.position } ?? true }
 
     /// Adds a field that is not missing, and that occurs `times` times, first at `position`.
     mutating func count(_ field: CSVField, times: Int = 1, at position: Int, _ syntax: CSVSyntax) {
@@ -102,7 +105,7 @@ struct FieldTally {
         let asComma = unsafe WrittenNumber(field.text, decimal: .comma)
         present += times
         if unsafe asPoint == nil && asComma == nil && syntax.isUnbounded(field) { unbounded += times }
-        if let asPoint, let asComma, asPoint.value != asComma.value, position < ambiguous?.sample.position ?? .max {
+        if let asPoint, let asComma, asPoint.value != asComma.value, precedesAmbiguous(position) {
             ambiguous = (sample, asPoint.value, asComma.value)
         }
         let plain = unsafe syntax.number(field)
@@ -149,10 +152,10 @@ struct FieldTally {
     func verdict(column: String, usual: DecimalMark?) -> Verdict {
         if present == 0 { return .categories }
         let readings = [DecimalMark.point: point, .comma: comma]
-        let whole = DecimalMark.allCases.filter {
+        let fittingMarks = DecimalMark.allCases.filter {
             readings[$0]!.agreement.numbers == present && readings[$0]!.agreement.odd == nil
         }
-        if whole.count == 2, usual == nil, let ambiguous {
+        if fittingMarks.count == 2, usual == nil, let ambiguous {
             let a = ambiguous.point.written
             let b = ambiguous.comma.written
             return .mistake(
@@ -161,35 +164,37 @@ struct FieldTally {
                     found: "\(quoted(ambiguous.sample.text)) in column \"\(column)\", which may be \(a) or \(b)",
                     expected: "\(Setting.decimal) . for \(a), or \(Setting.decimal) , for \(b)"))
         }
-        if let mark = whole.first(where: { $0 == usual }) ?? whole.first {
+        if let mark = fittingMarks.first(where: { $0 == usual }) ?? fittingMarks.first {
             return readings[mark]!.hasNotation ? .numbers(mark) : .categories
         }
         let best = DecimalMark.allCases.max { readings[$0]!.agreement.numbers < readings[$1]!.agreement.numbers }!
-        let (numbers, odd) = readings[best]!.agreement
-        guard let odd, numbers + unbounded > 0,
+        let (numbers, outlier) = readings[best]!.agreement
+        guard let outlier, numbers + unbounded > 0,
             Double(numbers + unbounded) >= Self.numericShare * Double(present)
         else { return mixedUnits(column: column).map { .mistake($0) } ?? .categories }
-        if odd.position == overflow?.position {
+        if outlier.position == overflow?.position {
             return .mistake(
-                CSVFault(position: odd.position, found: quoted(odd.text), expected: "a finite 32-bit float"))
+                CSVFault(position: outlier.position, found: quoted(outlier.text), expected: "a finite 32-bit float"))
         }
         if readings[best]!.numbers == present, let (a, b) = readings[best]!.units {
-            return .mistake(Self.fault(odd, besides: a.position == odd.position ? b : a, column: column))
+            return .mistake(Self.fault(outlier, besides: a.position == outlier.position ? b : a, column: column))
         }
         return .mistake(
             CSVFault(
-                position: odd.position,
-                found: "\(quoted(odd.text)) in column \"\(column)\", where \(numbers) of \(present) fields are numbers",
+                position: outlier.position,
+                found:
+                    "\(quoted(outlier.text)) in column \"\(column)\", where \(numbers) of \(present) fields are numbers",
                 expected:
                     "a number (\(Setting.missing) WORD reads a word as a missing value, \(Setting.category) \(column) reads "
                     + "the whole column as categories)"))
     }
 
-    /// The first of a few fields that are numbers only under the other mark, if that mark would change other fields.
+    /// The first field that is a number only with the other decimal mark than `usual`. Nil unless such fields are
+    /// rare, and switching the mark would change the values of other fields.
     func stray(from usual: DecimalMark) -> Sample? {
-        let (own, other) = usual == .point ? (point, comma) : (comma, point)
-        let isClear = TableSpelling.isClear(present - own.agreement.numbers, of: present)
-        return ambiguous != nil && other.agreement.numbers == present && !isClear ? own.agreement.odd : nil
+        let (usualReading, other) = usual == .point ? (point, comma) : (comma, point)
+        let isClear = TableSpelling.isClear(present - usualReading.agreement.numbers, of: present)
+        return ambiguous != nil && other.agreement.numbers == present && !isClear ? usualReading.agreement.odd : nil
     }
 
     /// The error for a column of numbers that are partly in one unit and partly in another.

@@ -25,7 +25,7 @@ extension Table {
     /// The first record in `range` that consists of several whole rows.
     private func joinedRows(in range: Range<Int>) -> (start: Int, rows: Int)? {
         let separator = form.syntax.separator
-        let expected = (form.fieldCount - 1) * form.fieldsPerColumn
+        let separatorsPerRow = (form.fieldCount - 1) * form.fieldsPerColumn
         var record = (start: range.lowerBound, rows: 0, areWhole: true)
         var line = (start: range.lowerBound, separators: 0)
         var isQuoted = false
@@ -34,7 +34,7 @@ extension Table {
             if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
             if byte == separator { line.separators += 1 }
             guard byte == UInt8(ascii: "\n") else { continue }
-            if line.separators == expected {
+            if line.separators == separatorsPerRow {
                 record.rows += 1
             } else if k - line.start > 1 {
                 record.areWhole = false

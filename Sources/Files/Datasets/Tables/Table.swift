@@ -34,10 +34,10 @@ internal import Platform
         }
         let whole = unsafe copy?.text ?? file
         if copy != nil {
-            var tabs = options
-            tabs.separator = UInt8(ascii: "\t")
-            if tabs.usual?.separator == separator { tabs.usual?.separator = UInt8(ascii: "\t") }
-            form = unsafe try TableForm(whole, name: name, options: tabs)
+            var tabOptions = options
+            tabOptions.separator = UInt8(ascii: "\t")
+            if tabOptions.usual?.separator == separator { tabOptions.usual?.separator = UInt8(ascii: "\t") }
+            form = unsafe try TableForm(whole, name: name, options: tabOptions)
         }
         guard form.sample.lines.contains(where: { !$0.isBare }) else {
             throw InputError(at: name, found: "no rows", expected: options.expected)
@@ -48,8 +48,8 @@ internal import Platform
         } catch {
             throw unsafe InputError(error, in: whole, of: name)
         }
-        let (lastLine, endNote) = head.end()
-        var end = lastLine
+        let (endOfRows, endNote) = head.end()
+        var end = endOfRows
         if options.keepsEmptyRows {
             head.includeEmptyRows(of: form.sample)
             let rows = min(head.dataStart, end)..<end
@@ -88,10 +88,14 @@ internal import Platform
 
     /// The lines that repeat the header, as happens when files are concatenated.
     func repeatedHeaders(in chunks: [CSVChunk]) -> [Range<Int>] {
+        let newline = UInt8(ascii: "\n")
+        /// The line without a byte order mark and without its line ending.
         func content(_ line: Range<Int>) -> Slice<UnsafeBufferPointer<UInt8>> {
             var bytes = unsafe text[line]
             if unsafe bytes.starts(with: [0xEF, 0xBB, 0xBF]) { unsafe bytes = unsafe bytes.dropFirst(3) }
-            while let last = unsafe bytes.last, last == 10 || last == 13 { unsafe bytes = unsafe bytes.dropLast() }
+            while let last = unsafe bytes.last, last == newline || last == UInt8(ascii: "\r") {
+                unsafe bytes = unsafe bytes.dropLast()
+            }
             return unsafe bytes
         }
         guard head.names != nil, form.declared == nil, unsafe head.dataStart < text.count,
@@ -99,21 +103,21 @@ internal import Platform
         else { return [] }
         let names = unsafe content(line.range)
         let ranges = chunks.map(\.text)
-        let found = Blocks.elements(of: ranges.count, length: 1) { chunk in
+        let repeats = Blocks.elements(of: ranges.count, length: 1) { chunk in
             let range = ranges[chunk]
-            var found = [Range<Int>]()
+            var repeats = [Range<Int>]()
             var start = range.lowerBound
             var isQuoted = false
             for k in range.lowerBound...range.upperBound {
-                let byte = unsafe k < range.upperBound ? text[k] : 10
+                let byte = unsafe k < range.upperBound ? text[k] : newline
                 if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
-                guard byte == 10, !isQuoted else { continue }
-                if unsafe !names.isEmpty && content(start..<k).elementsEqual(names) { found.append(start..<k) }
+                guard byte == newline, !isQuoted else { continue }
+                if unsafe !names.isEmpty && content(start..<k).elementsEqual(names) { repeats.append(start..<k) }
                 start = k + 1
             }
-            return found
+            return repeats
         }
-        return found.flatMap(\.self)
+        return repeats.flatMap(\.self)
     }
 
     /// Detects the decimal mark from the first numbers of one column; see `TableForm.decimal`.

@@ -28,34 +28,38 @@ struct TableForm {
         var start = unsafe try ByteOrderMark.length(in: text, name: name)
         for _ in 0..<options.linesAbove { start = unsafe endOfLine(in: text, from: start) }
         declared = unsafe DeclaredColumns(text)
-        var told = options.separator
+        var chosenSeparator = options.separator
         if let declared {
             start = declared.end
-            told = UInt8(ascii: ",")
+            chosenSeparator = UInt8(ascii: ",")
         }
         // Spreadsheets accept a first line such as `sep=;`, which names the separator.
-        let first = unsafe Array(text[start..<endOfLine(in: text, from: start)].filter { !isSpace($0) && $0 != 10 })
-        if declared == nil, first.count < 6, String(decoding: first, as: UTF8.self).lowercased().hasPrefix("sep=") {
+        let firstLine = unsafe Array(
+            text[start..<endOfLine(in: text, from: start)].filter { !isSpace($0) && $0 != UInt8(ascii: "\n") })
+        if declared == nil, firstLine.count < 6,
+            String(decoding: firstLine, as: UTF8.self).lowercased().hasPrefix("sep=")
+        {
             start = unsafe endOfLine(in: text, from: start)
-            let isTab = unsafe first.count == 4 && text[..<start].contains(9)
-            let named: UInt8? = if isTab { 9 } else if first.count == 5 { first[4] } else { nil }
-            told = told ?? named
+            let isTab = unsafe firstLine.count == 4 && text[..<start].contains(UInt8(ascii: "\t"))
+            let named: UInt8? =
+                if isTab { UInt8(ascii: "\t") } else if firstLine.count == 5 { firstLine[4] } else { nil }
+            chosenSeparator = chosenSeparator ?? named
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
-        if told == nil, let usual = options.usual,
+        if chosenSeparator == nil, let usual = options.usual,
             unsafe usual.keepsSeparator(in: text, sample, detected: found?.separator.byte)
         {
-            told = usual.separator
+            chosenSeparator = usual.separator
         }
         let colon = FieldSeparator.colon.byte
         hasDoubleColons =
-            unsafe options.pairsColons && (told ?? colon) == colon
+            unsafe options.pairsColons && (chosenSeparator ?? colon) == colon
             && sample.hasDoubleColons(in: text, found: found?.separator)
         var detected = hasDoubleColons ? .colon : found?.separator
         if options.pairsColons && !hasDoubleColons && detected == .colon { detected = nil }
         if options.needsSeveralValues && detected == nil { detected = sample.separatorOfLastRow }
-        let separator = told ?? detected?.byte ?? UInt8(ascii: ",")
+        let separator = chosenSeparator ?? detected?.byte ?? UInt8(ascii: ",")
         hasBlankRuns = separator == UInt8(ascii: " ")
         let count =
             if let found, found.separator.byte == separator { found.fields } else {
@@ -65,17 +69,17 @@ struct TableForm {
         earlierDecimal = options.usual?.separator == separator ? options.usual?.decimal : nil
         // If the training file had both marks, then finding one of them here says nothing about the other columns.
         let remembered = options.usual?.otherDecimalColumns == nil ? nil : earlierDecimal
-        let fixed = options.decimal ?? (declared == nil ? remembered : .point)
+        let fixedMark = options.decimal ?? (declared == nil ? remembered : .point)
         let evidence = unsafe Self.decimal(in: text, sample, separator, earlier: earlierDecimal)
-        let kept: EmptyRows = fieldCount == 1 ? .withEmptyLines : .withSeparator
+        let emptyRows: EmptyRows = fieldCount == 1 ? .withEmptyLines : .withSeparator
         syntax = CSVSyntax(
-            separator: separator, decimal: fixed ?? evidence.mark, missing: options.missing,
-            emptyRows: options.keepsEmptyRows ? kept : .skipped)
-        isDecimalKnown = fixed != nil || evidence.isKnown
-        if fixed == nil && earlierDecimal == .comma && evidence.mark == .point {
+            separator: separator, decimal: fixedMark ?? evidence.mark, missing: options.missing,
+            emptyRows: options.keepsEmptyRows ? emptyRows : .skipped)
+        isDecimalKnown = fixedMark != nil || evidence.isKnown
+        if fixedMark == nil && earlierDecimal == .comma && evidence.mark == .point {
             notes.append("numbers are read with decimal points, unlike in training")
         }
-        if fixed == nil && evidence.mark == .comma {
+        if fixedMark == nil && evidence.mark == .comma {
             notes.append(
                 "numbers are read with decimal commas; \(Setting.decimal) . reads commas as thousands separators")
         }
@@ -127,11 +131,12 @@ struct TableForm {
         earlier: DecimalMark? = nil
     ) -> (mark: DecimalMark?, isKnown: Bool, isDoubtful: Bool) {
         let usual: DecimalMark? = separator == UInt8(ascii: ",") ? .point : nil
-        var found: Set<DecimalMark> = []
+        // A number is decisive, and proves a mark, if it is valid with only that mark.
+        var provenMarks: Set<DecimalMark> = []
         var hasCommas = false
         var rows = (withMarks: 0, decisive: 0)
         for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
-            let checksEveryLine = found.contains(.comma) || earlier == .comma || (earlier != nil && usual == nil)
+            let checksEveryLine = provenMarks.contains(.comma) || earlier == .comma || (earlier != nil && usual == nil)
             guard unsafe text[line.range].contains(UInt8(ascii: ",")) || checksEveryLine, let base = text.baseAddress
             else { continue }
             // If commas separate the fields, only commas inside quotes may be decimal marks.
@@ -144,12 +149,12 @@ struct TableForm {
             repeat {
                 guard let field = unsafe try? cursor.field() else { break }
                 place += 1
-                guard place == onlyField ?? place else { continue }
+                if let onlyField, place != onlyField { continue }
                 guard unsafe field.text.contains(where: { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".") }) else {
                     continue
                 }
                 let readings = DecimalMark.allCases.filter { unsafe WrittenNumber(field.text, decimal: $0) != nil }
-                if readings.count == 1 { found.insert(readings[0]) }
+                if readings.count == 1 { provenMarks.insert(readings[0]) }
                 hasMark = hasMark || !readings.isEmpty
                 isDecisive = isDecisive || readings.count == 1
                 hasCommas = unsafe hasCommas || !readings.isEmpty && field.text.contains(UInt8(ascii: ","))
@@ -157,8 +162,8 @@ struct TableForm {
             if hasMark { rows.withMarks += 1 }
             if isDecisive { rows.decisive += 1 }
         }
-        if found.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) {
-            return (found.first, true, false)
+        if provenMarks.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) {
+            return (provenMarks.first, true, false)
         }
         if let earlier { return (earlier, hasCommas || earlier == .comma, false) }
         return hasCommas ? (usual, true, true) : (.point, false, false)

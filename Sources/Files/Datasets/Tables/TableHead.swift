@@ -84,9 +84,9 @@ internal import Platform
         firstFields = try fields(of: lines[k])
         dataStart = lines[k].range.lowerBound
         number = firstFields.first(where: isNumber)
-        let known = options.usual?.areNames(firstFields) == true ? true : options.areNames(firstFields)
-        let isNamedAbove = known != true && number != nil && comment.flatMap(options.areNames) == true
-        if !isNamedAbove && (options.hasNames ?? known ?? areNames(above: lines[(k + 1)...])) {
+        let isKnownHeader = options.usual?.areNames(firstFields) == true ? true : options.areNames(firstFields)
+        let isNamedAbove = isKnownHeader != true && number != nil && comment.flatMap(options.areNames) == true
+        if !isNamedAbove && (options.hasNames ?? isKnownHeader ?? areNames(above: lines[(k + 1)...])) {
             names = Self.trimming(firstFields)
             areNamesInComment = lines[k].isComment
             dataStart = lines[k].range.upperBound + 1
@@ -178,11 +178,11 @@ internal import Platform
         var isQuoted = false
         let end = end().end
         for k in stride(from: dataStart, through: end, by: 1) {
-            let byte = unsafe k < end ? text[k] : 10
+            let byte = unsafe k < end ? text[k] : UInt8(ascii: "\n")
             if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
             if isQuoted { continue }
             if byte == syntax.separator { separators += 1 }
-            if byte != 10 { continue }
+            if byte != UInt8(ascii: "\n") { continue }
             if separators == fieldCount - 1 && !ends(start..<k) { return false }
             start = k + 1
             separators = 0
@@ -195,6 +195,7 @@ internal import Platform
         return text.withUTF8 { text in unsafe syntax.looksNumeric(CSVField(text: text)) }
     }
 
+    /// The number of a line in the file, from 1.
     private func line(_ line: TextSample.Line) -> Int {
         unsafe 1 + text[..<line.range.lowerBound].count { $0 == UInt8(ascii: "\n") }
     }
@@ -295,17 +296,20 @@ internal import Platform
                 "the first line is read as data, because its values recur in other rows; \(option) yes changes that")
             return false
         }
+        // A line with numbers can be a header only if they are consecutive integers, which number the columns.
         let numbered = first.indices.filter { isNumber(first[$0]) }
-        let counts = numbered.compactMap { Int32(first[$0]).map(Int.init) }
-        guard counts.count > 1, counts.elementsEqual(counts[0]..<counts[0] + numbered.count) else { return false }
+        let integers = numbered.compactMap { Int32(first[$0]).map(Int.init) }
+        guard integers.count > 1, integers.elementsEqual(integers[0]..<integers[0] + numbered.count) else {
+            return false
+        }
         // pandas numbers unnamed columns from 0, after an empty field for the index.
         let index = first[0].isEmpty && first[1] == "0" ? lines.prefix(200).compactMap(row).map { Int($0[0]) } : [nil]
         if !index.contains(nil) && Set(index).count == index.count {
             notes.append("the first line is read as column names, as pandas writes them; \(option) no changes that")
             return true
         }
-        let mayCountFromZero = counts[0] == 0 && (counts.count > 3 || numbered.contains { Int(next[$0]) == nil })
-        if counts[0] > 1_000 || mayCountFromZero {
+        let mayCountFromZero = integers[0] == 0 && (integers.count > 3 || numbered.contains { Int(next[$0]) == nil })
+        if integers[0] > 1_000 || mayCountFromZero {
             notes.append("the first line is read as data; if it numbers the columns, add \(option) yes")
         }
         return false
@@ -359,7 +363,7 @@ extension TableHead {
         var firstComment = text.count
         while end > dataStart {
             let last = unsafe text[end - 1]
-            if isSpace(last) || last == 10 || last == syntax.separator {
+            if isSpace(last) || last == UInt8(ascii: "\n") || last == syntax.separator {
                 end -= 1
                 continue
             }
@@ -390,7 +394,7 @@ extension TableHead {
     private func beginsRow(_ word: String, before end: Int) -> Bool {
         let pattern = Array(word.utf8) + [syntax.separator]
         return (dataStart..<end).contains {
-            unsafe ($0 == dataStart || text[$0 - 1] == 10) && text[$0...].starts(with: pattern)
+            unsafe ($0 == dataStart || text[$0 - 1] == UInt8(ascii: "\n")) && text[$0...].starts(with: pattern)
         }
     }
 }

@@ -36,9 +36,9 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     /// Whether a line repeats the column names. It may have fewer or more names, in any order.
     func areNames(_ fields: [String]) -> Bool {
         let names = fields.filter { !$0.isEmpty }.map(\.withoutMargins)
-        let found = Set(names)
-        guard hasNames, !names.isEmpty, found.count == names.count else { return false }
-        return found.isSubset(of: columns) || found.isSuperset(of: columns)
+        let distinctNames = Set(names)
+        guard hasNames, !names.isEmpty, distinctNames.count == names.count else { return false }
+        return distinctNames.isSubset(of: columns) || distinctNames.isSuperset(of: columns)
     }
 
     /// Whether a later text has this separator, although its first lines suggest `detected`.
@@ -55,16 +55,16 @@ package struct TableSpelling: Codable, Sendable, Equatable {
         /// Whether all lines have the columns of this table, with or without the label.
         func fit(_ counts: [Int]) -> Bool { Set(counts).count == 1 && (0...1).contains(columns.count - counts[0]) }
 
-        let own = fieldCounts(separator)
-        if own.last == 1 {
+        let countsWithSeparator = fieldCounts(separator)
+        if countsWithSeparator.last == 1 {
             // The values of a single column may contain other separators, as `1,5` and `New York` do.
             return unsafe areNames([String(decoding: text[first.range], as: UTF8.self)])
         }
         guard let detected else { return true }
-        guard fit(fieldCounts(detected)) else { return fit(own) || isSeparatorGiven }
+        guard fit(fieldCounts(detected)) else { return fit(countsWithSeparator) || isSeparatorGiven }
         // Both separators may fit by chance, as in `1,5;2,5` or `1, 2, 3`.
         if separator == UInt8(ascii: ","), unsafe TableForm.decimal(in: text, sample, detected).isKnown { return false }
-        return fit(own) && (isSeparatorGiven || separator != UInt8(ascii: " "))
+        return fit(countsWithSeparator) && (isSeparatorGiven || separator != UInt8(ascii: " "))
     }
 }
 

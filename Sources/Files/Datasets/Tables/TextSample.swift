@@ -9,7 +9,16 @@ enum FieldSeparator: Int, CaseIterable {
     case blanks
 
     /// The byte of the separator; a blank for runs of blanks.
-    var byte: UInt8 { [9, 0x3B, 0x7C, 0x2C, 0x3A, 0x20][rawValue] }
+    var byte: UInt8 {
+        switch self {
+        case .tab: UInt8(ascii: "\t")
+        case .semicolon: UInt8(ascii: ";")
+        case .bar: UInt8(ascii: "|")
+        case .comma: UInt8(ascii: ",")
+        case .colon: UInt8(ascii: ":")
+        case .blanks: UInt8(ascii: " ")
+        }
+    }
 }
 
 /// The first 1,000 lines of a text, or fewer if they are long.
@@ -59,13 +68,13 @@ struct TextSample {
             if byte == UInt8(ascii: "\n") { break }
             k += 1
             if byte > UInt8(ascii: "|") || byte & 0xDF >= 0x41 && byte != UInt8(ascii: "|") {
-                // Test for letters first, because most bytes of a text are letters.
+                // Test for letters first, because most bytes of a text are letters. The mask makes them uppercase.
                 beginsField = false
                 line.isBare = false
                 continue
             }
             switch byte {
-            case 9: line.counts[FieldSeparator.tab.rawValue] += 1
+            case UInt8(ascii: "\t"): line.counts[FieldSeparator.tab.rawValue] += 1
             case UInt8(ascii: ";"): line.counts[FieldSeparator.semicolon.rawValue] += 1
             case UInt8(ascii: "|"): line.counts[FieldSeparator.bar.rawValue] += 1
             case UInt8(ascii: ","): line.counts[FieldSeparator.comma.rawValue] += 1
@@ -118,9 +127,8 @@ struct TextSample {
             let above = rows.count - rows.reversed().prefix { $0.counts[separator.rawValue] == count }.count
             // Colons and spaces are common inside fields, so they count as the separator only if nothing else fits.
             if best != nil && (separator == .colon || separator == .blanks) { break }
-            if above <= min(Self.mostLinesAbove, rows.count / 2), above < best?.above ?? .max {
-                best = (separator, above)
-            }
+            if let best, above >= best.above { continue }
+            if above <= min(Self.mostLinesAbove, rows.count / 2) { best = (separator, above) }
         }
         if let best {
             let fields = last.counts[best.separator.rawValue] + 1
@@ -200,6 +208,7 @@ struct TextSample {
             ? (.blanks, usual + 1) : nil
     }
 
+    /// The separator, other than blanks, that splits the most rows into the same number of fields.
     private static func mostAgreed(_ rows: [Line]) -> (separator: FieldSeparator, fields: Int)? {
         var best: (separator: FieldSeparator, fields: Int, rows: Int)?
         for separator in FieldSeparator.allCases where separator != .blanks {

@@ -11,13 +11,14 @@ package struct WrittenDate {
     private(set) var isDuration = false
     /// The year, if it is written with two digits. `days` then has it in `YearWindow.usual`.
     private(set) var shortYear: Int?
+    /// The text that is not parsed yet. Each `take` method consumes its start.
     private var rest: ArraySlice<UInt8>
 
     /// `isDayFirst` says how to read ambiguous dates such as `1/2/2024`.
     package init?(_ text: [UInt8], isDayFirst: Bool) {
         rest = text[...]
-        if let whole = takeWholeDays() {
-            days = Double(whole)
+        if let wholeDays = takeWholeDays() {
+            days = Double(wholeDays)
             isDuration = true
             if rest.isEmpty { return }
             guard take(" +") || take(", ") || take(" ") else { return nil }
@@ -46,32 +47,32 @@ package struct WrittenDate {
     }
 
     private mutating func take(digits: ClosedRange<Int>, upTo most: Int = .max) -> Int? {
-        let own = rest.prefix(digits.upperBound).prefix { $0 &- 48 < 10 }
-        let value = own.reduce(0) { 10 * $0 + Int($1 - 48) }
-        guard digits.contains(own.count), value <= most else { return nil }
-        rest = rest.dropFirst(own.count)
+        let digitBytes = rest.prefix(digits.upperBound).prefix { $0 &- UInt8(ascii: "0") < 10 }
+        let value = digitBytes.reduce(0) { 10 * $0 + Int($1 - UInt8(ascii: "0")) }
+        guard digits.contains(digitBytes.count), value <= most else { return nil }
+        rest = rest.dropFirst(digitBytes.count)
         return value
     }
 
     /// Takes the days with which a duration begins. Takes nothing if there are none.
     private mutating func takeWholeDays() -> Int? {
-        let whole = rest
+        let beforeAttempt = rest
         let sign = take("-") ? -1 : 1
         if let count = take(digits: 1...9), take(" days") || take(" day") { return sign * count }
-        rest = whole
+        rest = beforeAttempt
         return nil
     }
 
     private mutating func takeDate(isDayFirst: Bool) -> Int? {
-        let whole = rest
+        let beforeAttempt = rest
         if let day = takeDateWithName() { return day }
-        rest = whole
+        rest = beforeAttempt
         if let day = takeMonthAndYear(), rest.isEmpty { return day }
-        rest = whole
+        rest = beforeAttempt
         let year = take(digits: 4...4)
         // Eight digits count as a date only if a time follows. Otherwise they are a number.
-        if let year, rest.dropFirst(4).first == UInt8(ascii: "T"), let both = take(digits: 4...4) {
-            return Self.day(year, both / 100, both % 100)
+        if let year, rest.dropFirst(4).first == UInt8(ascii: "T"), let monthAndDay = take(digits: 4...4) {
+            return Self.day(year, monthAndDay / 100, monthAndDay % 100)
         }
         guard let first = year ?? take(digits: 1...2), let mark = ["-", "/", "."].first(where: { take($0) }),
             let second = take(digits: 1...2), take(mark)
@@ -79,10 +80,10 @@ package struct WrittenDate {
         if let year { return take(digits: 1...2).flatMap { Self.day(year, second, $0) } }
         // Allow a two-digit year only as in `2/29/24` or `29.02.24`. Otherwise version numbers such as 1.2.10 would be
         // read as dates.
-        let mayBeShort = mark == "/" || mark == "." && whole.count - rest.count == "29.02.".utf8.count
+        let mayBeShort = mark == "/" || mark == "." && beforeAttempt.count - rest.count == "29.02.".utf8.count
         guard let written = take(digits: 4...4) ?? (mayBeShort ? take(digits: 2...2) : nil) else { return nil }
-        let last = fullYear(written)
-        return isDayFirst || mark == "." ? Self.day(last, second, first) : Self.day(last, first, second)
+        let yearAtEnd = fullYear(written)
+        return isDayFirst || mark == "." ? Self.day(yearAtEnd, second, first) : Self.day(yearAtEnd, first, second)
     }
 
     private static let months = "january february march april may june july august september october november december"
@@ -104,22 +105,23 @@ package struct WrittenDate {
     /// Parses a month such as `2024-02`, `2024/02`, `02/2024`, `Feb 2024` or `Feb-2024`. It rejects `Feb-24`, which
     /// could also be a day.
     private mutating func takeMonthAndYear() -> Int? {
-        let whole = rest
+        let beforeAttempt = rest
         if let year = takeYear(mayBeShort: false) {
             guard take("-") || take("/"), let month = take(digits: 2...2) else { return nil }
             return Self.day(year, month, 1)
         }
-        rest = whole
+        rest = beforeAttempt
         let number = take(digits: 1...2)
         guard let month = number ?? takeMonth(), number == nil ? take(" ") || take("-") : take("/") else { return nil }
         return takeYear(mayBeShort: false).flatMap { Self.day($0, month, 1) }
     }
 
     private mutating func takeMonth() -> Int? {
-        let name: [UInt8] = rest.prefix { ($0 | 32) &- 97 < 26 }.map { $0 | 32 }
+        let lowercaseBit: UInt8 = 0x20
+        let name: [UInt8] = rest.prefix { ($0 | lowercaseBit) &- UInt8(ascii: "a") < 26 }.map { $0 | lowercaseBit }
         let isShort = name.count == 3 || name.elementsEqual("sept".utf8)
         rest = rest.dropFirst(name.count)
-        _ = isShort && take(".")
+        if isShort { _ = take(".") }
         return Self.months.firstIndex { isShort ? $0.starts(with: name) : $0 == name }.map { $0 + 1 }
     }
 
@@ -135,11 +137,13 @@ package struct WrittenDate {
         return YearWindow.usual.full(written)
     }
 
+    /// The days from 1970-01-01 to a date; nil if the date does not exist.
     private static func day(_ year: Int, _ month: Int, _ day: Int) -> Int? {
         // Count years from March, so that the leap day comes last.
         func start(_ month: Int) -> Int {
             let (y, m) = month > 2 ? (year, month - 3) : (year - 1, month + 9)
             let leapDays = y / 4 - y / 100 + y / 400
+            // (153 m + 2) / 5 is the number of days in the first m months, and 1970-01-01 is day 719,468.
             return 365 * y + leapDays + (153 * m + 2) / 5 - 719_468
         }
         guard year > 0, (1...12).contains(month), day >= 1, start(month) + day <= start(month + 1) else { return nil }
@@ -153,7 +157,7 @@ package struct WrittenDate {
     }
 
     private mutating func takeTime() -> Double? {
-        let isCompact = rest.prefix(4).count { $0 &- 48 < 10 } == 4
+        let isCompact = rest.prefix(4).count { $0 &- UInt8(ascii: "0") < 10 } == 4
         guard var hour = take(digits: 1...2, upTo: 24), isCompact || take(":"),
             let minute = take(digits: 2...2, upTo: 59),
             let second = takeSecond(isCompact: isCompact)

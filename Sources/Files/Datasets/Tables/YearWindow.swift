@@ -36,6 +36,7 @@ struct YearWindow: Equatable {
         func year(_ day: Double?) -> Int { 1970 + Int(((day ?? 0) / 365.2425).rounded(.down)) }
         let least = year(days.min())
         let greatest = year(days.max())
+        // Centre the window on the years, unless they fit into the usual window or into none.
         let spare = 99 - (greatest - least)
         let isUsual = spare < 0 || least >= Self.usual.first && greatest < Self.usual.first + 100
         self = isUsual ? .usual : YearWindow(first: least - spare / 2)

@@ -16,6 +16,7 @@ package struct ByteFloat: Sendable {
         self.mantissaBits = mantissaBits
         self.leastExponent = leastExponent
         let magnitudes = (0..<128).map { code -> Float in
+            // A binade is the range between two powers of 2. Subnormal numbers have the spacing of binade 0.
             let binade = max(0, code >> mantissaBits - 1)
             let steps = Float(code - binade << mantissaBits)
             let value = Float(sign: .plus, exponent: leastExponent + binade - mantissaBits, significand: steps)
@@ -30,6 +31,7 @@ package struct ByteFloat: Sendable {
         var codes = [UInt8](repeating: 0, count: floats.count)
         for i in floats.indices {
             let magnitude = Float.minimum(floats[i].magnitude, largest)
+            // A Float has an exponent bias of 127, and 23 mantissa bits.
             let exponent = max(leastExponent, Int(magnitude.exponentBitPattern) - 127)
             let stepsPerUnit = Float(bitPattern: UInt32(127 + mantissaBits - exponent) << 23)
             let steps = Int((magnitude * stepsPerUnit).rounded(.toNearestOrEven))

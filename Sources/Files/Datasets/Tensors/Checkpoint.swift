@@ -58,15 +58,17 @@ package final class Checkpoint {
         guard path != "-", !path.isEmpty, let names = try? FileManager.default.contentsOfDirectory(atPath: path)
         else { return path }
         let indices = names.filter { $0.hasSuffix(CheckpointLayout.indexSuffix) }
-        let found = indices.isEmpty ? names.filter { $0.hasSuffix(".safetensors") } : indices
-        guard found.count == 1 else {
+        let candidates = indices.isEmpty ? names.filter { $0.hasSuffix(".safetensors") } : indices
+        guard candidates.count == 1 else {
             throw InputError(
-                at: path, found: "a folder with \(found.count) \(indices.isEmpty ? "safetensors files" : "indices")",
+                at: path,
+                found: "a folder with \(candidates.count) \(indices.isEmpty ? "safetensors files" : "indices")",
                 expected: "a file, or a folder with one *\(CheckpointLayout.indexSuffix) or *.safetensors")
         }
-        return path + (path.hasSuffix("/") ? "" : "/") + found[0]
+        return path + (path.hasSuffix("/") ? "" : "/") + candidates[0]
     }
 
+    /// Parses the file as an index of shards; nil if it is not one.
     private static func index(in file: FileBytes) -> ShardIndex? {
         // The limit is generous: the index files of the largest published models have about 20 MB.
         guard unsafe file.buffer.count < 100_000_000,
@@ -76,6 +78,7 @@ package final class Checkpoint {
         return try? JSONDecoder().decode(ShardIndex.self, from: unsafe Data(file.buffer))
     }
 
+    /// Opens each shard to list its tensors. Throws if the shards do not match the index.
     private func list(_ index: ShardIndex, folder: String) throws(InputError) {
         layout.shards = []
         layout.index = index.metadata

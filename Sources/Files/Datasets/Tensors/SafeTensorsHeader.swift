@@ -80,8 +80,9 @@ package struct SafeTensorsHeader: Sendable {
                     expected: "[\(position), …], at most \(dataBytes), in \(Self.expectedFile)")
             }
             let bytes = offsets[1] - position
+            // The size of an unknown type cannot be checked.
             guard let count = StoredTensor.elements(of: entry.shape),
-                type.byteCount.map({ $0 * count }) ?? bytes == bytes
+                type.byteCount.map({ $0 * count == bytes }) ?? true
             else {
                 throw InputError(
                     at: place, found: "the shape \(entry.shape) for \(bytes) bytes",
@@ -98,6 +99,7 @@ package struct SafeTensorsHeader: Sendable {
     }
 }
 
+/// The description of one tensor in the header.
 private struct Entry: Codable {
     let dtype: String
     let shape: [Int]
@@ -110,6 +112,7 @@ private struct Entry: Codable {
     }
 }
 
+/// The header's JSON object, in which the metadata and the tensors are keys at the same level.
 private struct Content: Codable {
     var metadata: [String: String] = [:]
     var entries: [String: Entry] = [:]

@@ -203,10 +203,12 @@ package final class TensorFile {
         try file.checkUnchanged()
     }
 
+    /// Decompresses the elements of a tensor from an NPZ file.
     private func unpack(
         _ tensor: StoredTensor, member: Int, of zip: ZipFile, into target: UnsafeMutablePointer<UInt8>
     ) throws(InputError) {
-        if cursor?.member ?? .max > member { cursor = (try ZipArchive(zip), 0) }
+        let mustRewind = cursor.map { $0.member > member } ?? true
+        if mustRewind { cursor = (try ZipArchive(zip), 0) }
         let (archive, first) = cursor.take()!
         for _ in first...member {
             guard try archive.nextFile() != nil else {

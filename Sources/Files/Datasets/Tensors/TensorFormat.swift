@@ -39,7 +39,8 @@ package enum TensorFormat: String, CaseIterable, Sendable {
         }
         let shape = tensors[0].shape.map { "\($0)," }.joined(separator: " ")
         var text = Array("{'descr': '\(type)', 'fortran_order': False, 'shape': (\(shape)), }".utf8)
-        // Spaces and a newline align the elements to 64 bytes.
+        // Ten bytes precede the text: the magic string, the version 1.0 and the text's length. Spaces and a newline
+        // align the elements to 64 bytes.
         text += [UInt8](repeating: UInt8(ascii: " "), count: 63 - (10 + text.count) % 64) + [UInt8(ascii: "\n")]
         return NPYHeader.magic + [1, 0, UInt8(text.count % 256), UInt8(text.count / 256)] + text
     }
