@@ -154,13 +154,14 @@ extension DenseModel {
         let activation: Activation = try choice(.activation)
         let loss: OutputLoss = try choice(.loss)
 
-        var rest = file.tensors
+        var unread = file.tensors
         var parameters: [Float] = []
-        let count = rest.values.reduce(0) { $0 + $1.shape.reduce(1, *) }
+        let count = unread.values.reduce(0) { $0 + $1.shape.reduce(1, *) }
         try MemoryEstimate.requireRoomForModel(of: count, at: name)
         parameters.reserveCapacity(count)
+        // The number of inputs, and then the outputs of each layer read so far.
         var widths: [Int] = []
-        while let weight = rest.removeValue(forKey: Name.weight(widths.isEmpty ? 0 : widths.count - 1)) {
+        while let weight = unread.removeValue(forKey: Name.weight(max(0, widths.count - 1))) {
             let k = max(0, widths.count - 1)
             guard weight.shape.count == 2, widths.isEmpty || weight.shape[1] == widths.last else {
                 throw InputError(
@@ -169,7 +170,7 @@ extension DenseModel {
             }
             if widths.isEmpty { widths.append(weight.shape[1]) }
             widths.append(weight.shape[0])
-            let bias = try Self.vector(Name.bias(k), count: weight.shape[0], from: &rest, name)
+            let bias = try Self.vector(Name.bias(k), count: weight.shape[0], from: &unread, name)
             let weights = weight.floats
             try Self.checkFinite(weights, "\(name), tensor \(Name.weight(k))")
             parameters += weights
@@ -184,7 +185,7 @@ extension DenseModel {
                 inputs: widths[0], hidden: Array(widths[1..<widths.count - 1]), outputs: widths.last!,
                 activation: activation, loss: loss)
         } catch { throw InputError(at: name, found: error.found, expected: error.expected) }
-        let inputs = try Self.standardisation(Name.inputs, count: network.inputs, from: &rest, name)
+        let inputs = try Self.standardisation(Name.inputs, count: network.inputs, from: &unread, name)
         var targets: Standardisation?
         var names: [String] = []
         switch loss {
@@ -194,9 +195,9 @@ extension DenseModel {
                 throw InputError(at: name, found: "two classes with the same name", expected: "different names")
             }
         case .squared:
-            targets = try Self.standardisation(Name.targets, count: network.outputs, from: &rest, name)
+            targets = try Self.standardisation(Name.targets, count: network.outputs, from: &unread, name)
         }
-        var others = SafeTensors(metadata: file.metadata.filter { Key(rawValue: $0.key) == nil }, tensors: rest)
+        var others = SafeTensors(metadata: file.metadata.filter { Key(rawValue: $0.key) == nil }, tensors: unread)
         let state = try OptimizerState.take(from: &others, parameters: network.parameterCount, name: name)
         if let extra = others.tensors.keys.min() {
             throw InputError(
@@ -218,6 +219,7 @@ extension DenseModel {
         else { throw InputError(at: name, found: "a damaged network on sparse rows", expected: "one that train wrote") }
     }
 
+    /// Removes the tensors of a standardisation from `tensors`, and returns it; nil if there are none.
     private static func standardisation(
         _ prefix: String, count: Int, from tensors: inout [String: SafeTensors.Tensor], _ name: String
     ) throws(InputError) -> Standardisation? {
@@ -236,6 +238,7 @@ extension DenseModel {
         return found
     }
 
+    /// Removes a vector of `count` finite numbers from `tensors`, and returns it.
     private static func vector(
         _ key: String, count: Int, from tensors: inout [String: SafeTensors.Tensor], _ name: String
     ) throws(InputError) -> [Double] {

@@ -5,6 +5,7 @@ internal import Platform
 /// The lines after the weights in the file of a sparse model. They say how the training rows were prepared. LIBLINEAR
 /// stops reading before them.
 package struct ModelTrailer: Sendable, Equatable {
+    /// The part of the trailer that is stored as one line of JSON.
     package struct Details: Codable, Sendable, Equatable {
         /// The numeric labels that were joined into the positive class.
         package var positive: [String]?
@@ -71,10 +72,12 @@ package struct ModelTrailer: Sendable, Equatable {
                 throw InputError(at: place, found: "a damaged preparation", expected: "the one that train wrote")
             }
         }
-        guard table?.featureCount ?? features == features,
-            details.scales?.fit(featureCount: features, hasIntercept: true) != false,
-            details.constants?.features.allSatisfy({ $0 < features }) != false
-        else { throw InputError(at: place, found: "a preparation for other inputs", expected: "one for \(features)") }
+        let tableFits = table.map { $0.featureCount == features } ?? true
+        let scalesFit = details.scales?.fit(featureCount: features, hasIntercept: true) ?? true
+        let constantsFit = details.constants?.features.allSatisfy { $0 < features } ?? true
+        guard tableFits, scalesFit, constantsFit else {
+            throw InputError(at: place, found: "a preparation for other inputs", expected: "one for \(features)")
+        }
     }
 
     /// Parses a line with the curvature or the optimizer's state, for a model of this size. Returns false for any other

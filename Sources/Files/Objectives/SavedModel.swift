@@ -134,7 +134,7 @@ package enum SavedModel: Sendable {
     static func isDense(_ head: [UInt8]) -> Bool { head.count > 8 && head[7] == 0 && head[8] == UInt8(ascii: "{") }
 
     /// Whether the first bytes may be text.
-    static func isText(_ head: [UInt8]) -> Bool { !head.contains { $0 < 9 } }
+    static func isText(_ head: [UInt8]) -> Bool { !head.contains { $0 < UInt8(ascii: "\t") } }
 }
 
 /// The bytes of a model file, and the position up to which they have been read.
@@ -190,9 +190,9 @@ struct ModelText: ~Copyable {
         if let count = trailer.table?.featureCount, count != features {
             throw refusal("nr_feature", expected: "nr_feature \(count), as the list of columns says")
         }
-        if trailer.details.scales?.fit(featureCount: features, hasIntercept: bias >= 0) == false
-            || trailer.details.interceptRemainders?.count ?? columns != columns
-        {
+        let scalesFit = trailer.details.scales?.fit(featureCount: features, hasIntercept: bias >= 0) ?? true
+        let remaindersFit = trailer.details.interceptRemainders.map { $0.count == columns } ?? true
+        guard scalesFit, remaindersFit else {
             throw InputError(
                 at: name, found: "scales that do not fit the weights", expected: "the line that train wrote")
         }
@@ -206,6 +206,7 @@ struct ModelText: ~Copyable {
         return (weights, true)
     }
 
+    /// Returns the weights, and stores the lines that follow them in `trailer`.
     private mutating func readLines(columns: Int, features: Int, reserving count: Int) throws(InputError) -> [Float] {
         // A weight takes at least two bytes. The file may have fewer weights than its header claims.
         let most = min(count, bytes.count / 2)

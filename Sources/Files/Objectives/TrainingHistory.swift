@@ -24,11 +24,12 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     package var optimizer: String? {
         didSet { if optimizer != oldValue { length = nil } }
     }
-    /// The sum of the step sizes per row that pilots have chosen for this optimizer, as a mean over the rows so far.
+    /// The mean length of the runs with this optimizer. A run's length is the sum of its step sizes per row, as chosen
+    /// by its pilot runs.
     package private(set) var length: Double?
 
     package struct UnfinishedRun: Codable, Sendable, Equatable {
-        /// The checksum of the model to which the run was adding a file; nil if it had no other files to weigh.
+        /// The checksum of the model to which the run was adding a file; nil if that model knew no other files.
         package let start: String?
     }
 
@@ -66,7 +67,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     var isValid: Bool {
         let areWeightsValid = allWeights.count == files.count && allWeights.allSatisfy((1...1 << 20).contains)
         let leastRows = unfinished != nil && files.isEmpty ? 0 : 1
-        return (leastRows...Int.max / 2).contains(rows) && areWeightsValid && length ?? 1 > 0
+        let isLengthValid = length.map { $0 > 0 } ?? true
+        return (leastRows...Int.max / 2).contains(rows) && areWeightsValid && isLengthValid
     }
 
     private var allWeights: [Int] { weights ?? files.map { _ in 1 } }
@@ -86,8 +88,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
 
     /// The weight with which the rows of `file` are added, so that all files count about equally.
     ///
-    /// A known file counts once more in each pass. It adds nothing if it was the last one, as in a retried job, or if
-    /// other files still lack its last pass. A new file makes up for all passes so far.
+    /// A new file gets the number of passes so far, so that it catches up. A known file gets 1. It gets 0 if it was
+    /// also the latest file, as in a retried job, or if it is already a pass ahead of other files.
     package func weight(adding file: TrainingHistory) -> Int {
         guard let place = files.firstIndex(where: file.files.contains) else { return passes }
         return place < files.count - 1 && allWeights[place] == passes ? 1 : 0
@@ -98,24 +100,24 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
 
     /// Returns the history of a model that had the `earlier` history and was then trained on this history's files.
     package func following(_ earlier: TrainingHistory?) -> TrainingHistory {
-        guard var all = earlier else {
-            var own = self
-            own.isPartial = true
-            return own
+        guard var joined = earlier else {
+            var partial = self
+            partial.isPartial = true
+            return partial
         }
-        all.unfinished = nil
-        var weight = all.weight(adding: self)
-        if weight == 0 { return all }
-        var weights = all.allWeights
-        if let place = all.files.firstIndex(where: files.contains) {
-            all.files.remove(at: place)
+        joined.unfinished = nil
+        var weight = joined.weight(adding: self)
+        if weight == 0 { return joined }
+        var weights = joined.allWeights
+        if let place = joined.files.firstIndex(where: files.contains) {
+            joined.files.remove(at: place)
             weight += weights.remove(at: place)
         } else {
-            all.rows += rows
+            joined.rows += rows
         }
-        all.files = (all.files + files).suffix(Self.mostFiles)
+        joined.files = (joined.files + files).suffix(Self.mostFiles)
         weights = (weights + [weight]).suffix(Self.mostFiles)
-        all.weights = weights.allSatisfy { $0 == 1 } ? nil : weights
-        return all
+        joined.weights = weights.allSatisfy { $0 == 1 } ? nil : weights
+        return joined
     }
 }

@@ -17,6 +17,7 @@ extension LinearModel {
 
 extension LinearModel {
 
+    /// Reads a model of two classes, or a regression, that this project or LIBLINEAR wrote.
     init(_ source: consuming ModelText) throws(InputError) {
         var text = source
         let solver = try text.words("solver_type", 1)[0]

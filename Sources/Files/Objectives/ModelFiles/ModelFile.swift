@@ -99,8 +99,9 @@ package struct ModelFile {
 
     private func write(_ lines: Range<Int>, to text: inout UnsafeMutablePointer<UInt8>) {
         unsafe weights.withUnsafeBufferPointer { all in
-            let own = unsafe UnsafeBufferPointer(rebasing: all[lines.lowerBound * columns..<lines.upperBound * columns])
-            unsafe FloatText.writeLines(own, columns: columns, hasLastBlank: true, to: &text)
+            let lineWeights = unsafe UnsafeBufferPointer(
+                rebasing: all[lines.lowerBound * columns..<lines.upperBound * columns])
+            unsafe FloatText.writeLines(lineWeights, columns: columns, hasLastBlank: true, to: &text)
         }
     }
 

@@ -15,23 +15,24 @@ enum WeightLines {
     static func read(_ bytes: [UInt8], from start: Int, columns: Int, most: Int) -> (weights: [Float], end: Int) {
         unsafe bytes.withUnsafeBufferPointer { bytes in
             let text = unsafe UnsafeBufferPointer(rebasing: bytes[start..<bytes.count - 1])
-            let firstLines = Blocks.starts(of: text.count, length: chunkBytes) { share in
-                let own = unsafe wholeLines(in: text, beginningIn: share)
-                return unsafe newlines(in: UnsafeBufferPointer(rebasing: text[own]))
+            // The number of each chunk's first line, and then the total.
+            let firstLines = Blocks.starts(of: text.count, length: chunkBytes) { block in
+                let lineBytes = unsafe wholeLines(in: text, beginningIn: block)
+                return unsafe newlines(in: UnsafeBufferPointer(rebasing: text[lineBytes]))
             }
             let lines = min(firstLines[firstLines.count - 1], most / columns)
             var end = 0
             let weights = unsafe [Float](uninitialised: most) { buffer, initialised in
                 guard let target = buffer.baseAddress else { return }
                 unsafe Page.adviseHuge(within: UnsafeMutableRawBufferPointer(buffer))
-                let chunks = Blocks.map(of: text.count, length: chunkBytes) { share in
-                    let own = unsafe wholeLines(in: text, beginningIn: share)
-                    let number = share.lowerBound / chunkBytes
-                    let wanted = min(lines, firstLines[number])..<min(lines, firstLines[number + 1])
-                    var p = unsafe text.baseAddress! + own.lowerBound
+                let chunks = Blocks.map(of: text.count, length: chunkBytes) { block in
+                    let lineBytes = unsafe wholeLines(in: text, beginningIn: block)
+                    let chunk = block.lowerBound / chunkBytes
+                    let wanted = min(lines, firstLines[chunk])..<min(lines, firstLines[chunk + 1])
+                    var p = unsafe text.baseAddress! + lineBytes.lowerBound
                     let count = unsafe parse(
                         &p, lines: wanted.count, columns, into: target + wanted.lowerBound * columns)
-                    return (lines: count, range: own, end: unsafe p - text.baseAddress!)
+                    return (lines: count, range: lineBytes, end: unsafe p - text.baseAddress!)
                 }
                 for chunk in chunks where !chunk.range.isEmpty {
                     initialised += chunk.lines * columns
