@@ -17,6 +17,7 @@ package enum PredictionForm: String, CaseIterable, Sendable {
 
 /// The scores that a model gives to rows, row after row.
 package struct Predictions: Sendable {
+    /// How scores become predictions.
     enum Meaning {
         /// The scores are the predicted values.
         case values

@@ -34,8 +34,8 @@ extension Predictor {
             case .softmax(let model): (model.labels.count, 0)
             case .dense(let model): (model.network.outputs, model.trailer == nil ? 0 : 1)
             }
-        let unfolded = model.trailer?.details.interceptRemainders == nil ? 0 : 2
-        var memory = MemoryEstimate(4 * (copies + unfolded), times: model.weights.count)
+        let unfoldingCopies = model.trailer?.details.interceptRemainders == nil ? 0 : 2
+        var memory = MemoryEstimate(4 * (copies + unfoldingCopies), times: model.weights.count)
         let rowCount = rows.sparse?.rowCount ?? rows.dense?.rowCount ?? 0
         // A score exists as a float, and as a double or as a key for the AUC.
         memory.add(12 * (task.predicts ? outputs : 1), times: rowCount)
@@ -58,13 +58,13 @@ extension Predictor {
         else { return nil }
         let head = try matrix.head(nonzeros: SavedModel.sampledNonzeros, team: reader.team)
         guard model.noteOnNumbering(of: head, isArray: true) == nil else { return nil }
-        var isWhole = false
+        var hasScoredAllRows = false
         let scores = unsafe linear.scores(count: matrix.rowCount) { score in
-            isWhole = unsafe matrix.forEachBlock { rows, block in
+            hasScoredAllRows = unsafe matrix.forEachBlock { rows, block in
                 unsafe score(block, 0..<rows.count, rows.lowerBound)
             }
         }
-        return isWhole ? scored(rows: matrix.rowCount, by: linear, nil, scores: scores) : nil
+        return hasScoredAllRows ? scored(rows: matrix.rowCount, by: linear, nil, scores: scores) : nil
     }
 
     private func score(_ rows: SparseDataset, by model: LinearModel, _ task: Task, _ team: WorkerTeam) throws
@@ -152,7 +152,7 @@ extension Predictor {
 }
 
 extension LinearModel {
-    /// Scores a range of some rows. Their row 0 is row `first` of the result. Several threads may call it at once.
+    /// Scores `range` of `rows`. The score of row k goes to index `first` + k. Several threads may call it at once.
     fileprivate typealias Scoring = (_ rows: CSRRows, _ range: Range<Int>, _ first: Int) -> Void
 
     /// The scores of `count` rows, which `visit` hands over in blocks.

@@ -5,7 +5,7 @@ package import Objectives
 package import Platform
 package import Preparation
 
-/// What a model makes of some rows.
+/// The predictions of a model for some rows, and their evaluation.
 package struct ScoredRows {
     package let rows: Int
     /// The name of the loss. Nil if the model has none, such as LIBLINEAR's one-versus-rest models without
@@ -48,7 +48,7 @@ package final class Predictor: Sendable {
     /// Nil for ratings.
     let preparation: DataPreparation?
     private let isUnfinished: Bool
-    /// `SavedModel.onScaledRows`.
+    /// Caches `SavedModel.onScaledRows`, which may itself be nil.
     let scaled = Locked<(model: SavedModel, scales: FeatureScales)??>(nil)
     /// The parameters of a network for sparse rows, in the order of its kernels.
     let sparseParameters = Locked<[Float]?>(nil)
@@ -82,7 +82,7 @@ package final class Predictor: Sendable {
         defer { if isUnfinished { reader.notes.append("the last run of this model did not finish") } }
         if case .ratings(let model) = model { return try score(input, by: model, for: task, reader) }
         guard let preparation else { preconditionFailure("only ratings have no preparation") }
-        if task == .predicting, let found = try scoreInPlace(input, reader) { return found }
+        if task == .predicting, let scored = try scoreInPlace(input, reader) { return scored }
         let columns = preparation.columns.predicting(input, count: model.featureCount)
         // No row may be skipped for predictions, because prediction k must belong to row k of the file.
         let file = try reader.read(input, like: columns, for: task.predicts ? .predicting : .inspecting)
@@ -93,14 +93,14 @@ package final class Predictor: Sendable {
         if file.rows.sparse?.countsFromZero == true, preparation.columns.countsFromZero != true, !input.isArray {
             reader.add(["features count from 0, and are moved up by one for the model"], on: file.rows.name)
         }
-        var found = try score(file, for: task, preparation, reader)
+        var scored = try score(file, for: task, preparation, reader)
         if task == .both, let labelled = reader.labelledRows(of: file, in: input, like: columns) {
             let part = try score(labelled, for: task, preparation, reader)
-            found.evaluation = part.evaluation
-            found.meanSquaredError = part.meanSquaredError
-            found.labelledRows = part.evaluation == nil ? nil : part.rows
+            scored.evaluation = part.evaluation
+            scored.meanSquaredError = part.meanSquaredError
+            scored.labelledRows = part.evaluation == nil ? nil : part.rows
         }
-        return found
+        return scored
     }
 
     private func score(_ file: DataReader.File, for task: Task, _ preparation: DataPreparation, _ reader: DataReader)
@@ -132,8 +132,8 @@ package final class Predictor: Sendable {
             return try preparation.labels.naming(reader.plan.positive, in: file).applied(to: file.rows)
         } catch {
             if !task.predicts || error.setting != nil { throw error }
-            let figure = preparation.loss == .squared ? "R2" : "accuracy"
-            reader.notes.append("\(error); writing predictions without loss and \(figure)")
+            let metric = preparation.loss == .squared ? "R2" : "accuracy"
+            reader.notes.append("\(error); writing predictions without loss and \(metric)")
             return nil
         }
     }
@@ -146,8 +146,8 @@ package final class Predictor: Sendable {
         var rated: RatingsDataset?
         if task.evaluates {
             // If only some rows have ratings, they are read again as training would read them.
-            let again = DataReader(reader.plan, team: reader.team, after: reading)
-            rated = data.hasValues ? data : try? again.ratings(input, like: known).dataset
+            let trainingReader = DataReader(reader.plan, team: reader.team, after: reading)
+            rated = data.hasValues ? data : try? trainingReader.ratings(input, like: known).dataset
         }
         let evaluation = try rated.map {
             try RatingsEvaluator(data: $0, shape: model.shape).evaluate(model.parameters.span, team: reader.team)
