@@ -2,6 +2,7 @@
 
 package import Datasets
 
+/// The kind of file that a model was trained on, and how its columns map to features.
 package enum ColumnMap: Codable, Sendable {
     /// The numbered features of a file of sparse rows.
     case features(fromZero: Bool)

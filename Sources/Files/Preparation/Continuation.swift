@@ -41,17 +41,18 @@ package struct Continuation: Sendable {
     package private(set) var anchor: Anchor?
     private let possibleBlend: Blend?
     private let smallStepShare: Double
+    /// The earlier rows' share of `allRows`.
     private let earlierShare: Double
     private let earlier: TrainingHistory?
 
     package var blend: Blend? { anchor == nil ? possibleBlend : nil }
     /// The factor by which to multiply the step size that a new model would get on these rows. It is at most 1.
     package var stepShare: Double { blend == nil ? smallStepShare : 1 }
-    /// Whether the model keeps what it knew.
+    /// Whether an anchor or a blend protects what the model has learned.
     package var isProtected: Bool { anchor != nil || blend != nil }
 
-    /// The length of the runs that trained a blended model with `optimizer`, and their share of all rows. The joined files
-    /// would get about the mean of that length and the new file's. Nil if it is not known.
+    /// The `TrainingHistory.length` of the runs that trained a blended model with `optimizer`, and their share of all
+    /// rows. The joined files would get about the mean of that length and the new file's. Nil if it is not known.
     package func earlierRuns(with optimizer: String?) -> (length: Double, share: Double)? {
         guard blend != nil, let length = earlier?.length, earlier?.optimizer == optimizer else { return nil }
         return (length, earlierShare)
@@ -78,16 +79,18 @@ package struct Continuation: Sendable {
         let isRepeated = earlier?.contains(file) ?? false
         let isCounted = earlier != nil && earlier?.isPartial != true
         let uncounted = max(Self.assumedRows, (earlier?.rows ?? 0) == 0 ? file.rows : 0)
-        let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
+        let earlierRows = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
         let weight = earlier?.weight(adding: file) ?? 1
         let passes = earlier?.passes ?? 1
         self.weight = weight
         hasOtherRows = earlier?.hasOnly(file) != true
-        allRows = seen + (isRepeated ? 0 : file.rows)
+        allRows = earlierRows + (isRepeated ? 0 : file.rows)
         let share = Double(file.rows) / Double(allRows)
         earlierShare = max(0, 1 - share)
         self.earlier = earlier
-        let blend = curvatures.map { Blend(earlier: $0.earlier, rows: passes * seen, new: $0.new, weight: weight) }
+        let blend = curvatures.map {
+            Blend(earlier: $0.earlier, rows: passes * earlierRows, new: $0.new, weight: weight)
+        }
         possibleBlend = hasOtherRows ? blend : nil
         // New categories need larger steps than an anchor allows.
         if hasOtherRows, let moments, newShare <= share || blend == nil {
@@ -95,12 +98,13 @@ package struct Continuation: Sendable {
             anchor = Anchor(moments, rowCount: max(1, weight * file.rows))
         }
         // An anchor raises the curvature by the inverse of the file's share, so twice that share would be unstable.
-        let byRows = isFactorisation || anchor != nil ? share : 2 * share
+        let proportionalShare = isFactorisation || anchor != nil ? share : 2 * share
         if isRepeated {
-            let repeated = min(anchor == nil ? byRows : byRows / Double(passes), Self.shareForRepeatedFile)
+            let repeated = min(
+                anchor == nil ? proportionalShare : proportionalShare / Double(passes), Self.shareForRepeatedFile)
             smallStepShare = max(repeated, Self.leastShare)
         } else {
-            smallStepShare = max(min(1, byRows), newShare, Self.leastShare)
+            smallStepShare = max(min(1, proportionalShare), newShare, Self.leastShare)
         }
     }
 

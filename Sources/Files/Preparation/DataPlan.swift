@@ -93,13 +93,15 @@ public struct DataPlan: Sendable {
         [path.map(ofThisProcess), test] + DenseReader.labelFiles(named: [partition?.groupColumn], images: [])
     }
 
+    /// Replaces `%d` with the number of this process, if each process reads its own file.
     func ofThisProcess(_ path: String) -> String {
         hasOwnFile ? path.replacing("%d", with: "\(processes?.process ?? 0)") : path
     }
 
     /// The file with the test rows; nil without one. The bundled flights have one.
     func testPath() throws(InputError) -> String? {
-        test != nil || path != nil || holdOut != nil ? test : try BundledData.flightsLateTest()
+        let usesBundledTest = test == nil && path == nil && holdOut == nil
+        return usesBundledTest ? try BundledData.flightsLateTest() : test
     }
 
     /// Throws if settings contradict each other, as far as this can be checked without data.

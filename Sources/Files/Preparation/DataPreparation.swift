@@ -85,8 +85,14 @@ extension DataPreparation {
         case .dense(let model) where model.trailer != nil:
             let trailer = model.trailer ?? ModelTrailer()
             let classes = model.classNames
+            let loss: ModelLoss =
+                switch classes.count {
+                case 0: .squared
+                case 2: .logistic
+                default: .softmax
+                }
             let labels = LabelMap(
-                loss: classes.isEmpty ? .squared : classes.count == 2 ? .logistic : .softmax, classes: classes,
+                loss: loss, classes: classes,
                 positive: trailer.details.positive, joinsLabels: trailer.details.positive != nil)
             self.init(trailer, features: model.network.inputs, labels)
             scales.targets = model.targetStandardisation

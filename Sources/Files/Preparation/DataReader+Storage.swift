@@ -1,5 +1,5 @@
-// Gives rows the storage and the classes of their model, by whichever route they have come. The reading thread uses
-// this code.
+// Converts rows of any format to the storage (dense or sparse) and the classes of their model. The reading thread
+// uses this code.
 
 internal import Datasets
 package import Platform
@@ -26,14 +26,14 @@ extension DataReader {
         case .sparse(let rows):
             file.classes = file.columns.encoding?.classes ?? earlier?.classes
             file.declaresLabels = input.declaredLabels != nil
-            // Numbers may spell a model's classes, but are not their indices. Only a converted table has those.
+            // Numeric labels may be the names of a model's classes. They are class indices only in a converted table.
             let needsClasses = file.hasLabels && file.classes != nil && file.columns.encoding == nil
             guard names != nil || needsClasses else { return }
             if known == nil, let names { file.classes = try ClassNames(fitting: names, positive: plan.positive) }
             file.declaresClasses = true
             do throws(InputError) {
-                let own = if let names { (rows: rows, names: names) } else { try rows.indexingLabels() }
-                file.rows = .sparse(try own.rows.relabelled(from: own.names, to: file.classes))
+                let indexed = if let names { (rows: rows, names: names) } else { try rows.indexingLabels() }
+                file.rows = .sparse(try indexed.rows.relabelled(from: indexed.names, to: file.classes))
             } catch {
                 guard purpose == .predicting else { throw error }
                 add(["found \(error.found), so all rows are read without labels"], on: rows.name)
@@ -54,6 +54,7 @@ extension DataReader {
         }
     }
 
+    /// Converts between dense and sparse rows, if `known` or the loss needs the other storage.
     private func convert(_ file: inout File, of input: DataInput, like known: ColumnMap?) throws(InputError) {
         // The hinge loss is implemented only for sparse rows.
         let forHinge = file.rows.dense.map { ColumnMap.sparseArray(count: $0.columnCount) }

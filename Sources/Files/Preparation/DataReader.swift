@@ -6,6 +6,7 @@ internal import Measurement
 package import Platform
 internal import Reporting
 
+/// Reads the training file and later files by the same rules.
 package final class DataReader {
     /// What a file is read for.
     package enum Purpose {
@@ -120,17 +121,19 @@ package final class DataReader {
     /// Whether a file adds its new features to `start`. Processes with their own files would each add other ones.
     private func grows(_ start: StartingModel?) -> Bool { start != nil && !plan.hasOwnFile }
 
+    /// The column, array or file that has the labels of `input`; nil for the format's default.
     private func label(of input: DataInput, for purpose: Purpose) -> String? {
         if purpose == .testing && input.declaredLabels != nil { return nil }
-        let own = plan.label.map(plan.ofThisProcess)
-        guard purpose == .testing else { return own }
+        let trainingLabel = plan.label.map(plan.ofThisProcess)
+        guard purpose == .testing else { return trainingLabel }
         // The name of a label column or array also applies to the test file. A separate file of labels covers only the
         // training rows.
-        return plan.testLabel ?? (input.format == .csv || input.format == .npz ? own : nil)
+        return plan.testLabel ?? (input.format == .csv || input.format == .npz ? trainingLabel : nil)
     }
 
     // MARK: Files of sparse rows
 
+    /// Loads LIBSVM text or a sparse matrix, from the cache if the plan has one.
     package func sparseFile(_ input: DataInput, fromZero: Bool = false, for purpose: Purpose) throws
         -> DatasetFile.Loaded
     {
@@ -144,6 +147,7 @@ package final class DataReader {
         return loaded
     }
 
+    /// Reads a file of numbered features. The rows become dense if the model needs that.
     private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, grows: Bool) throws -> File {
         let loaded = purpose == .testing ? openedTest.take()?.sparseRows : nil
         let rows = try loaded ?? sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
@@ -223,6 +227,7 @@ package final class DataReader {
 
     // MARK: Tables and arrays
 
+    /// Reads a table or a dense array with the plan's options.
     package func table(
         _ input: DataInput, like known: ColumnMap? = nil, for purpose: Purpose, continuing start: StartingModel? = nil
     ) throws(InputError)
@@ -305,5 +310,6 @@ package final class DataReader {
         return loaded
     }
 
+    /// Adds notes about a file.
     package func add(_ found: [String], on file: String) { notes += found.map { "\(file): \($0)" } }
 }

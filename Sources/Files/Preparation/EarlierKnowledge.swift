@@ -11,10 +11,11 @@ struct EarlierKnowledge {
     /// model, and if the saved one has none.
     let moments: InputMoments?
     let curvature: FeatureCurvature?
-    /// The dense inputs that had no effect so far; nil for a new model, in which none has.
+    /// The dense inputs that had no effect so far; nil for a new model, in which no input has had an effect yet.
     let unusedInputs: Set<Int>?
 
-    /// The curvatures from which a `Blend` is made: that of the earlier rows, and that of `rows` for c = 1.
+    /// The curvatures from which a `Blend` is made: that of the earlier rows, and that of `rows` if the loss had a
+    /// curvature of 1.
     func curvatures(before rows: StoredRows) throws(InputError) -> Continuation.Curvatures? {
         switch rows {
         case .sparse(let rows):
@@ -54,8 +55,8 @@ struct EarlierKnowledge {
         if weight == 0, let curvature { return curvature }
         guard let mean = try problem.meanCurvature(at: parameters) else { return nil }
         let times = curvature == nil ? Double(allRows) / Double(rows.rowCount) : Double(weight)
-        let own = try FeatureCurvature(of: rows).scaled(by: mean * times)
-        let all = curvature?.adding(own) ?? own
+        let ofNewRows = try FeatureCurvature(of: rows).scaled(by: mean * times)
+        let all = curvature?.adding(ofNewRows) ?? ofNewRows
         // The squares of huge unscaled values can overflow.
         return all.isValid(featureCount: rows.featureCount) ? all : nil
     }

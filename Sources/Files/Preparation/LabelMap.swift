@@ -3,6 +3,7 @@
 package import Datasets
 package import Platform
 
+/// The loss of a model, and the labels that stand for its classes.
 package struct LabelMap: Codable, Sendable {
     var loss: ModelLoss
     /// The label of each class, as the model's file has it. The negative class comes first. Empty for regression.
@@ -64,15 +65,17 @@ extension LabelMap {
         case .sparse(let rows):
             try requireTwo(texts ?? [], in: rows.name)
             var rule = try Self.rule(positive, file.classes) ?? Self.usualRule(for: rows)
-            if file.declaresLabels, case .labels(let own) = rule, case .model(let a, let b) = Self.usualRule(for: rows),
-                own == [a] || own == [b]
+            // A program expects its own two labels back, so naming one of them only chooses their order.
+            if file.declaresLabels, case .labels(let named) = rule,
+                case .model(let larger, let smaller) = Self.usualRule(for: rows),
+                named == [larger] || named == [smaller]
             {
-                rule = .model(positive: own[0], negative: own == [a] ? b : a)
+                rule = .model(positive: named[0], negative: named == [larger] ? smaller : larger)
             }
             let labels = try rows.binaryClasses(rule).modelLabels
             classes = [labels.negative.text, labels.positive.text]
-            if case .labels(let own) = rule {
-                self.positive = own.map(\.text)
+            if case .labels(let named) = rule {
+                self.positive = named.map(\.text)
                 joinsLabels = true
             }
         }
@@ -107,6 +110,7 @@ extension LabelMap {
         return .model(positive: counts[1].label, negative: counts[0].label)
     }
 
+    /// The default loss, which depends on whether the labels look like two classes, more classes or measurements.
     private static func usualLoss(for file: DataReader.File) -> ModelLoss {
         guard let rows = file.rows.sparse else { return file.rows.dense?.hasClassLabels == true ? .softmax : .squared }
         let labels = rows.labelSummary()

@@ -33,7 +33,7 @@ struct OwnFiles {
         let known = start?.preparation?.columns
         guard let group else { return try reader.read(input, like: known, for: .training, continuing: start) }
         if input.format.isDense {
-            var own: DataReader.File?
+            var leadersFile: DataReader.File?
             let columns = try agreed {
                 let file = try reader.read(input, like: known, for: .training, continuing: start)
                 if known == nil, file.columns.encoding != nil, reader.plan.hashedFeatures == nil {
@@ -42,10 +42,10 @@ struct OwnFiles {
                         "becomes sparse rows; add \(Setting.hash), so that the codes of all processes get the same features"
                     )
                 }
-                own = file
+                leadersFile = file
                 return file.columns
             }
-            return try own ?? reader.read(input, like: columns, for: .training)
+            return try leadersFile ?? reader.read(input, like: columns, for: .training)
         }
         var file = try reader.read(input, like: known, for: .training)
         let fieldCount = try group.share(ControlMessage(reader.fieldCount ?? 1)).map { $0.first(Int.self) }.max()
@@ -54,9 +54,8 @@ struct OwnFiles {
             file = try reader.read(reader.plan.open(after: reader.earlier), like: known, for: .training)
         }
         let fromZero = file.columns.countsFromZero == true
-        if try group.share(ControlMessage(fromZero)).contains(where: { $0.first(Bool.self) }), !fromZero,
-            file.rows.sparse != nil
-        {
+        let anyCountsFromZero = try group.share(ControlMessage(fromZero)).contains { $0.first(Bool.self) }
+        if anyCountsFromZero, !fromZero, file.rows.sparse != nil {
             file = try reader.read(
                 reader.plan.open(after: reader.earlier), like: .features(fromZero: true), for: .training)
         }
@@ -91,15 +90,15 @@ struct OwnFiles {
 
     /// The history of a new model that is trained on the `rows` of all processes.
     func history(of rows: StoredRows) throws -> TrainingHistory {
-        let own =
+        let (rowCount, fingerprint) =
             switch rows {
             case .dense(let rows): (rows.rowCount, try rows.fingerprint(\.checksum))
             case .sparse(let rows): (rows.rowCount, try rows.fingerprint(\.checksum))
             }
-        guard let group else { return TrainingHistory(rows: own.0, fingerprint: own.1) }
+        guard let group else { return TrainingHistory(rows: rowCount, fingerprint: fingerprint) }
         return TrainingHistory(
-            rows: try group.share(ControlMessage(own.0)).reduce(0) { $0 + $1.first(Int.self) },
-            fingerprint: try group.share(ControlMessage(own.1)).reduce(0) { $0 &+ $1.first(UInt64.self) })
+            rows: try group.share(ControlMessage(rowCount)).reduce(0) { $0 + $1.first(Int.self) },
+            fingerprint: try group.share(ControlMessage(fingerprint)).reduce(0) { $0 &+ $1.first(UInt64.self) })
     }
 
     /// The features that the `rows` of any process have.

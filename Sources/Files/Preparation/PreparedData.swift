@@ -38,7 +38,7 @@ package struct PreparedData {
     private let knowledge: EarlierKnowledge?
     /// The features of sparse rows that have never varied. A model with intercepts is saved without them.
     private let constants: ConstantFeatures?
-    /// Nil unless the rows are sparse, and train a new neural network.
+    /// The features that occur in the training rows. Nil unless the rows are sparse, and train a new neural network.
     private let seen: SeenFeatures?
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
@@ -92,11 +92,11 @@ package struct PreparedData {
             let ofTable = file.columns.encoding.map { plan.scaling ?? ($0.hasLogarithms ? .logarithmic : .byKind) }
             reading.scaling = ofTable ?? (scales.scaling == .unscaled ? nil : scales.scaling)
         }
-        let own = try files.history(of: train)
-        unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: own)
+        let fileHistory = try files.history(of: train)
+        unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: fileHistory)
         let preparation = DataPreparation(
             columns: file.columns, labels: labels, scales: scales,
-            history: start == nil ? own : own.following(known?.history), reading: reading)
+            history: start == nil ? fileHistory : fileHistory.following(known?.history), reading: reading)
         self.preparation = preparation
         scaleChanges = known.map(preparation.scaleChanges) ?? []
         let moments = start?.moments(after: scaleChanges, for: train)
@@ -106,15 +106,15 @@ package struct PreparedData {
             moments: moments, curvature: start?.curvature(after: scaleChanges), unusedInputs: unused)
         // The rows of one process do not show what all rows have taught the model.
         knowledge = plan.hasOwnFile ? nil : earlier
-        let used = scaleChanges.filter { unused?.contains($0.feature) != true }
-        if let note = preparation.note(on: used, of: train) { reader.notes.append(note) }
+        let effectiveChanges = scaleChanges.filter { unused?.contains($0.feature) != true }
+        if let note = preparation.note(on: effectiveChanges, of: train) { reader.notes.append(note) }
         train = try scales.applied(to: train)
         file.rows = train
         test = try test.map(scales.applied)
         let curvatures = try knowledge?.curvatures(before: train)
         continuation = newShare.map {
             Continuation(
-                on: own, after: known?.history, newShare: $0, isFactorisation: false, moments: moments,
+                on: fileHistory, after: known?.history, newShare: $0, isFactorisation: false, moments: moments,
                 curvatures: curvatures)
         }
         if !plan.hasOwnFile, let rows = train.sparse {
@@ -158,6 +158,7 @@ package struct PreparedData {
 
     // MARK: The model
 
+    /// Builds the training problem: a neural network, a softmax or a linear model, on dense or sparse rows.
     private static func problem(
         _ train: StoredRows, _ test: StoredRows?, _ preparation: DataPreparation, _ plan: DataPlan,
         seen: SeenFeatures?, like start: StartingModel?

@@ -39,27 +39,30 @@ struct RatingsTrainingData: TrainingRows {
         }
         let file = try reader.ratings(input)
         reading = reader.remember(input, file.spelling)
-        let (rest, held) = try file.dataset.split(
+        let (trainingPart, heldOut) = try file.dataset.split(
             plan.test == nil ? plan.holdOut : nil, seed: plan.seed, after: model.map { ($0.users, $0.items) })
-        train = rest
+        train = trainingPart
         if let path = plan.test {
             let file = try plan.openUnchecked(path, as: .ratings, after: reading)
-            test = try reader.ratings(file, like: (rest.users, rest.items)).dataset
+            test = try reader.ratings(file, like: (trainingPart.users, trainingPart.items)).dataset
         } else {
-            test = held
+            test = heldOut
         }
-        let bounds = [rest.range, model?.range].compactMap(\.self).flatMap { [$0.lowerBound, $0.upperBound] }.sorted()
+        let bounds = [trainingPart.range, model?.range].compactMap(\.self).flatMap { [$0.lowerBound, $0.upperBound] }
+            .sorted()
         range = bounds.isEmpty ? nil : bounds[0]...bounds[bounds.count - 1]
-        let own = TrainingHistory(rows: rest.rowCount, fingerprint: try rest.fingerprint(\.checksum))
-        unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: own)
+        let fileHistory = TrainingHistory(
+            rows: trainingPart.rowCount, fingerprint: try trainingPart.fingerprint(\.checksum))
+        unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: fileHistory)
         if let model {
-            let found = rest.growth(users: model.shape.users, items: model.shape.items)
+            let found = trainingPart.growth(users: model.shape.users, items: model.shape.items)
             growth = found
-            history = own.following(model.history)
-            continuation = Continuation(on: own, after: model.history, newShare: found.newShare, isFactorisation: true)
+            history = fileHistory.following(model.history)
+            continuation = Continuation(
+                on: fileHistory, after: model.history, newShare: found.newShare, isFactorisation: true)
         } else {
             growth = nil
-            history = own
+            history = fileHistory
             continuation = nil
         }
         ratingsProblem = try Self.problem(train, test, within: range, plan, like: model)

@@ -5,6 +5,7 @@ package import Objectives
 internal import Platform
 
 extension SavedModel {
+    /// How many nonzeros at the start of a file `noteOnNumbering` examines.
     package static let sampledNonzeros = 10_000
 
     /// A note if the features of `rows` do not seem to be the model's. A file without a feature 0 does not show where its
@@ -33,10 +34,11 @@ extension SavedModel {
         func untrained(shift: Int) -> Double {
             Double(features.count { !known.contains($0 + shift) || weights[($0 + shift) * stride] == 0 })
         }
-        let given = untrained(shift: 0)
-        guard 2 * given > Double(features.count) else { return false }
-        let moved = min(untrained(shift: -1), untrained(shift: 1))
+        let untrainedAsGiven = untrained(shift: 0)
+        guard 2 * untrainedAsGiven > Double(features.count) else { return false }
+        let untrainedIfMoved = min(untrained(shift: -1), untrained(shift: 1))
         // The difference must exceed three standard deviations of the two counts.
-        return given - moved > max(0.2 * given, 3 * (given + moved).squareRoot())
+        return untrainedAsGiven - untrainedIfMoved
+            > max(0.2 * untrainedAsGiven, 3 * (untrainedAsGiven + untrainedIfMoved).squareRoot())
     }
 }

@@ -4,6 +4,7 @@ internal import Datasets
 internal import Measurement
 internal import Platform
 
+/// The scaling of a model's inputs and targets, fitted to its training rows.
 struct Scales: Codable, Sendable {
     var scaling = ColumnScaling.byKind
     /// The standardisation of dense rows, and of the targets of dense rows or of a network. Standardised targets make the
@@ -71,6 +72,7 @@ extension Scales {
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
         // The first weights of a neural network suit inputs of about 1.
+        // Features count as large if the mean square of the nonzeros exceeds 100.
         if reader.plan.hidden != nil, rows.meanRowNormSquared * Double(rows.rowCount) > 100 * Double(rows.nonzeroCount)
         {
             reader.add(["the features are large for a neural network, so they are standardised"], on: rows.name)

@@ -136,9 +136,9 @@ package struct StartingModel {
             if let kind = input.kindOfArray {
                 throw InputError(at: input.path, found: kind, expected: "a table, like the data of the model \(path)")
             }
-            let own =
+            let modelKind =
                 if ratings != nil { "ratings" } else if sparseWeights == nil { "dense rows" } else { "sparse rows" }
-            let wanted =
+            let dataKind =
                 if input.format == .ratings {
                     "ratings"
                 } else if input.format.isDense {
@@ -147,8 +147,8 @@ package struct StartingModel {
                     "sparse rows"
                 }
             throw InputError(
-                at: place, found: "a model for \(own)",
-                expected: "a model for \(wanted), because the data have the format \(input.format.rawValue)")
+                at: place, found: "a model for \(modelKind)",
+                expected: "a model for \(dataKind), because the data have the format \(input.format.rawValue)")
         }
     }
 
@@ -207,7 +207,8 @@ package struct StartingModel {
     package func requireRoom(for rows: any TrainingRows, runs: Int) throws(InputError) {
         let count = rows.problem.parameterCount
         let keepsScales = (rows as? PreparedData)?.scaleChanges.isEmpty == true && preparation?.scales.features == nil
-        if keepsScales && count == sparseWeights?.parameters.count ?? count { return }
+        let keepsSize = sparseWeights.map { $0.parameters.count == count } ?? true
+        if keepsScales && keepsSize { return }
         try MemoryEstimate.requireRoomForModel(of: count, copies: runs + 2, at: place)
     }
 
@@ -255,8 +256,8 @@ package struct StartingModel {
             if !condition { throw InputError(at: place, found: found, expected: expected) }
         }
         func kind(_ loss: ModelLoss?) -> ModelLoss? { network == nil ? loss : loss?.onDenseRows }
-        if let own = kind(preparation?.loss), let loss = kind(data.loss) {
-            try require(own == loss, "a model with \(own) loss", "\(loss), as \(Setting.objective) says")
+        if let modelLoss = kind(preparation?.loss), let loss = kind(data.loss) {
+            try require(modelLoss == loss, "a model with \(modelLoss) loss", "\(loss), as \(Setting.objective) says")
         }
         if let asked = data.scaling, let scaling, asked != scaling {
             throw InputError(
@@ -287,15 +288,16 @@ package struct StartingModel {
             }
         case .ratings(let model):
             try require(
-                data.factors ?? model.shape.factors == model.shape.factors,
+                data.factors == nil || data.factors == model.shape.factors,
                 "a model with \(model.shape.factors) factors",
                 "\(data.factors ?? 0), as \(Setting.factors) says")
         case .dense(let model):
             let (hidden, activation) = try data.layers(like: model.network)
-            let own = model.network.hidden.map(String.init).joined(separator: ",")
+            let modelWidths = model.network.hidden.map(String.init).joined(separator: ",")
             try require(
                 model.network.hidden == hidden,
-                own.isEmpty ? "a model without hidden layers" : "a model with hidden layers of width \(own)",
+                modelWidths.isEmpty
+                    ? "a model without hidden layers" : "a model with hidden layers of width \(modelWidths)",
                 "\(hidden.map(String.init).joined(separator: ",")), as \(Setting.hidden) says")
             try require(
                 hidden.isEmpty || model.network.activation == activation,
@@ -326,8 +328,8 @@ package struct StartingModel {
         // Constant features have weights of 0, but are not new.
         for feature in constants?.features ?? [] where feature < features { weights[feature * outputs] = 1 }
         // Another program may have set trained weights to 0, as an L1 penalty does.
-        let isOwn = preparation?.history != nil && preparation?.history?.isPartial != true
-        let count = rows.nonzeroCount(beyond: features, orZeroIn: isOwn ? weights : nil, outputs: outputs)
+        let hasFullHistory = preparation?.history != nil && preparation?.history?.isPartial != true
+        let count = rows.nonzeroCount(beyond: features, orZeroIn: hasFullHistory ? weights : nil, outputs: outputs)
         return Double(count) / Double(max(1, rows.nonzeroCount))
     }
 

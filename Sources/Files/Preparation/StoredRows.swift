@@ -40,19 +40,20 @@ package enum StoredRows: Sendable {
 
     /// A note if these held-out rows do not represent the classes of `train`; otherwise nil.
     func note(onClassesHeldOutBy holdOut: HoldOut, from train: StoredRows) -> String? {
-        guard let held = rowsByLabel, let rest = train.rowsByLabel else { return nil }
-        let all = held.merging(rest, uniquingKeysWith: +)
-        let share = Double(held.values.reduce(0, +)) / Double(all.values.reduce(0, +))
+        guard let testCounts = rowsByLabel, let trainCounts = train.rowsByLabel else { return nil }
+        let allCounts = testCounts.merging(trainCounts, uniquingKeysWith: +)
+        let share = Double(testCounts.values.reduce(0, +)) / Double(allCounts.values.reduce(0, +))
         // Chance hardly ever moves a count by five standard deviations.
-        let uneven = all.count { label, rows in
-            abs(Double(held[label] ?? 0) - share * Double(rows)) > 5 * (share * (1 - share) * Double(rows)).squareRoot()
+        let uneven = allCounts.count { label, rows in
+            let deviation = (share * (1 - share) * Double(rows)).squareRoot()
+            return abs(Double(testCounts[label] ?? 0) - share * Double(rows)) > 5 * deviation
         }
-        let ofAll = "of the \(all.count) classes"
+        let ofAll = "of the \(allCounts.count) classes"
         let effect: String
-        if all.count > rest.count {
-            effect = "takes all rows of \(all.count - rest.count) \(ofAll), so the model cannot learn them"
-        } else if all.count > held.count {
-            effect = "takes no row of \(all.count - held.count) \(ofAll), so the test leaves them out"
+        if allCounts.count > trainCounts.count {
+            effect = "takes all rows of \(allCounts.count - trainCounts.count) \(ofAll), so the model cannot learn them"
+        } else if allCounts.count > testCounts.count {
+            effect = "takes no row of \(allCounts.count - testCounts.count) \(ofAll), so the test leaves them out"
         } else if uneven > 0 {
             effect = "takes far too many or too few rows of \(uneven) \(ofAll), so the test is biased"
         } else {
