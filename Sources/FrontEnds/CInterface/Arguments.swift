@@ -29,8 +29,8 @@ func buffer<Value>(
 ) throws(InputError) -> UnsafeBufferPointer<Value> {
     let count = try checked(count, in: 0...1 << 48, "the length of \(name)")
     // Some methods of the standard library trap on a null address, even if there are no elements.
-    let nowhere = unsafe UnsafePointer<Value>(bitPattern: MemoryLayout<Value>.alignment)
-    return unsafe UnsafeBufferPointer(start: count == 0 ? nowhere : try checked(pointer, name), count: count)
+    let danglingPointer = unsafe UnsafePointer<Value>(bitPattern: MemoryLayout<Value>.alignment)
+    return unsafe UnsafeBufferPointer(start: count == 0 ? danglingPointer : try checked(pointer, name), count: count)
 }
 
 func mutableBuffer<Value>(

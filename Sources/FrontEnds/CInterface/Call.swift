@@ -17,6 +17,7 @@ struct CallError: Error {
     }
 }
 
+/// Why this processor cannot run the library; nil if it can.
 private let processorRefusal: InputError? = {
     do throws(InputError) { try ProcessorCheck.run() } catch { return error }
     return nil

@@ -4,6 +4,7 @@ import CRelaxed
 import Compression
 import Platform
 
+/// The object behind a codec handle. Calls on the same handle run one at a time.
 private final class OpenCodec: @unchecked Sendable {
     // Sendable: `coder` is only used under the lock.
 
@@ -100,6 +101,7 @@ public func residualOfCodec(_ handle: UInt64, _ residual: UnsafeMutablePointer<F
 @_cdecl("relaxed_codec_reset")
 public func resetCodec(_ handle: UInt64) -> Int32 { OpenCodec.with(handle) { $0.reset() } }
 
+/// Validates and copies the shape of a caller's array.
 func extents(_ shape: UnsafePointer<Int64>?, _ dimensions: Int32) throws(InputError) -> [Int] {
     let count = try checked(dimensions, in: 0...RELAXED_MAX_DIMENSIONS, "dimensions")
     return unsafe Array(try buffer(shape, count: count, "shape")).map { Int($0) }
@@ -110,9 +112,10 @@ private func byteBuffer(
     _ bytes: UnsafeRawPointer?, _ count: Int, apartFrom values: UnsafeBufferPointer<Float>? = nil
 ) throws(InputError) -> UnsafeRawBufferPointer {
     let bytes = unsafe try buffer(bytes?.assumingMemoryBound(to: UInt8.self), count: UInt(bitPattern: count), "bytes")
-    let first = Int(bitPattern: bytes.baseAddress)
-    let other = unsafe Int(bitPattern: values?.baseAddress)
-    if unsafe first < other &+ 4 * (values?.count ?? 0) && other < first &+ count {
+    let bytesStart = Int(bitPattern: bytes.baseAddress)
+    let valuesStart = unsafe Int(bitPattern: values?.baseAddress)
+    let valuesEnd = unsafe valuesStart &+ MemoryLayout<Float>.size * (values?.count ?? 0)
+    if bytesStart < valuesEnd && valuesStart < bytesStart &+ count {
         throw InputError(at: "bytes", "must not overlap the values")
     }
     return UnsafeRawBufferPointer(bytes)

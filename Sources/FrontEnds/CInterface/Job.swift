@@ -6,9 +6,11 @@ import Glibc
 import Platform
 import Training
 
+/// The object behind a job handle: a running command, and the queue of its requests to the C caller.
 final class Job: Sendable {
     static let open = Handles<Job>("job")
 
+    /// The validated content of `relaxed_additions`.
     typealias Additions = (parts: [HostedPart], followsRuns: Bool, modelFolder: String?)
 
     let host: Host
@@ -91,6 +93,7 @@ final class Job: Sendable {
         }
     }
 
+    /// The finished run with this index.
     func run(_ index: Int64) throws(InputError) -> Host.Run {
         let runs = host.report.runs
         if runs.isEmpty { throw InputError(at: "the job", "has no finished runs") }

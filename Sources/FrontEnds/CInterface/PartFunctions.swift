@@ -63,6 +63,7 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
         throw InputError(at: "owners, drops_last and reports_points", "need a problem")
     }
     if unsafe given.owners != nil, let rows = problem?.rowCount {
+        // Owners are stored as floats, which hold integers exactly up to 2^24.
         problem?.owners = unsafe try Array(buffer(given.owners, count: rows, "owners")).map {
             owner throws(InputError) in Float(try checked(owner, in: 0...(1 << 24) - 1, "owners"))
         }
@@ -91,12 +92,12 @@ private func optionalText(_ pointer: UnsafePointer<CChar>?, _ name: String) thro
 /// Decodes tensor shapes. Each shape is stored as its number of dimensions, followed by the size of each dimension. The
 /// tensors must have `count` elements in total.
 private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[Int]] {
-    var rest = numbers[...]
+    var unread = numbers[...]
     var shapes = [[Int]]()
-    while let first = rest.popFirst() {
-        let extents = rest.prefix(try checked(first, in: 0...rest.count, "shapes"))
+    while let dimensions = unread.popFirst() {
+        let extents = unread.prefix(try checked(dimensions, in: 0...unread.count, "shapes"))
         shapes.append(try extents.map { extent throws(InputError) in try checked(extent, in: 1...count, "shapes") })
-        rest.removeFirst(extents.count)
+        unread.removeFirst(extents.count)
     }
     let sum = shapes.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1) } }
     if sum == Double(count) { return shapes }
@@ -120,6 +121,7 @@ extension HostedPart {
         }
     }
 
+    /// Converts a C string that may have only letters, digits, `-` and `_`.
     private static func word(_ pointer: UnsafePointer<CChar>?, _ place: String) throws(InputError) -> String {
         let word = unsafe try text(pointer, place)
         if !word.isEmpty, word.allSatisfy({ $0.isLetter || $0.isNumber || "-_".contains($0) }) { return word }

@@ -6,7 +6,7 @@ import Training
 
 extension HostedProblem.Facts {
     /// The upper limit for counts, because row orders and message headers store them in 32 bits.
-    private static let most = Int(Int32.max)
+    private static let mostCount = Int(Int32.max)
 
     init(_ pointer: UnsafePointer<relaxed_problem>) throws(InputError) {
         let size = unsafe UnsafeRawPointer(try checked(pointer, "problem")).load(as: UInt.self)
@@ -14,21 +14,24 @@ extension HostedProblem.Facts {
             throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_problem)")
         }
         let given = unsafe pointer.pointee
-        let d = unsafe try checked(given.parameter_count, in: 1...Self.most, "parameter_count")
-        let rows = unsafe try checked(given.row_count, in: 1...Self.most, "row_count")
+        let parameterCount = unsafe try checked(given.parameter_count, in: 1...Self.mostCount, "parameter_count")
+        let rows = unsafe try checked(given.row_count, in: 1...Self.mostCount, "row_count")
         unsafe self.init(
             name: given.name == nil ? "own model" : try text(given.name, "name"),
-            start: try Self.finiteFloats(given.x0, count: d, "x0"), rowCount: rows)
-        let testRows = unsafe try checked(given.test_row_count, in: 0...Self.most, "test_row_count")
+            start: try Self.finiteFloats(given.x0, count: parameterCount, "x0"), rowCount: rows)
+        let testRows = unsafe try checked(given.test_row_count, in: 0...Self.mostCount, "test_row_count")
         testRowCount = testRows == 0 ? nil : testRows
         if unsafe given.labels != nil { labels = unsafe try Self.finiteFloats(given.labels, count: rows, "labels") }
 
-        let layerCount = unsafe try checked(given.layer_count, in: 0...d, "layer_count")
+        let layerCount = unsafe try checked(given.layer_count, in: 0...parameterCount, "layer_count")
         let sizes = unsafe Array(try buffer(given.layer_sizes, count: layerCount, "layer_sizes"))
         if !sizes.isEmpty {
-            layers = try sizes.map { size throws(InputError) in try checked(size, in: 1...d, "layer_sizes") }
+            layers = try sizes.map { size throws(InputError) in try checked(size, in: 1...parameterCount, "layer_sizes")
+            }
             let sum = sizes.reduce(0, +)
-            if sum != d { throw InputError(at: "layer_sizes", found: "a sum of \(sum)", expected: "\(d) parameters") }
+            if sum != parameterCount {
+                throw InputError(at: "layer_sizes", found: "a sum of \(sum)", expected: "\(parameterCount) parameters")
+            }
         }
         if unsafe given.max_rows != 0 { mostRows = unsafe try checked(given.max_rows, in: 1...Int.max, "max_rows") }
         let step = unsafe given.step_size

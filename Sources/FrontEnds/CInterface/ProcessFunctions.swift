@@ -19,7 +19,8 @@ public func broadcast(_ root: Int64, _ bytes: UnsafeMutableRawPointer?, _ length
     perform {
         guard let group = MPIWorld.group else { throw InputError(at: "a broadcast", "needs relaxed_mpi_start") }
         let root = try checked(root, in: 0...group.count - 1, "root")
-        let own = unsafe try buffer(UnsafePointer(bytes?.assumingMemoryBound(to: UInt8.self)), count: length, "bytes")
+        let callersBytes = unsafe try buffer(
+            UnsafePointer(bytes?.assumingMemoryBound(to: UInt8.self)), count: length, "bytes")
         guard root == group.process else {
             let found = try group.receive(from: root).bytes
             guard found.count == length else {
@@ -27,7 +28,7 @@ public func broadcast(_ root: Int64, _ bytes: UnsafeMutableRawPointer?, _ length
             }
             return unsafe found.withUnsafeBytes(UnsafeMutableRawBufferPointer(start: bytes, count: length).copyMemory)
         }
-        let message = ControlMessage(bytes: unsafe Array(own))
+        let message = ControlMessage(bytes: unsafe Array(callersBytes))
         for other in 0..<group.count where other != root { group.send(message, to: other) }
     }
 }
