@@ -10,6 +10,7 @@ import Platform
 import Reporting
 import Training
 
+/// The signal handlers of the command, and the exit codes of runs that end badly.
 enum Interruption {
     private static let request = StopRequest()
     /// The signals that end a run. SIGQUIT and SIGHUP are among them because terminals send them.
@@ -74,7 +75,7 @@ enum Interruption {
             == unsafeBitCast(SIG_IGN, to: Int.self)
     }
 
-    /// The end of a job that a signal has cut short: 128 plus the signal's number.
+    /// The exit code of a job that a signal has cut short: 128 plus the signal's number.
     static var exitCode: ExitCode {
         // If this process got no signal, another process of `--clock mpi` did. Report that as SIGTERM.
         let signal = received.first

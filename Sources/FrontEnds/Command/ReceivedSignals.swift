@@ -4,6 +4,7 @@ import Synchronization
 
 /// The first signal that a process has received, and its time.
 struct ReceivedSignals: ~Copyable, Sendable {
+    /// An `echo` follows the first signal within `echoNanoseconds`. A `later` signal is a new request.
     enum Arrival { case first, echo, later }
 
     /// A second signal within this time counts as a duplicate, because `timeout` sends every signal twice: to its

@@ -32,6 +32,7 @@ package func runCommandLine(_ words: [String]) -> Int32 {
     return code
 }
 
+/// The root command, which lists all verbs.
 struct Relaxed: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "relaxed", abstract: "Train with asynchronous SGD, and measure how stale its gradients are.",
@@ -132,9 +133,9 @@ struct Relaxed: ParsableCommand {
 
     /// Reports the error, and returns the exit code.
     private static func end(_ error: any Error, code: Int32, _ words: [String]) -> Int32 {
-        if let own = error as? ExitCode {
+        if let requested = error as? ExitCode {
             MPIWorld.end()
-            return own.rawValue
+            return requested.rawValue
         }
         // ArgumentParser also throws to print the help or the version.
         if exitCode(for: error) == .success {
@@ -175,9 +176,9 @@ struct Relaxed: ParsableCommand {
 struct UnknownOption {
     private let typed: String
     private let verb: Verb
-    /// `value` is the word that follows the option. `named` has all names in the command line, such as those of
-    /// algorithms and codecs.
+    /// The word that follows the option.
     private let value: String?
+    /// All names in the command line, such as those of algorithms and codecs.
     private let named: Set<Substring>
 
     /// Parses ArgumentParser's `message`. Returns nil if it is not about an unknown option. `words` is the command

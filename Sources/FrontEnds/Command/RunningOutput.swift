@@ -6,7 +6,7 @@ final class RunningOutput {
     private(set) var lines = 0
 
     func show(_ text: String) {
-        lines += text.utf8.count { $0 == 10 }
+        lines += text.utf8.count { $0 == UInt8(ascii: "\n") }
         console.show(text)
         // A failure is reported when the command ends.
         _ = console.flush()

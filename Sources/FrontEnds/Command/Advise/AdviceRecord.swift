@@ -50,6 +50,7 @@ struct AdviceHeader: Encodable {
     }
 }
 
+/// The advice for one network and one number of workers: all candidates with their times, and the recommended ones.
 struct AdviceRecord: AdviceText, JSONRecord {
     let asked: AdviceHeader
     let workers: Int
@@ -72,6 +73,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
     /// train a candidate that no tier recommends.
     var tierRun: AdvisedRun?
 
+    /// One candidate with its times, as a line of the table.
     struct Line: JSONRecord {
         let row: Advisor.Row
         let workers: Int
@@ -157,10 +159,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let all = lines + self.further
         tiers = Tier.allCases.compactMap { TierAdvice($0, among: all, isWithData: asked.isWithData) }
         // If candidates ran on the modelled network, their measured times decide.
-        let isRun = rows.contains { $0.measured != nil }
+        let hasMeasuredTimes = rows.contains { $0.measured != nil }
         let seconds = rows.map { row in
             guard asked.isWithData else { return row.price.secondsPerGradient }
-            return (isRun ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
+            return (hasMeasuredTimes ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
         }
         let candidates = rows.map(\.candidate)
         func choose(_ seconds: [Double]) -> Int {
@@ -168,13 +170,13 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
         let best = choose(seconds)
         advised = best
-        // Only the leaders have a measured time, and they may all hamper Adam.
-        let known = asked.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
-        let other = Candidate.forAdam(insteadOf: best, among: candidates, seconds: known, by: choose)
-        forAdam = other.map { Line(row: rows[$0], workers: workers) }
-        let most = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
+        // Use predicted times too, because only the best candidates are measured, and none of them may suit Adam.
+        let secondsForAdam = asked.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
+        let adamIndex = Candidate.forAdam(insteadOf: best, among: candidates, seconds: secondsForAdam, by: choose)
+        forAdam = adamIndex.map { Line(row: rows[$0], workers: workers) }
+        let closeLimit = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
         let faster = asked.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
-        let close = Self.contenders(seconds, withFasterCoding: faster, atMost: most)
+        let close = Self.contenders(seconds, withFasterCoding: faster, atMost: closeLimit)
         func winsWithSomeSeed(_ row: Advisor.Row) -> Bool {
             zip(row.measured?.secondsBySeed ?? [], rows[best].measured?.secondsBySeed ?? []).contains { $0 < $1 }
         }
@@ -227,7 +229,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
             seconds.map { "Advice: \(name), a loss of \(loss) after \(Quantity.seconds($0))." }
             ?? "No candidate\(further.contains { $0.secondsToTarget != nil } ? " in the table" : "") reaches a loss of \(loss)."
         let predicted = further.map { $0.row.predictedSeconds ?? .infinity }
-        if let least = predicted.min(), least < seconds ?? .infinity {
+        let chosenSeconds = seconds ?? .infinity
+        if let least = predicted.min(), least < chosenSeconds {
             text +=
                 "\nPredicted to be faster: \(further[NetworkAdvice.fastest(predicted)].title), \(Quantity.seconds(least))."
         }
@@ -286,6 +289,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
         return ""
     }
 
+    /// The recommended command with its time and caveats; empty if there is none.
     private var command: String {
         guard let run = asked.isWithData ? run : tierRun else { return "" }
         let time = Quantity.seconds(run.seconds * (shownTier?.line.iterationsPerRound ?? 1))

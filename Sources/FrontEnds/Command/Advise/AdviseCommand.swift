@@ -47,15 +47,16 @@ struct AdviseCommand: VerbCommand {
         let environment = console.environment(seed: seed)
         let rows = given.parameters == nil ? try plan.readProblem(output) : nil
         let problem = rows?.rows.problem
-        let size = given.parameters ?? given.asParameters ?? problem?.parameterCount ?? 1
-        // A trained model can have fewer parameters than `size`. Its transfer times are then scaled up, so that its
-        // messages take as long as those of `size` parameters. Check that the network allows this scale.
+        let parameterCount = given.parameters ?? given.asParameters ?? problem?.parameterCount ?? 1
+        // The trained model can be smaller than `parameterCount`. Its transfer times are then scaled up, so that its
+        // messages take as long as those of the larger model. Check that the network allows this scale.
         try given.checkNetwork(
             scale: max(
-                IterationCost.largestScale(parameters: size), Double(size) / Double(problem?.parameterCount ?? size)))
+                IterationCost.largestScale(parameters: parameterCount),
+                Double(parameterCount) / Double(problem?.parameterCount ?? parameterCount)))
         let batchSize = try rows?.rows.batchSize(given.batchSize, workers: sweep.workers.max() ?? 1)
         let team = try rows?.team ?? WorkerTeam(placement: .unpinned(workers: 1))
-        let coding: Double? =
+        let codingSeconds: Double? =
             switch try given.codingTime() ?? CodecTime.measured {
             case .none: 0
             case .measured, .declared: nil
@@ -72,39 +73,45 @@ struct AdviseCommand: VerbCommand {
                 at: "\(Options.tools.parameters)",
                 "needs \(Options.clock.compute), the time for one minibatch gradient, such as 40ms")
         }
-        var line = ProgressLine(isQuiet: output.isQuiet)
+        var progressLine = ProgressLine(isQuiet: output.isQuiet)
         let runs = try problem.map {
             try TargetRuns(
                 $0, team: team, workers: sweep.workers[0], batchSize: batchSize ?? 1, epochs: given.epochs ?? 2,
                 seed: seed,
                 targetLoss: given.targetLoss
-            ) { line.update(ProgressLine.State(label: "target loss", fraction: 0, loss: $0.loss)) }
+            ) { progressLine.update(ProgressLine.State(label: "target loss", fraction: 0, loss: $0.loss)) }
         }
         var advisor = Advisor(
             NetworkAdvice(
-                parameters: size, computeSeconds: computeSeconds, codecSecondsPerMegabyte: coding), runs: runs,
+                parameters: parameterCount, computeSeconds: computeSeconds, codecSecondsPerMegabyte: codingSeconds),
+            runs: runs,
             straggler: given.straggler, seed: seed)
         advisor.algorithms = algorithms
         advisor.codecs = codecs
         let header = AdviceHeader(
-            data: rows?.rows.name, parameters: size, batchSize: batchSize,
+            data: rows?.rows.name, parameters: parameterCount, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
             latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss, seeds: runs?.seeds,
             network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary,
             links: sweep.networks[0].links?.lines)
         if sweep.isRange {
-            let places = try advisor.sweep(workers: sweep.workers, networks: sweep.networks) { line.update(.init($0)) }
-            line.clear()
+            let places = try advisor.sweep(workers: sweep.workers, networks: sweep.networks) {
+                progressLine.update(.init($0))
+            }
+            progressLine.clear()
             try write(SweepRecord(header, places), environment, output)
         } else {
             let workers = sweep.workers[0]
-            let found = try advisor.rows(workers: workers, over: sweep.networks[0], running: given.runs ?? 3) {
-                line.update(.init($0))
+            let candidateRows = try advisor.rows(workers: workers, over: sweep.networks[0], running: given.runs ?? 3) {
+                progressLine.update(.init($0))
             }
-            let further = try advisor.rowsWithLongPeriods(after: found, workers: workers, over: sweep.networks[0]) {
-                line.update(.init($0))
+            let further = try advisor.rowsWithLongPeriods(
+                after: candidateRows, workers: workers, over: sweep.networks[0]
+            ) {
+                progressLine.update(.init($0))
             }
-            var record = AdviceRecord(header, found, further: further, workers: workers, over: sweep.networks[0])
+            var record = AdviceRecord(
+                header, candidateRows, further: further, workers: workers, over: sweep.networks[0])
             // The recommended command can fail, for instance on the bundled data. The advice is then printed without a
             // command.
             func run(_ row: Advisor.Row) -> AdvisedRun? {
@@ -118,17 +125,16 @@ struct AdviseCommand: VerbCommand {
             } else if shown == nil || given.json != nil {
                 record.run = run(advised.row)
             }
-            line.clear()
+            progressLine.clear()
             try write(record, environment, output)
         }
     }
 
+    /// Gives the advice for a gradient and a model of different sizes: see `ImplementationAdvice`.
     private func compareImplementations(_ sizes: Implementation.Sizes, _ sweep: NetworkSweep) throws {
         let place = "\(Options.clock.gradientMegabytes)"
-        if let other = data.map({ "the data \($0)" })
-            ?? (Self.ofData + [Options.output.details.facts, Options.run.algorithm.facts]).first(where: given.has)?
-            .description
-        {
+        let excluded = Self.dataOptions + [Options.output.details.facts, Options.run.algorithm.facts]
+        if let other = data.map({ "the data \($0)" }) ?? excluded.first(where: given.has)?.description {
             throw InputError(at: place, "cannot be combined with \(other)")
         }
         if sweep.isRange { throw InputError(at: place, "needs one network and one number of workers, not a range") }
@@ -144,7 +150,7 @@ struct AdviseCommand: VerbCommand {
     }
 
     /// The options that need data.
-    private static let ofData =
+    private static let dataOptions =
         (Options.data.options + Options.model.options).map(\.facts)
         + [
             Options.run.batchSize.facts, Options.run.targetLoss.facts, Options.run.epochs.facts,
@@ -157,6 +163,7 @@ struct AdviseCommand: VerbCommand {
         try output.writeJSON(record, environment)
     }
 
+    /// Throws for options that cannot be combined.
     private func check(isRange: Bool) throws(InputError) {
         let tools = Options.tools
         if let data, given.parameters != nil {
@@ -165,7 +172,7 @@ struct AdviseCommand: VerbCommand {
                 "cannot be combined with the data \(data); "
                     + "\(Options.clock.asParameters) times messages as those of another model size")
         }
-        if given.parameters != nil, let option = Self.ofData.first(where: given.has) {
+        if given.parameters != nil, let option = Self.dataOptions.first(where: given.has) {
             throw InputError(at: option.description, "needs data, so it cannot be combined with \(tools.parameters)")
         }
         if given.runs != nil, isRange {

@@ -37,6 +37,7 @@ struct AdvisedRun {
         _ row: Advisor.Row, _ header: AdviceHeader, workers: Int, _ given: GivenOptions, data: String?,
         rows: (any TrainingRows)?, team: WorkerTeam
     ) throws {
+        // Start from the user's options that `train` also accepts, without those for output.
         var texts: [String: String] = [:]
         for (option, text) in given.all where option.verbs.contains(.train) { texts[option.name] = text }
         let output = Options.output.options.map(\.facts.name)
@@ -53,14 +54,16 @@ struct AdvisedRun {
         set(Options.clock.codecTime, row.codingSeconds.map { Quantity.typedSeconds($0) })
         let problem = rows?.problem
         set(Options.clock.asParameters, header.parameters == problem?.parameterCount ? nil : "\(header.parameters)")
-        if let target = header.targetLoss, let free = row.free?.progress, let batchSize = header.batchSize {
+        // With data, the command trains until the target loss. Without, it runs long enough to time an iteration.
+        // `tuned` has the step size that was found in runs where messages take no time.
+        if let target = header.targetLoss, let tuned = row.free?.progress, let batchSize = header.batchSize {
             set(run.batchSize, "\(batchSize)")
-            set(run.stepSize, Quantity.plain(free.stepSize, digits: 4))
+            set(run.stepSize, Quantity.plain(tuned.stepSize, digits: 4))
             set(run.order, "shuffled")
-            set(run.seed, "\((row.measured ?? free).seed)")
+            set(run.seed, "\((row.measured ?? tuned).seed)")
             set(run.epochs, "\(4 * (given.epochs ?? 2))")
             set(run.targetLoss, Quantity.plain(target, digits: 6))
-            set(run.evaluationsPerEpoch, "\(free.evaluationsPerEpoch)")
+            set(run.evaluationsPerEpoch, "\(tuned.evaluationsPerEpoch)")
             if candidate.exchangeOptions.sendsZeros && problem?.hasSparseGradients == true {
                 set(Options.exchange.denseMessages, "")
             }
@@ -84,9 +87,9 @@ struct AdvisedRun {
             ?? VariantData(plan, on: machine, team: team)
         guard let prepared = try loaded.series(workers: workers, team: team.placement).first?.first else { return nil }
         let record = try prepared.make(team: team, stop: StopRequest()).record
-        let found = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget
-        guard let found else { return nil }
-        seconds = found
+        let measuredSeconds = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget
+        guard let measuredSeconds else { return nil }
+        seconds = measuredSeconds
         let isOwnModel = header.parameters == problem?.parameterCount
         let lists = record.allFigures.first { $0.name == "listBytesPerIteration" }
         remarkOnLists = isOwnModel ? lists?.text.map(TrainingTables.text) : nil

@@ -8,6 +8,7 @@ import SwitchModel
 import Theory
 import Training
 
+/// The advice for a range of networks or of worker counts.
 struct SweepRecord: AdviceText {
     let asked: AdviceHeader
     private let places: [Place]
@@ -42,10 +43,10 @@ struct SweepRecord: AdviceText {
     /// the same advice share their lines.
     func text(isDetailed: Bool) -> String {
         var groups: [(workers: [Int], regions: [Region])] = []
-        for line in places.grouped(by: \.place.workers) {
-            let regions = regions(of: line, isDetailed: isDetailed)
+        for byNetwork in places.grouped(by: \.place.workers) {
+            let regions = regions(of: byNetwork, isDetailed: isDetailed)
             if groups.last?.regions != regions { groups.append(([], regions)) }
-            groups[groups.count - 1].workers.append(line[0].place.workers)
+            groups[groups.count - 1].workers.append(byNetwork[0].place.workers)
         }
         var table = TextTable([.number("workers"), .text("network"), .text("method"), .text("kind")])
         for (workers, regions) in groups {
@@ -63,7 +64,7 @@ struct SweepRecord: AdviceText {
         return head.wrapped() + "\n" + table.rendered(width: nil) + (foot + remarkOnAdam).wrapped() + "\n"
     }
 
-    /// Names what Adam should take where a codec that hampers Adam wins; empty if none does.
+    /// Names the best candidates for Adam wherever the winner's codec does not suit Adam; empty if all suit it.
     private var remarkOnAdam: String {
         let others = places.compactMap(\.place.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
         let dropping = places.filter { $0.place.forAdam != nil }.map(\.place.winner.exchange).distinct
@@ -79,25 +80,25 @@ struct SweepRecord: AdviceText {
     }
 
     /// The regions of one number of workers, from the slowest network to the fastest.
-    private func regions(of line: [Place], isDetailed: Bool) -> [Region] {
+    private func regions(of places: [Place], isDetailed: Bool) -> [Region] {
         func method(_ place: Place) -> String {
             guard let winner = place.winner else { return "no candidate reaches that loss" }
             let parts = isDetailed ? [winner.algorithm.description, winner.exchange] : [winner.algorithm.facts.name]
             return parts.filter { !$0.isEmpty }.joined(separator: " ")
         }
-        var runs: [[Place]] = []
-        for place in line {
-            let previous = runs.last?.last
+        var groups: [[Place]] = []
+        for place in places {
+            let previous = groups.last?.last
             if previous.map(method) != method(place) || previous?.winner?.relaxation != place.winner?.relaxation {
-                runs.append([])
+                groups.append([])
             }
-            runs[runs.count - 1].append(place)
+            groups[groups.count - 1].append(place)
         }
-        return runs.map { run in
-            let ends = [run[0], run[run.count - 1]].map { Quantity.bitRate($0.bitsPerSecond) }.distinct
+        return groups.map { group in
+            let ends = [group[0], group[group.count - 1]].map { Quantity.bitRate($0.bitsPerSecond) }.distinct
             return Region(
-                networks: asked.network == nil ? ends.joined(separator: " to ") : "as given", method: method(run[0]),
-                kind: run[0].winner?.relaxation.rawValue ?? "-")
+                networks: asked.network == nil ? ends.joined(separator: " to ") : "as given", method: method(group[0]),
+                kind: group[0].winner?.relaxation.rawValue ?? "-")
         }
     }
 }

@@ -32,7 +32,7 @@ extension VerbCommand {
         let output = try OutputPlan(given, inputs: plan.inputPaths, skipsWriteCheck: true)
         output.note(plan.notes)
 
-        // Processes cannot stop early, so there a signal still ends the command at once.
+        // A benchmark over MPI cannot stop early, so a signal still ends it at once.
         let stop = given.processes == nil ? console.stopRequest() : StopRequest()
         let running = output.running()
         var line = ProgressLine(isQuiet: output.isQuiet)

@@ -92,6 +92,7 @@ struct BenchCompareCommand: VerbCommand {
         return Array(rows.sorted { order($0) > order($1) }.prefix(mostRows))
     }
 
+    /// A noise ratio as text of at most four characters.
     private static func factor(_ noise: Double) -> String { noise < 999.5 ? Quantity.number(noise, digits: 3) : ">999" }
 
     /// The table of `rows`. If long names do not fit into 80 columns, it drops the columns of the old and new times.

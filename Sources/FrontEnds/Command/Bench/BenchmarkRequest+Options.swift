@@ -80,8 +80,8 @@ extension GivenOptions {
     func codecList() throws(InputError) -> [CodecConfiguration]? {
         guard let list = self.codec else { return nil }
         return try list.split(separator: ";", omittingEmptySubsequences: false).map { name throws(InputError) in
-            if let own = console.parts.codecs[String(name)] {
-                own
+            if let hostCodec = console.parts.codecs[String(name)] {
+                hostCodec
             } else {
                 try CodecConfiguration(parsing: String(name))
             }

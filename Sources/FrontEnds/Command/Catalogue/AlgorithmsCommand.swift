@@ -94,6 +94,7 @@ struct CatalogueEntry: JSONRecord {
         return text.replacing("`", with: "")
     }
 
+    /// Each symbol of the update rules, and its explanation.
     private static let symbols = [
         ("x", "x: model"), ("x_n", "x_n: model of worker n"), ("x_read", "x_read: model that a worker read"),
         ("X", "X, G: all models and gradients, as columns"), ("g(", "g: gradient"),

@@ -39,6 +39,7 @@ struct CodecsCommand: VerbCommand {
         try CatalogueEntry.show(CodecFacts.all.map(CatalogueEntry.init), named: name, at: "relaxed codecs", given)
     }
 
+    /// Runs `--encode-file` or `--decode-file`.
     private func convert(_ path: String, to out: String) throws -> EncodedFile {
         if given.encodeFile != nil {
             let codec = try CodecConfiguration(

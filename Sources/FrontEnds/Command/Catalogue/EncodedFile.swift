@@ -118,8 +118,10 @@ struct EncodedFile: JSONRecord {
                     guard entry.codec != nil else { return try output.write(bytes.extracting(entry.payload)) }
                     var values = unsafe MutableSpan(_unsafeStart: buffer.pointer, count: entry.count)
                     try container.decode(entry, from: bytes, into: &values)
-                    guard let narrow = tensor.type.byteFloat else { return try unsafe output.write(values.span.bytes) }
-                    let codes = narrow.codes(of: values.span)
+                    guard let byteFloat = tensor.type.byteFloat else {
+                        return try unsafe output.write(values.span.bytes)
+                    }
+                    let codes = byteFloat.codes(of: values.span)
                     try unsafe output.write(codes.span.bytes)
                 }
                 file.releasePages()
@@ -138,6 +140,7 @@ struct EncodedFile: JSONRecord {
         try files.commit()
     }
 
+    /// An entry of the container, and the tensor that it decodes to.
     private typealias Part = (entry: TensorContainer.Entry, tensor: StoredTensor)
 
     /// A file that decoding writes.
@@ -172,8 +175,8 @@ struct EncodedFile: JSONRecord {
     /// The tensor that an entry decodes to. Its type is usually float32. An entry that was not encoded keeps its type.
     /// So does an entry of 8-bit floats, because other programs recognise quantised weights by their type.
     private static func decoded(_ entry: TensorContainer.Entry, of container: TensorContainer) throws -> StoredTensor {
-        let own = TensorType(entry.type)
-        let type = entry.codec == nil || own.byteFloat != nil ? own : .float32
+        let storedType = TensorType(entry.type)
+        let type = entry.codec == nil || storedType.byteFloat != nil ? storedType : .float32
         let bytes = type.byteCount.map { $0 * entry.count } ?? entry.payload.count
         guard entry.codec != nil || bytes == entry.payload.count else {
             throw InputError(

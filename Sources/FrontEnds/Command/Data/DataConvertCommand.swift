@@ -27,6 +27,7 @@ struct DataConvertCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     private enum Target: String { case libsvm, csv }
+    /// The numbers that the table or model of `--like` gives to columns and classes, and how it was read.
     private typealias Numbering = (columns: ColumnMap, labels: LabelMap?, reading: ReadingRules?)
 
     func run() throws {
@@ -52,6 +53,7 @@ struct DataConvertCommand: VerbCommand {
         try file.commit()
     }
 
+    /// Reads the rows, numbered and scaled as `--like` and `--scaled` ask.
     private func read(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
         -> ConvertedRows
     {

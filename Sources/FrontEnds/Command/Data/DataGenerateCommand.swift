@@ -14,6 +14,7 @@ struct DataGenerateCommand: ParsableCommand {
 }
 
 extension VerbCommand {
+    /// Checks the output options, and opens the file of `--out` or standard output.
     fileprivate func rowWriter() throws -> RowWriter {
         _ = try OutputPlan(given)
         let out = given.out ?? "-"
@@ -99,12 +100,12 @@ struct GenerateQuadraticCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let made = try QuadraticRows(
+        let problem = try QuadraticRows(
             lipschitz: given.lipschitz ?? 1, sigma: given.sigma ?? 4, varsigma: given.varsigma ?? 0,
             gap: given.gap ?? 0.1,
             parameters: given.parameters ?? 16, workers: given.workerCount(in: 1...100_000) ?? 8)
         var file = try rowWriter()
-        try made.write(rows: given.rows ?? 4_096, to: &file)
+        try problem.write(rows: given.rows ?? 4_096, to: &file)
         try file.commit()
     }
 }

@@ -37,8 +37,8 @@ enum ArgumentFile {
                 next = try read(String(word.dropFirst()))
             } else {
                 let takesValue = word.hasPrefix("--") && Options.named(String(word.dropFirst(2)))?.isFlag == false
-                let own = [word] + (takesValue ? [rest.popFirst()].compactMap(\.self) : [])
-                next = [Argument(subject: subject(of: own), words: own)]
+                let argumentWords = [word] + (takesValue ? [rest.popFirst()].compactMap(\.self) : [])
+                next = [Argument(subject: subject(of: argumentWords), words: argumentWords)]
             }
             let subjects = Set(next.map(\.subject))
             arguments.removeAll { $0.isFromFile && subjects.contains($0.subject) }
@@ -88,7 +88,8 @@ enum ArgumentFile {
         }
         if let quote = rest.first, quote == "'" || quote == "\"" {
             let parts = rest.dropFirst().split(separator: quote, maxSplits: 1, omittingEmptySubsequences: false)
-            guard parts.count == 2, parts[1].first(where: { !$0.isWhitespace }) ?? "#" == "#" else {
+            // Only a comment may follow the closing quote.
+            guard parts.count == 2, parts[1].first(where: { !$0.isWhitespace }).map({ $0 == "#" }) ?? true else {
                 throw refusal("one value between two quotation marks")
             }
             words.append(String(parts[0]))
@@ -106,6 +107,7 @@ enum ArgumentFile {
         return words
     }
 
+    /// The `Argument.subject` of an argument. A leading hyphen marks a name that is not an option.
     private static func subject(of words: [String]) -> String {
         guard words[0].hasPrefix("-"), words[0] != "-" else { return "" }
         let parts = words.joined(separator: "=").split(separator: "=").map { String($0.drop { $0 == "-" }) }

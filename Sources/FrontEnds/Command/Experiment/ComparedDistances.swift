@@ -22,15 +22,15 @@ struct ComparedDistances {
     /// is nil, it chooses a worker count that fits at all distances.
     init(workers asked: Int?, for verb: Verb, on machine: Topology) throws(InputError) {
         let present = CPUDistance.allCases.filter { $0.capacity(on: machine) > 0 }
-        guard let most = present.map({ $0.capacity(on: machine) }).max(), asked != 1 else {
+        guard let largestCapacity = present.map({ $0.capacity(on: machine) }).max(), asked != 1 else {
             throw InputError(at: Self.place, "needs at least two workers, and two usable CPUs")
         }
         let fitting = present.map { PlacementRule.distance($0).defaultWorkerCount(on: machine) }.min() ?? 2
         let workers = asked ?? Self.defaultWorkers(for: verb, fitting: fitting)
-        guard workers <= most else {
+        guard workers <= largestCapacity else {
             throw InputError(
                 at: "\(Options.run.workers)", found: "\(workers)",
-                expected: "at most \(most) with \(Self.place), so that no workers take turns")
+                expected: "at most \(largestCapacity) with \(Self.place), so that no workers take turns")
         }
         self.workers = workers
         distances = present.filter { $0.capacity(on: machine) >= workers }

@@ -12,6 +12,7 @@ import Preparation
 import Reporting
 import Training
 
+/// One execution of an `Experiment` by the command, from planning to the files and the exit code.
 final class ExperimentRun {
     let experiment: Experiment
     private let series: [ExperimentPlan.Series]
@@ -24,16 +25,18 @@ final class ExperimentRun {
     private let environment: RunEnvironment
     /// Arranges the records, grouped by series, for the file of --json.
     private let file: ([[RunRecord]]) -> RunRecords
-    private var line: ProgressLine
-    /// The number of runs that this command has executed. `kept` counts those that it reused from a resumed record.
-    private var made = 0
-    private let kept: Int
+    private var progressLine: ProgressLine
+    /// The number of runs that this command has executed.
+    private var executedCount = 0
+    /// The number of runs that it reused from a resumed record.
+    private let resumedCount: Int
+    /// The lock on the record file, which is held as long as this instance exists.
     private let claim: FileClaim?
 
     /// The errors of files that could not be written. The other files and the tables are written anyway.
     private var failures: [any Error] = []
-    /// Whether a stop request has left work undone. A later one changes nothing, so the job still succeeds: a retry
-    /// would make a saved model learn its file twice.
+    /// Whether a stop request has left work undone. A request that comes after all work lets the job succeed, because a
+    /// retry would train a saved model on its file twice.
     private(set) var wasCutShort = false
 
     /// Reads the data and plans the runs. The other processes of MPI join these runs, and then get nil.
@@ -63,7 +66,8 @@ final class ExperimentRun {
         let unrecorded = [Options.run.jobs.facts, Options.output.resume.facts, Options.tools.defaultsOf.facts]
         let experiment = planned.experiment { grid.given(of: $0).texts(without: unrecorded) }
         try OptionGrid.check(runs: Double(experiment.runs.count))
-        if given.jobs ?? 1 > 1 && !experiment.runs.contains(where: \.options.clock.kind.isVirtual) {
+        let asksForParallelRuns = (given.jobs ?? 1) > 1
+        if asksForParallelRuns && !experiment.runs.contains(where: \.options.clock.kind.isVirtual) {
             throw InputError(
                 at: "\(Options.run.jobs)",
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
@@ -73,24 +77,26 @@ final class ExperimentRun {
         stop = console.stopRequest()
         let overrun = try planned.study.flatMap { [stop] in try experiment.begin($0, stop: stop) }
         let runs = experiment.runs
-        var kept = try host?.plan(experiment, seeds: seeds, overrun: overrun) ?? 0
+        var resumedCount = try host?.plan(experiment, seeds: seeds, overrun: overrun) ?? 0
         if let path = try output.resumedRecord() {
-            kept = try experiment.resume(RunRecords.runs(in: path), of: path)
+            resumedCount = try experiment.resume(RunRecords.runs(in: path), of: path)
         }
-        if kept == runs.count, let option = given.fileOptions.first, series[0].loaded.request.purpose == .training {
+        if resumedCount == runs.count, let option = given.fileOptions.first,
+            series[0].loaded.request.purpose == .training
+        {
             throw InputError(at: "\(option)", "needs a run, but \(Options.output.resume) has found it finished")
         }
-        if kept > 0 && host == nil {
-            output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
+        if resumedCount > 0 && host == nil {
+            output.note("resuming: the record has \(resumedCount) of \(Quantity.plural(runs.count, "run"))")
         }
-        line = ProgressLine(isQuiet: !Self.showsProgress(output))
+        progressLine = ProgressLine(isQuiet: !Self.showsProgress(output))
         self.experiment = experiment
         self.series = series
         self.grid = grid
         self.output = output
         self.environment = environment
         self.file = file
-        self.kept = kept
+        self.resumedCount = resumedCount
         // Print the notices on placement only for runs that will execute here. A resumed run may have run on another
         // machine.
         let missing = runs.indices.filter { experiment.records[$0] == nil }
@@ -104,20 +110,20 @@ final class ExperimentRun {
     var records: [RunRecord] { experiment.records.compactMap(\.self) }
 
     /// Executes the runs that have no record yet. `show` gets all records in the order of the runs, each as early as
-    /// possible. `preview` stands below the progress line meanwhile.
+    /// possible. `preview` is shown below the progress line meanwhile.
     func run(
         preview: String? = nil, evaluated: ((TrainingPoint) -> Void)? = nil,
         trained: @escaping (TrainedModel) -> [any Error] = { _ in [] },
         show: @escaping (RunRecord) -> Void
     ) throws {
-        if let preview { line.setPreview(preview) }
+        if let preview { progressLine.setPreview(preview) }
         var shown = 0
         func saving(_ index: Int) -> any TrainingRows {
-            let own = series[index / series[0].runs.count]
-            return own.loaded.rows(saving: own.runs[0])
+            let ownSeries = series[index / series[0].runs.count]
+            return ownSeries.loaded.rows(saving: ownSeries.runs[0])
         }
         func showNext(skipsMissing: Bool) {
-            line.clear()
+            progressLine.clear()
             while shown < experiment.runs.count, skipsMissing || experiment.records[shown] != nil {
                 if let record = experiment.records[shown] {
                     // A study changes the notes of finished runs until it ends.
@@ -129,17 +135,17 @@ final class ExperimentRun {
         }
         var observer = ExperimentObserver()
         var running: Int?
-        observer.progress = { [self] alone in
-            running = alone?.index
-            if let (index, progress) = alone, let point = progress.point {
+        observer.progress = { [self] current in
+            running = current?.index
+            if let (index, progress) = current, let point = progress.point {
                 host?.show(point, of: experiment.runs[index], index)
             }
-            if let evaluated, let point = alone?.progress.point {
-                line.clear()
+            if let evaluated, let point = current?.progress.point {
+                progressLine.clear()
                 evaluated(point)
             }
-            let state = state(alone)
-            line.update(state)
+            let state = state(current)
+            progressLine.update(state)
             host?.show(state)
         }
         observer.finished = { [self] index, result, team in
@@ -147,19 +153,19 @@ final class ExperimentRun {
             host?.keep(index, result.parameters)
             host?.write(index, result, of: rows)
             host?.show(finished: result, index)
-            made += 1
+            executedCount += 1
             showNext(skipsMissing: false)
             if let team { failures += trained(TrainedModel(result, rows: rows, team: team)) }
         }
-        if kept == 1, let evaluated { records.first?.points.forEach(evaluated) }
+        if resumedCount == 1, let evaluated { records.first?.points.forEach(evaluated) }
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
         saved?.onFailure = { [self] error in
-            line.clear()
+            progressLine.clear()
             console.note(
                 Note(warning: "\(Relaxed.line(of: error)); the runs go on, and are saved once that is possible"))
         }
         do { try experiment.run(savingTo: saved, stop: stop, observer) } catch {
-            line.clear()
+            progressLine.clear()
             if let result = (error as? AbandonedRun)?.result, let running, host?.keepsAbandonedRun == true {
                 host?.keep(running, result.parameters)
                 host?.write(running, result, of: saving(running))
@@ -177,21 +183,22 @@ final class ExperimentRun {
         say(records.flatMap(\.notes))
     }
 
-    private func state(_ alone: (index: Int, progress: TrainingProgress)?) -> ProgressLine.State {
+    /// The content of the progress line. `current` is the run in progress, if only one runs at a time.
+    private func state(_ current: (index: Int, progress: TrainingProgress)?) -> ProgressLine.State {
         let count = experiment.runs.count
-        let done = count > 1 ? "\(kept + made) of \(count) runs done" : nil
+        let done = count > 1 ? "\(resumedCount + executedCount) of \(count) runs done" : nil
         let trials = experiment.trialCount > 0 ? Quantity.plural(experiment.trialCount, "trial") : nil
         var label = [trials.map { "tuning: " + $0 }, done].compactMap(\.self).joined(separator: ", ")
         var share = 0.0
-        if let (index, progress) = alone {
+        if let (index, progress) = current {
             let run = experiment.runs[index]
             label = (done.map { $0 + ", " } ?? "") + run.label
             share = max(
                 progress.epoch / Double(max(1, progress.epochs)),
                 run.options.maxSeconds.map { progress.seconds / $0 } ?? 0)
         }
-        let progress = alone?.progress
-        let ofRuns = count > kept ? (Double(made) + share) / Double(count - kept) : 1
+        let progress = current?.progress
+        let ofRuns = count > resumedCount ? (Double(executedCount) + share) / Double(count - resumedCount) : 1
         return ProgressLine.State(
             label: label, fraction: min(ofRuns, experiment.shareOfBudget ?? 1), loss: progress?.loss,
             updatesPerSecond: progress.flatMap { $0.seconds > 0 ? Double($0.updates) / $0.seconds : nil })

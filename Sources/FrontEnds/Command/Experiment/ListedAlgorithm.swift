@@ -64,6 +64,7 @@ struct ListedAlgorithm {
         // Some options must be supported by all compared algorithms. Return such an option even if this algorithm
         // cannot use it, so that the plan reports the error later.
         let use = SettingUse.all.first { $0.setting == option.setting }
-        return use.map { $0.isForAll || $0.suits(facts) } ?? true ? .option(option) : nil
+        let applies = use.map { $0.isForAll || $0.suits(facts) } ?? true
+        return applies ? .option(option) : nil
     }
 }

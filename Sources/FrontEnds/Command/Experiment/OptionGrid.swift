@@ -53,12 +53,12 @@ struct OptionGrid {
             }
         }
         if outer != nil && !listed.contains(where: { $0.hasSetting(ListedAlgorithm.outerKey) }) {
-            let takers = Algorithm.builtIn.map { $0.facts }.filter {
+            let withOuterStep = Algorithm.builtIn.map { $0.facts }.filter {
                 $0.settings.contains { $0.key == ListedAlgorithm.outerKey }
             }
             throw InputError(
                 at: "\(Options.run.outerOptimizer)",
-                "needs an algorithm of " + takers.map(\.name).joined(separator: ", "))
+                "needs an algorithm of " + withOuterStep.map(\.name).joined(separator: ", "))
         }
         isSingleVariant = axes.isEmpty && listed.allSatisfy(\.options.isEmpty)
         if isSingleVariant {
@@ -70,15 +70,16 @@ struct OptionGrid {
             return
         }
 
+        // For each algorithm and axis, what the axis changes.
         let targets: [[ListedAlgorithm.Target?]] =
             listed.isEmpty
             ? [axes.map { $0.option.flatMap { $0.canVary(in: verb) ? .option($0) : nil } }]
             : listed.map { algorithm in axes.map { algorithm.target(of: $0, in: verb) } }
         for (index, axis) in axes.enumerated() { try check(axis, targets.compactMap { $0[index] }, listed, texts) }
-        let used = targets.map { zip(axes, $0).compactMap { axis, target in target.map { (axis, $0) } } }
-        let points = used.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1.0.values.count) } }
+        let axesByAlgorithm = targets.map { zip(axes, $0).compactMap { axis, target in target.map { (axis, $0) } } }
+        let points = axesByAlgorithm.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1.0.values.count) } }
         try Self.check(runs: points * Double(repeats(texts)))
-        for (index, axes) in used.enumerated() {
+        for (index, axes) in axesByAlgorithm.enumerated() {
             try expand(axes, of: listed.isEmpty ? nil : index, among: listed, texts)
         }
         if Set(variants.map { $0.given.clockKind == .mpi }).count > 1 {
@@ -163,8 +164,8 @@ struct OptionGrid {
             if typed.contains(where: { $0.option.setting == .stepSize }) { texts[Options.run.tune.facts.name] = nil }
             // If the algorithm has its own run length, it replaces the common one, whether in epochs, rounds or steps.
             let lengths = [Options.run.epochs, Options.run.rounds, Options.run.steps].map(\.facts.name)
-            let own = lengths.filter { name in typed.contains { $0.option.name == name } }
-            for name in lengths where own.count == 1 && name != own[0] { texts[name] = nil }
+            let typedLengths = lengths.filter { name in typed.contains { $0.option.name == name } }
+            for name in lengths where typedLengths.count == 1 && name != typedLengths[0] { texts[name] = nil }
             variants.append(
                 Variant(
                     given: try GivenOptions(texts, for: verb), algorithms: listed.isEmpty ? nil : algorithms,
@@ -177,6 +178,7 @@ struct OptionGrid {
         }
     }
 
+    /// Sets an option in `texts`. A flag takes the value `yes` or `no`.
     private static func set(_ option: OptionFacts, to value: String, in texts: inout [String: String])
         throws(InputError)
     {

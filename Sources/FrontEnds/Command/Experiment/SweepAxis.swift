@@ -35,8 +35,8 @@ struct SweepAxis {
         var seen: Set<String> = []
         for value in values {
             // Refuse a value with a leading zero, because "1,024" is more likely one number than two.
-            let isGroup = value.hasPrefix("0") && value.dropFirst().first?.isNumber == true
-            if value.isEmpty || isGroup {
+            let hasLeadingZero = value.hasPrefix("0") && value.dropFirst().first?.isNumber == true
+            if value.isEmpty || hasLeadingZero {
                 throw InputError(at: place, found: "\"\(list)\"", expected: "values separated by commas, such as 8,64")
             }
             if !seen.insert(value).inserted {

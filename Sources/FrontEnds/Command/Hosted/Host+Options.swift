@@ -45,6 +45,7 @@ extension Host {
         return try JSONOutput.text(of: described)
     }
 
+    /// Throws unless a host can run this verb. A host with its own problem can run only those that train.
     func checkVerb(_ word: String?) throws(InputError) {
         let names =
             (problem == nil ? Self.verbs : Self.verbs.filter(OptionGrid.verbs.contains)).map(\.rawValue)
@@ -113,7 +114,8 @@ extension Host {
         if given.earlyStop != nil && problem.facts.testRowCount == nil {
             throw InputError(at: "\(Options.run.earlyStop)", "needs a problem with test rows")
         }
-        if let setting = [Setting.overlap, .layerwise].first(where: given.has), problem.facts.layers?.count ?? 1 < 2 {
+        let layerCount = problem.facts.layers?.count ?? 1
+        if let setting = [Setting.overlap, .layerwise].first(where: given.has), layerCount < 2 {
             throw InputError(at: setting, "needs a problem with several layers")
         }
     }

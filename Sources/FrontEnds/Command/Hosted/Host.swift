@@ -75,6 +75,7 @@ package final class Host: Console {
     /// Whether the results include a run that was cancelled. Only `relaxed_job_start_with` promises that.
     var keepsAbandonedRun: Bool { ownParts != nil }
 
+    /// Whether the command has `--clock mpi`.
     var spansProcesses: Bool { Processes.isAsked(by: Array(commandLine.dropFirst())) }
 
     package var report: Report { reported.withLock { $0 } }
@@ -122,6 +123,7 @@ package final class Host: Console {
 
     // MARK: Runs
 
+    /// Reports how many threads the planned runs need.
     func begin(_ runs: [PreparedRun]) {
         let threads = runs.filter { !$0.options.clock.kind.isVirtual && $0.options.clock.processes == nil }.map {
             $0.options.algorithm.facts.isSerial ? 1 : $0.workers
@@ -158,7 +160,7 @@ package final class Host: Console {
         models.withLock { $0[index] = run }
     }
 
-    /// Writes the model of a finished run to the host's folder. A failure costs only this file.
+    /// Writes the model of a finished run to the host's folder. A failure only gives a warning.
     func write(_ index: Int, _ result: TrainingResult, of rows: any TrainingRows) {
         guard let modelFolder, result.record.status != .diverged else { return }
         let rows = result.record.status == .interrupted ? rows.unfinished : rows

@@ -8,11 +8,12 @@ import Platform
 package import Prediction
 import Preparation
 
+/// The object behind a model handle of the C interface.
 package struct HostedModel: Sendable {
-    /// Unusable input, in the words of the command.
+    /// An error about unusable input, with the message that the command would print.
     package struct Refusal: Error { package let line: String }
 
-    /// Fewer bytes are scored sooner than threads start.
+    /// Smaller arrays are scored on the calling thread, because starting threads would take longer.
     private static let smallBytes = 1 << 18
 
     private let predictor: Predictor
@@ -28,17 +29,17 @@ package struct HostedModel: Sendable {
     {
         do {
             let lent = LentArrays.at(path)
-            // Parsing would take longer than a few rows.
+            // Skip the parser if there are no options, because it takes longer than scoring a few rows.
             let given = lent != nil && words.isEmpty ? nil : try options(words, path: path)
             let plan = try given.map { try DataPlan($0, path: path) } ?? DataPlan(path: path)
             try predictor.check(form)
-            let isSmall = lent?.byteCount ?? .max < Self.smallBytes
+            let isSmall = lent.map { $0.byteCount < Self.smallBytes } ?? false
             let team = isSmall ? WorkerTeam(onCallingThread: ()) : try team(for: plan, given)
             let reader = DataReader(plan, team: team, after: predictor.reading)
-            let found = try MappingGuard.allowsMapping.withValue(false) {
+            let scored = try MappingGuard.allowsMapping.withValue(false) {
                 try predictor.score(predictor.open(plan), for: .predicting, reader)
             }
-            guard let predictions = found.predictions else { preconditionFailure("the task is to predict") }
+            guard let predictions = scored.predictions else { preconditionFailure("the task is to predict") }
             return (predictions, reader.notes.map(\.printable))
         } catch {
             throw Refusal(line: Relaxed.line(of: error, in: ["predict"] + words).printable)

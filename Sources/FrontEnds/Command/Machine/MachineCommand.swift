@@ -58,9 +58,9 @@ private struct MachineRecord: Encodable {
         try placement.encode(to: encoder)
         // The CPU of a rank is null if the rank is not pinned. This `notices` key overwrites the one that the topology
         // and the placement wrote.
-        let own: JSONObject = [
+        let extraKeys: JSONObject = [
             "placement": placement.workers.map(\.cpu), "verified": evidence, "notices": notices, "latency": latency,
         ]
-        try own.encode(to: encoder)
+        try extraKeys.encode(to: encoder)
     }
 }

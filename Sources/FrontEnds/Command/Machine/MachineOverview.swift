@@ -57,10 +57,10 @@ extension Topology {
     /// One paragraph per node and package. A plus sign joins the CPUs of one core.
     private var coreLines: String {
         var text = ""
-        var rest = cores[...]
-        while let first = rest.first {
-            let cores = rest.prefix { $0.node == first.node && $0.package == first.package }
-            rest = rest[cores.endIndex...]
+        var remainingCores = cores[...]
+        while let first = remainingCores.first {
+            let cores = remainingCores.prefix { $0.node == first.node && $0.package == first.package }
+            remainingCores = remainingCores[cores.endIndex...]
             let package = first.package >= 0 ? ", package \(first.package)" : ""
             var line = "cores of node \(first.node)\(package):"
             for core in cores {
@@ -115,6 +115,7 @@ extension Placement {
             + TextTable(workers, fields).rendered(width: Terminal.shortWidth) + (evidence.map(verdict) ?? "")
     }
 
+    /// A line that says how many pinned workers are really on their CPU and memory node.
     private func verdict(_ evidence: [PlacementEvidence]) -> String {
         let pinned = workers.filter { $0.cpu != nil }
         guard !pinned.isEmpty else { return "no worker is pinned; the kernel chooses the CPUs\n" }

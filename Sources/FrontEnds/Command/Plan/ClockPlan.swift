@@ -100,22 +100,23 @@ extension GivenOptions {
     ///
     /// `scale` is the largest factor by which a run will multiply the transfer time.
     func checkNetwork(scale: Double = 1) throws(InputError) {
-        let most = ClockOptions.longestSeconds / scale
+        let longestAllowed = ClockOptions.longestSeconds / scale
         let links = try links().map { NetworkCost($0) }
         let uniform = try transferTimes().max() ?? 0
-        guard links?.slowest.secondsPerMegabyte ?? uniform > most else { return }
+        let slowest = links?.slowest.secondsPerMegabyte ?? uniform
+        guard slowest > longestAllowed else { return }
         let size = scale == 1 ? "" : " for a model of this size"
         // The error message rounds the limit. The factors 0.99 and 1.01 make sure that the printed value is accepted if
         // the user types it.
         if let transferPerMb = self.transferPerMb {
             throw InputError(
                 at: "\(Options.clock.transferPerMb)", found: "\(transferPerMb) seconds",
-                expected: "at most \(Quantity.number(0.99 * most, digits: 3)) seconds\(size)")
+                expected: "at most \(Quantity.number(0.99 * longestAllowed, digits: 3)) seconds\(size)")
         }
         throw InputError(
             at: self.network ?? "\(Options.clock.bandwidth)",
             found: links.map { Quantity.bitRate($0.slowest.bitsPerSecond) } ?? "\"\(self.bandwidth ?? "")\"",
-            expected: "at least \(Quantity.bitRate(1.01 * 8e6 / most))\(size)")
+            expected: "at least \(Quantity.bitRate(1.01 * 8e6 / longestAllowed))\(size)")
     }
 
     /// The clock options of a run with N `workers`. `computing` is the number of workers that compute gradients: 1 for

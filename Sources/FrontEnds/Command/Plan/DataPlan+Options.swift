@@ -96,12 +96,12 @@ extension DataPlan {
         let run = Options.run
         let data = Options.data
         let files = Options.files
-        let others = [
+        let needingAllRows = [
             data.holdOut.facts, data.cacheFile.facts, run.partition.facts, Options.model.factors.facts,
             files.gradientOut.facts, files.recordOrder.facts,
         ]
         let other =
-            others.first(where: given.has)?.description
+            needingAllRows.first(where: given.has)?.description
             ?? (given.stepSize == "theory" ? "\(run.stepSize) theory" : nil)
             ?? (given.order == "importance" ? "\(run.order) importance" : nil)
         if let other { throw InputError(at: other, "cannot be combined with %d in the name of the data") }

@@ -58,7 +58,7 @@ extension OptionGrid.Variant {
             if let listed = algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
         let seeds = try given.seedList()
-        // In such a comparison, plain SGD gets the same default algorithms as the other optimizer.
+        // If plain SGD is compared with an optimizer that skips zeros, both get the same default algorithms.
         let isBaseline = isBesideSparseOptimizer && named == nil && given.builtInOptimizer == .sgd
         // A default that is swept against other values still counts, so that all points get the same algorithm.
         let ignored = named == nil ? given.namedDefaults.subtracting(changedByAny) : []
@@ -111,6 +111,7 @@ extension GivenOptions {
         }
     }
 
+    /// The seeds of the runs. `--seeds` is a list, or a count of consecutive seeds from `--seed` on.
     func seedList() throws(InputError) -> [UInt64] {
         let first = self.seed ?? 1
         guard let text = self.seeds else { return [first] }
@@ -120,9 +121,9 @@ extension GivenOptions {
         }
         if !text.contains(",") {
             guard let count = UInt64(text), (1...10_000).contains(count) else { throw invalid("\"\(text)\"") }
-            let (last, isTooLarge) = first.addingReportingOverflow(count)
+            let (end, isTooLarge) = first.addingReportingOverflow(count)
             if isTooLarge { throw invalid("\"\(text)\"") }
-            return Array(first..<last)
+            return Array(first..<end)
         }
         if self.seed != nil {
             throw InputError(at: "\(Options.run.seed)", "cannot be combined with a list of \(place)")
@@ -160,7 +161,7 @@ extension GivenOptions {
         return Set(isDefault.filter(\.value).keys)
     }
 
-    /// Nil also for an invalid optimizer and for that of a host program. The request deals with both.
+    /// The optimizer of `--optimizer`. Nil without that option, for an invalid name, and for a host's optimizer.
     fileprivate var builtInOptimizer: OptimizerConfiguration? {
         self.optimizer.flatMap { try? OptimizerConfiguration(parsing: $0).normalised }
     }

@@ -59,6 +59,7 @@ struct OutputPlan {
     /// The file of --json, if it can be rewritten repeatedly; nil for standard output, a pipe or a device.
     var recordFile: String? { given.json.flatMap { Self.isReplaceable($0) ? $0 : nil } }
 
+    /// Whether `path` is a regular file or does not exist yet, and is not standard output.
     static func isReplaceable(_ path: String) -> Bool {
         var file = stat()
         return unsafe !OutputTargets.isStandardOutput(path)

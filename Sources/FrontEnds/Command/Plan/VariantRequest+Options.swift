@@ -41,6 +41,7 @@ extension VariantRequest {
         replay = given.replay
         try fillWorkers(from: given)
         needsDataChecksum = given.json != nil || console.host != nil || hasOtherVariants
+        // The keys tell which variants can share their rows, and which also their problem.
         let texts = given.texts(without: [])
         var rows = texts.filter { Self.dataOptions.contains($0.key) }
         // The reader groups the rows by this column.
@@ -61,10 +62,11 @@ extension VariantRequest {
             throw InputError(
                 at: data.path ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
         }
+        let asksForRecording = given.staleness != nil && given.staleness != "off"
         requestsStalenessRecording =
-            given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
+            asksForRecording || given.stalenessEvery != nil || given.stalenessOut != nil
             || given.measureCost != nil
-        hasStragglers = given.straggler ?? "none" != "none"
+        hasStragglers = given.straggler != nil && given.straggler != "none"
         placement = try given.placementPolicy()
         clock = given.clockKind
         processes = given.processes
@@ -80,9 +82,9 @@ extension VariantRequest {
             options.clock = try given.clockOptions(
                 workers: workers, computing: options.algorithm.facts.isSerial ? 1 : nil, seed: seed)
             // With --as-parameters, messages take as long as those of a model with that many parameters.
-            guard let priced = given.asParameters, let parameters else { return }
-            try given.checkNetwork(scale: Double(priced) / Double(parameters))
-            try options.clock.price(parameters, as: priced)
+            guard let modelledParameters = given.asParameters, let parameters else { return }
+            try given.checkNetwork(scale: Double(modelledParameters) / Double(parameters))
+            try options.clock.price(parameters, as: modelledParameters)
         }
     }
 
@@ -100,7 +102,7 @@ extension VariantRequest {
                 "cannot be combined with \(Options.run.stepSize) \(text); it can tune a schedule such as auto*cosine")
         }
         if text == "theory" { return .theory }
-        if let own = console.parts.stepSizes[text] { return .given(own) }
+        if let hostPart = console.parts.stepSizes[text] { return .given(hostPart) }
         guard text.hasPrefix("pilot") else { return .given(try StepSize(parsing: text)) }
         return .pilot(schedule: text == "pilot" ? nil : try StepSize(parsing: text, calling: "pilot"))
     }
@@ -156,7 +158,7 @@ extension GivenOptions {
         var options = ExchangeOptions()
         options.collective = self.collective
         options.codec = try self.codec.map { text throws(InputError) in
-            if let own = console.parts.codecs[text] { own } else { try CodecConfiguration(parsing: text) }
+            if let hostPart = console.parts.codecs[text] { hostPart } else { try CodecConfiguration(parsing: text) }
         }
         options.hasErrorFeedback = self.errorFeedback != nil
         options.allowsBias = self.allowBias != nil

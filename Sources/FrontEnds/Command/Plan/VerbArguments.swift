@@ -187,9 +187,10 @@ extension OptionFacts {
 extension String {
     /// `a,b` for `a, b`. Blanks between quotes stay.
     fileprivate func withoutBlanks(around mark: String) -> String {
-        let pieces = split(separator: "\"", omittingEmptySubsequences: false).enumerated().map { place, piece in
+        let pieces = split(separator: "\"", omittingEmptySubsequences: false).enumerated().map { index, piece in
             var text = String(piece)
-            while place.isMultiple(of: 2), text.contains(mark + " ") || text.contains(" " + mark) {
+            // Pieces with an even index are outside quotes.
+            while index.isMultiple(of: 2), text.contains(mark + " ") || text.contains(" " + mark) {
                 text = text.replacing(mark + " ", with: mark).replacing(" " + mark, with: mark)
             }
             return text

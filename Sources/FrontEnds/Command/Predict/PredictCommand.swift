@@ -45,8 +45,8 @@ struct PredictCommand: VerbCommand {
         let predictor = Predictor(try Stage.reading.time { try SavedModel(contentsOf: model) }, name: model)
         try predictor.check(form)
         // With --top, use all cores, because ranking all items for each user takes far longer than reading.
-        let usual = given.top == nil ? try plan.readers(on: .ignoringLoad()) : nil
-        let placement = try given.place(workers: workers ?? usual).placement
+        let defaultWorkers = given.top == nil ? try plan.readers(on: .ignoringLoad()) : nil
+        let placement = try given.place(workers: workers ?? defaultWorkers).placement
         let ratings: RatingsModel? = if case .ratings(let model) = predictor.model { model } else { nil }
         for option in [Options.tools.top.facts, Options.tools.user.facts] where given.has(option) && ratings == nil {
             throw InputError(at: option.description, "needs a model of ratings")
@@ -57,20 +57,20 @@ struct PredictCommand: VerbCommand {
             try Stage.predicting.time { try list(top, of: input, by: ratings, reader, output) }
             return output.showStages()
         }
-        let found = try Stage.predicting.time {
+        let scored = try Stage.predicting.time {
             defer { for note in reader.notes { given.note(note) } }
             return try predictor.score(input, for: given.out == nil ? .evaluating : .both, reader)
         }
-        if let out = given.out, let predictions = found.predictions {
+        if let out = given.out, let predictions = scored.predictions {
             var text = predictions.lines(as: form, separator: writesCSV ? "," : " ", field: field)
-            text.head = head(of: found)
+            text.head = head(of: scored)
             try Stage.writing.time { try text.write(to: console.file(out), option: "\(Options.output.out)") }
         }
-        output.show(table(found).rendered())
+        output.show(table(scored).rendered())
         let record: JSONObject = [
-            "model": model, "data": data, "rows": found.rows, "evaluation": found.evaluation,
-            "meanSquaredError": found.meanSquaredError, "classes": found.classes, "unknown": found.unknown,
-            "labelledRows": found.labelledRows,
+            "model": model, "data": data, "rows": scored.rows, "evaluation": scored.evaluation,
+            "meanSquaredError": scored.meanSquaredError, "classes": scored.classes, "unknown": scored.unknown,
+            "labelledRows": scored.labelledRows,
         ]
         try output.writeJSON(record)
         output.showStages()
@@ -102,29 +102,29 @@ struct PredictCommand: VerbCommand {
     }
 
     /// The header line of the output. In a CSV file it names the class of each score or probability.
-    private func head(of found: ScoredRows) -> String {
-        guard writesCSV, form != .labels, let names = found.classes ?? found.positiveClass.map({ [$0] }) else {
+    private func head(of scored: ScoredRows) -> String {
+        guard writesCSV, form != .labels, let names = scored.classes ?? scored.positiveClass.map({ [$0] }) else {
             return ""
         }
         return CSVRow.text(names.map { CSVCell(name: $0.printable) })
     }
 
-    private func table(_ found: ScoredRows) -> TextTable {
-        let figures = found.evaluation
-        func fixed(_ figure: Double?) -> String? { figure.map { Quantity.fixed($0, decimals: 5) } }
-        let unknown = found.unknown.flatMap { $0.ratings > 0 ? $0 : nil }
+    private func table(_ scored: ScoredRows) -> TextTable {
+        let evaluation = scored.evaluation
+        func fixed(_ value: Double?) -> String? { value.map { Quantity.fixed($0, decimals: 5) } }
+        let unknown = scored.unknown.flatMap { $0.ratings > 0 ? $0 : nil }
         let lines = [
-            ("rows with labels", found.labelledRows.map { Quantity.grouped($0) }),
-            ("RMSE", fixed(figures?.rmse)),
+            ("rows with labels", scored.labelledRows.map { Quantity.grouped($0) }),
+            ("RMSE", fixed(evaluation?.rmse)),
             ("predicted from biases", unknown.map { Quantity.grouped($0.ratings) }),
             ("unknown users", unknown.map { Quantity.grouped($0.users) }),
             ("unknown items", unknown.map { Quantity.grouped($0.items) }),
-            (found.lossName ?? "", found.lossName == nil ? nil : fixed(figures?.loss)),
-            ("accuracy", fixed(figures?.accuracy)), ("AUC", fixed(figures?.auc)), ("R2", fixed(figures?.r2)),
-            ("mean squared error", found.meanSquaredError.map { Quantity.number($0, digits: 6) }),
+            (scored.lossName ?? "", scored.lossName == nil ? nil : fixed(evaluation?.loss)),
+            ("accuracy", fixed(evaluation?.accuracy)), ("AUC", fixed(evaluation?.auc)), ("R2", fixed(evaluation?.r2)),
+            ("mean squared error", scored.meanSquaredError.map { Quantity.number($0, digits: 6) }),
         ]
         return TextTable(
             lines.filter { $0.1 != nil },
-            [.text("rows") { $0.0 }, .number(Quantity.grouped(found.rows)) { $0.1 ?? "" }])
+            [.text("rows") { $0.0 }, .number(Quantity.grouped(scored.rows)) { $0.1 ?? "" }])
     }
 }

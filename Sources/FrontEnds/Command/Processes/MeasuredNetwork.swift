@@ -6,6 +6,7 @@ import FoundationEssentials
 import Platform
 import SwitchModel
 
+/// The file with the latency and the bandwidth that were last measured.
 enum MeasuredNetwork {
     /// The value of `--network` that stands for this network.
     static let name = "measured"
@@ -13,8 +14,9 @@ enum MeasuredNetwork {
     /// The path of the saved network file, in the user's XDG state folder.
     static var path: String {
         let environment = ProcessInfo.processInfo.environment
-        let own = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
-        return (own ?? (environment["HOME"] ?? URL.homeDirectory.path) + "/.local/state") + "/relaxed/measured-network"
+        let stateFolder = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
+        return (stateFolder ?? (environment["HOME"] ?? URL.homeDirectory.path) + "/.local/state")
+            + "/relaxed/measured-network"
     }
 
     /// Saves a latency and a bandwidth as the options take them, such as `62.1us` and `95.6Mbps`.

@@ -27,6 +27,7 @@ enum Processes {
                     + "results; files of the same name overwrite each other"))
     }
 
+    /// Whether a command line has `--clock mpi`. It is checked before the arguments are parsed.
     static func isAsked(by words: [String]) -> Bool {
         let option = "\(Options.clock.clock)"
         let verbs = Options.clock.clock.facts.verbs.map { $0.rawValue.split(separator: " ").map(String.init) }
@@ -52,8 +53,8 @@ enum Processes {
     /// because paths may differ between machines.
     static func sharedOptions(_ given: GivenOptions) -> [(name: String, text: String)] {
         let files = Options.files
-        let own = Options.output.options.map(\.facts) + [Options.run.placement.facts, files.modelOut.facts]
-        return given.all.filter { option, _ in !own.contains { $0.name == option.name } }.map { option, text in
+        let mayDiffer = Options.output.options.map(\.facts) + [Options.run.placement.facts, files.modelOut.facts]
+        return given.all.filter { option, _ in !mayDiffer.contains { $0.name == option.name } }.map { option, text in
             ("\(option)", option.isFlag || option.valueName == "file" ? "\(option)" : "\(option) \(text)")
         }
     }

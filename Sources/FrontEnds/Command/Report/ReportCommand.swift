@@ -37,25 +37,27 @@ struct ReportCommand: VerbCommand {
         let out = given.out ?? (figure == nil ? "report.html" : "-")
         let place = "\(Options.output.out) \(out)"
         try AtomicFile.check(out, option: "\(Options.output.out)")
-        let file = try figure.map { _ throws(InputError) in try FigureFile(out) }
-        let named = figure == nil && out != "-" ? FigureFile(named: out) : nil
-        if named?.format != nil {
+        let figureFile = try figure.map { _ throws(InputError) in try FigureFile(out) }
+        // Without --figure, a .csv file gets the table of runs, and .svg, .pdf and .png are refused.
+        let fileByExtension = figure == nil && out != "-" ? FigureFile(named: out) : nil
+        if fileByExtension?.format != nil {
             throw InputError(
                 at: place, found: "the file name of a figure, but the page is HTML",
                 expected: "a name such as report.html, or \(Options.tools.figure) to draw a single figure")
         }
-        if given.pageTitle != nil, let file = file ?? named, file.format == nil {
+        if given.pageTitle != nil, let file = figureFile ?? fileByExtension, file.format == nil {
             throw InputError(at: "\(Options.tools.pageTitle)", "cannot be combined with a CSV file")
         }
-        if given.legend != nil, file?.format == nil || figure?.hasPrefix("timeline") == true {
+        let drawsCurves = figureFile?.format != nil && figure?.hasPrefix("timeline") != true
+        if given.legend != nil, !drawsCurves {
             throw InputError(at: "\(Options.tools.legend)", "needs a drawing with curves, not a CSV file or a timeline")
         }
         let size = try given.size.map { try FigureSize(parsing: $0, at: "\(Options.tools.size)") }
-        if size != nil, file?.format == nil || figure?.hasPrefix("timeline") == true {
+        if size != nil, !drawsCurves {
             throw InputError(at: "\(Options.tools.size)", "cannot be combined with a CSV file or a timeline")
         }
         if given.targetLoss != nil, let figure,
-            file?.format == nil || !figure.hasPrefix("loss-") || figure.contains("-by-")
+            figureFile?.format == nil || !figure.hasPrefix("loss-") || figure.contains("-by-")
         {
             throw InputError(
                 at: "\(Options.run.targetLoss)", "needs a page, a table, or a drawn loss curve such as loss-epochs")
@@ -72,10 +74,10 @@ struct ReportCommand: VerbCommand {
         let stored = try records.map { path throws(InputError) in try StoredRecord(opening: path) }
         var figures = try ReportFigures(selection?.apply(to: stored) ?? stored)
         figures.targetLoss = given.targetLoss
-        if let file, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
+        if let figureFile, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
             if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }
-            try file.write(timeline, title: given.pageTitle ?? path, isRing: isRing) { "\($0)" }
-        } else if let figure, let file {
+            try figureFile.write(timeline, title: given.pageTitle ?? path, isRing: isRing) { "\($0)" }
+        } else if let figure, let figureFile {
             var drawn = try figures.figure(named: figure, at: "\(Options.tools.figure)")
             if size != nil { drawn = drawn.withSharedLabels }
             if let names = given.legend?.split(separator: ";", omittingEmptySubsequences: false) {
@@ -84,9 +86,9 @@ struct ReportCommand: VerbCommand {
             let headings = [given.pageTitle, drawn.heading].compactMap(\.self)
             drawn.heading = headings.isEmpty ? nil : headings.joined(separator: ": ")
             if let size {
-                try file.write(drawn, theme: theme ?? .light, size: size)
+                try figureFile.write(drawn, theme: theme ?? .light, size: size)
             } else {
-                try file.write(drawn, theme: theme ?? .light)
+                try figureFile.write(drawn, theme: theme ?? .light)
             }
         } else if isLaTeX || isMarkdown {
             let tables = figures.paperTables.map { $0.titled(given.pageTitle) }
@@ -96,7 +98,7 @@ struct ReportCommand: VerbCommand {
             }
             let text = tables.map { isLaTeX ? $0.latex : $0.markdown }.joined(separator: "\n")
             try AtomicFile.write(text, to: out, option: "\(Options.output.out)")
-        } else if named != nil {
+        } else if fileByExtension != nil {
             guard let table = figures.runsCSV(targetLoss: given.targetLoss) else {
                 throw InputError(
                     at: place, found: "records without training runs",

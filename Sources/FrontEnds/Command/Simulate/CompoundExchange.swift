@@ -66,6 +66,7 @@ struct CompoundExchange {
             })
     }
 
+    /// One exchange of an implementation from section 2.1.2 of the book.
     private static func implemented(
         _ implementation: Implementation, _ sizes: Implementation.Sizes, workers: Int, over cost: NetworkCost
     ) -> Self {

@@ -47,10 +47,11 @@ struct SimulateCommand: VerbCommand {
             throw InputError(at: "\(tools.pattern)", "needs \(Options.run.workers) and \(tools.megabytes)")
         }
         let cost = cost.placingServers(after: workers)
-        let computing: [Pattern] = [.asgd, .parameterServer]
-        let computes = computing.contains(pattern)
+        let computingPatterns: [Pattern] = [.asgd, .parameterServer]
+        let computes = computingPatterns.contains(pattern)
         for (option, users) in [
-            (Options.clock.compute.facts, computing), (tools.updates.facts, computing), (tools.servers.facts, [.asgd]),
+            (Options.clock.compute.facts, computingPatterns), (tools.updates.facts, computingPatterns),
+            (tools.servers.facts, [.asgd]),
             (tools.pipelined.facts, [.asgd]),
         ] where given.has(option) && !users.contains(pattern) {
             throw InputError(
@@ -66,8 +67,8 @@ struct SimulateCommand: VerbCommand {
                 "a multiple of \(Options.run.workers) \(workers)")
         }
 
-        let travelling = megabytes / compression
-        let loads = pattern == .asgd ? try serverLoads(megabytes: travelling) : nil
+        let sentMegabytes = megabytes / compression
+        let loads = pattern == .asgd ? try serverLoads(megabytes: sentMegabytes) : nil
         output.note(cost.notes(workers: workers, servers: loads?.megabytes.count ?? (computes ? 1 : 0)))
         let count =
             (loads?.megabytes.count ?? 1)
@@ -76,21 +77,22 @@ struct SimulateCommand: VerbCommand {
         func timeline(_ programs: some RankPrograms) -> Timeline {
             run(programs, messages: count, over: cost, isKept: isKept, output)
         }
-        let found =
+        let simulated =
             if let loads {
                 timeline(loads.programs(workers: workers, updates: updates) { _, _ in computeSeconds })
             } else if pattern == .parameterServer {
                 timeline(
                     ServerIterations(
-                        workers: workers, megabytes: travelling, iterations: updates / workers,
+                        workers: workers, megabytes: sentMegabytes, iterations: updates / workers,
                         computeSeconds: computeSeconds))
-            } else { timeline(PatternPrograms(pattern, workers: workers, megabytes: travelling)) }
+            } else { timeline(PatternPrograms(pattern, workers: workers, megabytes: sentMegabytes)) }
         let uniform =
             loads.map {
                 $0.closedForm(workers: workers, over: cost, updates: updates, computeSeconds: computeSeconds)
             }
             ?? pattern.closedForm(
-                workers: workers, megabytes: travelling, over: cost, updates: updates, computeSeconds: computeSeconds)
+                workers: workers, megabytes: sentMegabytes, over: cost, updates: updates, computeSeconds: computeSeconds
+            )
         let closed = cost.links == nil ? uniform : nil
         let record: JSONObject = [
             "pattern": pattern, "workers": workers, "megabytes": megabytes, "predicted": closed?.seconds,
@@ -98,8 +100,8 @@ struct SimulateCommand: VerbCommand {
             "updates": computes ? updates : nil,
         ]
         let title = "\(name), \(Quantity.plural(workers, "worker")), \(Quantity.plain(megabytes)) MB"
-        try drawMachines(of: found, title: title, workers: workers)
-        try write(found, record, closed, output, title: title, isKept: isKept) {
+        try drawMachines(of: simulated, title: title, workers: workers)
+        try write(simulated, record, closed, output, title: title, isKept: isKept) {
             $0 >= workers ? "server \($0)" : "rank \($0)"
         }
     }
@@ -109,15 +111,15 @@ struct SimulateCommand: VerbCommand {
     {
         let isKept = try keeps(messages: exchange.messageCount)
         let programs = exchange.programs()
-        let found = run(programs, messages: exchange.messageCount, over: cost, isKept: isKept, output)
+        let simulated = run(programs, messages: exchange.messageCount, over: cost, isKept: isKept, output)
         let (json, remarks) = exchange.findings()
         let record = json.merging([
             "pattern": name, "workers": exchange.workers, "predicted": exchange.closed?.seconds,
             "formula": exchange.closed?.formula,
         ])
         let title = "\(name), \(exchange.workers) workers, \(exchange.size)"
-        try drawMachines(of: found, title: title, workers: exchange.workers)
-        try write(found, record, exchange.closed, output, title: title, remarks: remarks, isKept: isKept) {
+        try drawMachines(of: simulated, title: title, workers: exchange.workers)
+        try write(simulated, record, exchange.closed, output, title: title, remarks: remarks, isKept: isKept) {
             $0 >= exchange.workers ? "server \($0)" : "rank \($0)"
         }
     }
@@ -154,8 +156,8 @@ struct SimulateCommand: VerbCommand {
             )
         }
         let sizes = isCount ? Array(repeating: 1, count: numbers[0]!) : numbers.map { $0! }
-        let whole = Double(sizes.reduce(0, +))
-        return ServerLoads(megabytes: sizes.map { megabytes * Double($0) / whole }, pipelined: pipelined)
+        let totalSize = Double(sizes.reduce(0, +))
+        return ServerLoads(megabytes: sizes.map { megabytes * Double($0) / totalSize }, pipelined: pipelined)
     }
 
     private func simulate(events path: String, over cost: NetworkCost, _ output: OutputPlan) throws {

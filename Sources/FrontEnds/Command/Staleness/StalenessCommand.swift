@@ -36,30 +36,30 @@ struct StalenessCommand: VerbCommand {
         let stop = console.stopRequest()
         let preview = ExperimentRun.showsProgress(output) ? plan.preview(stop: stop) : nil
         var wasCutShort: Bool?
-        let making = try ExperimentRun(grid, plan, output, environment: environment) {
+        let execution = try ExperimentRun(grid, plan, output, environment: environment) {
             StalenessResult($0, of: runs, wasStopped: wasCutShort ?? stop.isRequested).file
         }
-        runs = making.experiment.runs
+        runs = execution.experiment.runs
         let display = StalenessDisplay(output)
-        try making.run(preview: preview.map { "A preview from short runs:\n\n" + $0 }) { _ in }
+        try execution.run(preview: preview.map { "A preview from short runs:\n\n" + $0 }) { _ in }
 
-        wasCutShort = making.wasCutShort
-        let result = StalenessResult(making.experiment, wasStopped: making.wasCutShort)
-        try making.handOver(result.records)
-        making.save()
-        making.attempt { try output.writeCSV(StalenessRow.all(of: result.file.runs)) }
+        wasCutShort = execution.wasCutShort
+        let result = StalenessResult(execution.experiment, wasStopped: execution.wasCutShort)
+        try execution.handOver(result.records)
+        execution.save()
+        execution.attempt { try output.writeCSV(StalenessRow.all(of: result.file.runs)) }
         if let path = given.stalenessOut {
-            making.attempt { try StalenessFile.write(RunRecords(byWorkers: result.records), to: path) }
+            execution.attempt { try StalenessFile.write(RunRecords(byWorkers: result.records), to: path) }
         }
         display.end(result.records)
-        try making.end()
+        try execution.end()
     }
 
     /// Shows the staleness of another program's run, from its log of updates.
     private func show(log: String) throws {
         let others = given.all.map(\.option).filter { !Options.output.options.map(\.facts.name).contains($0.name) }
-        let own = [Options.data.log.facts.name, Options.data.encoding.facts.name]
-        if let other = data ?? others.first(where: { !own.contains($0.name) })?.description {
+        let allowed = [Options.data.log.facts.name, Options.data.encoding.facts.name]
+        if let other = data ?? others.first(where: { !allowed.contains($0.name) })?.description {
             throw InputError(at: "\(Options.data.log)", "cannot be combined with \(other)")
         }
         let output = try OutputPlan(given, inputs: [log])

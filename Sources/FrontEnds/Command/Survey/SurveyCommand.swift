@@ -75,8 +75,9 @@ struct SurveyCommand: VerbCommand {
         var request = SurveyRequest(try DataPlan(given, path: data))
         request.workers = try given.workerCount()
         request.budgetSeconds = given.budget ?? request.budgetSeconds
-        let own = [Options.run.workers.facts, Options.tools.budget.facts] + Options.output.options.map(\.facts)
-        request.dataOptions = given.texts(without: own)
+        let surveyOptions =
+            [Options.run.workers.facts, Options.tools.budget.facts] + Options.output.options.map(\.facts)
+        request.dataOptions = given.texts(without: surveyOptions)
         request.flags = Set(Options.all.map(\.facts).filter(\.isFlag).map(\.name))
         return request
     }

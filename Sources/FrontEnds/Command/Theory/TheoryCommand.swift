@@ -31,11 +31,11 @@ struct TheoryCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let standard =
+        let defaultAlgorithms =
             given.vectorSizes == nil
             ? "gd,sgd,gradient-aggregation,csgd,ec-sgd,asgd,dsgd"
             : Implementation.allCases.map(\.rawValue).joined(separator: ",")
-        let algorithms = try Algorithm.list(parsing: given.algorithm ?? standard)
+        let algorithms = try Algorithm.list(parsing: given.algorithm ?? defaultAlgorithms)
         try check(algorithms)
         let workers = try given.workerCount(in: 1...4_096) ?? WorkerCount.usual
         let epochs = given.epochs ?? 5
@@ -85,6 +85,7 @@ struct TheoryCommand: VerbCommand {
         try output.writeJSON(record, environment)
     }
 
+    /// Throws if an algorithm has no theorem, or if an option does not suit the algorithms.
     private func check(_ algorithms: [Algorithm]) throws(InputError) {
         if let accuracy = given.accuracy, accuracy < TheoryRecord.leastAccuracy {
             throw InputError(

@@ -9,6 +9,7 @@ import SwitchModel
 import Theory
 import Training
 
+/// The constants of a problem, and what the theorems predict from them for each algorithm.
 struct TheoryRecord: JSONRecord {
     let forecasts: [RateForecast]
     /// The value of `--accuracy`.
@@ -106,14 +107,14 @@ struct TheoryRecord: JSONRecord {
     }
 
     var json: JSONObject {
-        let own: JSONObject = [
+        let fields: JSONObject = [
             "data": data.name, "rows": data.rowCount, "workers": workers, "batchSize": batchSize, "epochs": epochs,
             "latencySeconds": cost.latencySeconds, "secondsPerMegabyte": cost.secondsPerMegabyte,
             "computeSeconds": computeSeconds, "computeWasMeasured": computeWasMeasured, "accuracy": accuracy,
             "constants": constants, "algorithms": algorithms, "network": cost.links?.name,
             "links": cost.links?.lines, "operationsPerRow": data.problem.operationsPerRow,
         ]
-        return own.merging(implementations?.json ?? [:])
+        return fields.merging(implementations?.json ?? [:])
     }
 
     // MARK: Text

@@ -42,14 +42,14 @@ struct TopologyCommand: VerbCommand {
         if let graph {
             let choice = try GraphChoice(parsing: graph, at: "relaxed topology")
             let place = "relaxed topology"
-            let made: any Graph
+            let builtGraph: any Graph
             if given.workers == nil {
-                made = try choice.make(usualWorkers: workers, most: Self.mostWorkers, seed: seed, at: place)
+                builtGraph = try choice.make(usualWorkers: workers, most: Self.mostWorkers, seed: seed, at: place)
             } else {
-                made = try choice.make(workers: workers, seed: seed, at: place)
+                builtGraph = try choice.make(workers: workers, seed: seed, at: place)
             }
-            if let file = made as? FileGraph { output.note(file.notes) }
-            let mixing = try Mixing(made, rule)
+            if let file = builtGraph as? FileGraph { output.note(file.notes) }
+            let mixing = try Mixing(builtGraph, rule)
             let name = choice.description
             let figures = try GraphFigures(name, mixing, over: cost, megabytes: megabytes, hasMatrices: true)
             let drawing = GraphDrawing(mixing)
@@ -59,7 +59,7 @@ struct TopologyCommand: VerbCommand {
                 output.show(figures.table.rendered() + (isShown ? "\n" + matrix : ""))
             }
             if let svg = given.svg {
-                let title = "\(name), \(made.workers) workers"
+                let title = "\(name), \(builtGraph.workers) workers"
                 let text = drawing.svg(title: title)
                 try FigureFile(converting: svg)?.write(svg: text)
                     ?? AtomicFile.write(text, to: console.file(svg), option: "\(Options.files.svg)")

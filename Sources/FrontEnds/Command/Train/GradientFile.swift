@@ -4,6 +4,7 @@ import Compression
 import Datasets
 import Platform
 
+/// The writer of a gradient as NPZ, safetensors, NPY or raw floats.
 enum GradientFile {
     /// Writes a tensor for each of `shapes` to an NPZ or safetensors file, and one vector to any other.
     static func write(_ values: [Float], shapes: [[Int]], to path: String, option: String) throws {
@@ -34,19 +35,23 @@ enum GradientFile {
     private static func writeArchive(
         _ values: RawSpan, of tensors: [StoredTensor], to file: inout AtomicFile, option: String
     ) throws {
+        /// Little-endian integers, each with the given number of bytes.
         func fields(_ list: (value: Int, bytes: Int)...) -> [UInt8] {
             list.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }
         }
         guard values.byteCount + 1_024 * tensors.count < UInt32.max, tensors.count < UInt16.max else {
             throw InputError(at: option, found: "a gradient too large for .npz", expected: "a .safetensors file")
         }
+        let localHeaderSignature = 0x0403_4B50
+        let directoryEntrySignature = 0x0201_4B50
+        let directoryEndSignature = 0x0605_4B50
         var directory: [UInt8] = []
-        var offset = 0
-        var start = 0
+        var archiveOffset = 0
+        var valuesOffset = 0
         for tensor in tensors {
             let name = Array("\(tensor.name).npy".utf8)
             let header = try TensorFormat.npy.header(of: [tensor], at: option)
-            let numbers = values.extracting(start..<start + tensor.byteCount)
+            let numbers = values.extracting(valuesOffset..<valuesOffset + tensor.byteCount)
             var checksum = CRC32()
             unsafe checksum.add(header.span.bytes)
             checksum.add(numbers)
@@ -55,15 +60,19 @@ enum GradientFile {
             let entry =
                 fields((20, 2), (0, 2), (0, 2), (0, 2), (33, 2))
                 + fields((Int(checksum.value), 4), (size, 4), (size, 4), (name.count, 2), (0, 2))
-            let head = fields((0x0403_4B50, 4)) + entry + name + header
+            let head = fields((localHeaderSignature, 4)) + entry + name + header
             try unsafe file.write(head.span.bytes)
             try file.write(numbers)
-            directory += fields((0x0201_4B50, 4), (20, 2)) + entry + fields((0, 6), (0, 4), (offset, 4)) + name
-            offset += head.count + tensor.byteCount
-            start += tensor.byteCount
+            directory +=
+                fields((directoryEntrySignature, 4), (20, 2)) + entry + fields((0, 6), (0, 4), (archiveOffset, 4))
+                + name
+            archiveOffset += head.count + tensor.byteCount
+            valuesOffset += tensor.byteCount
         }
         let count = tensors.count
-        directory += fields((0x0605_4B50, 4), (0, 4), (count, 2), (count, 2), (directory.count, 4), (offset, 4), (0, 2))
+        directory += fields(
+            (directoryEndSignature, 4), (0, 4), (count, 2), (count, 2), (directory.count, 4), (archiveOffset, 4), (0, 2)
+        )
         try unsafe file.write(directory.span.bytes)
     }
 }

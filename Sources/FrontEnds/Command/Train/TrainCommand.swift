@@ -50,7 +50,7 @@ struct TrainCommand: VerbCommand {
         // Warn about too few updates only for a single series. A comparison prints this warning with its verdict.
         let warning = series.count == 1 ? series[0].loaded.fewUpdates(in: series[0].runs[0]) : nil
         if let warning { plan.series[0].runs[0].origin.notes.append(warning) }
-        let making = try ExperimentRun(grid, plan, output, environment: environment) { groups in
+        let execution = try ExperimentRun(grid, plan, output, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
             var records = RunRecords(groups.flatMap(\.self), summary: summary, isList: isList)
             records.verdict = RunVerdict(of: groups)
@@ -61,19 +61,19 @@ struct TrainCommand: VerbCommand {
             series[0].loaded.rows, plan.team.placement,
             plan.head + (warning.map { $0.description.wrapped() + "\n" } ?? ""))
 
-        try making.run(
+        try execution.run(
             evaluated: display.evaluations(of: series[0].runs[0], series[0].loaded.rows),
             trained: { $0.write(output) },
             show: display.show)
-        try making.handOver(making.records)
-        making.save()
-        making.attempt { try output.writeCSV(PointRow.all(of: making.records)) }
-        display.end(making.experiment)
-        let warnings = making.experiment.series.lazy.compactMap { index, records in
+        try execution.handOver(execution.records)
+        execution.save()
+        execution.attempt { try output.writeCSV(PointRow.all(of: execution.records)) }
+        display.end(execution.experiment)
+        let warnings = execution.experiment.series.lazy.compactMap { index, records in
             series[index].loaded.forgettingWarning(records[0])
         }
         if let note = warnings.first { output.note([note]) }
-        if let missing = making.records.first?.unfinished { output.note([Note(warning: missing)]) }
-        try making.end()
+        if let missing = execution.records.first?.unfinished { output.note([Note(warning: missing)]) }
+        try execution.end()
     }
 }

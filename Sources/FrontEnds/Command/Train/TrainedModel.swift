@@ -56,6 +56,7 @@ struct TrainedModel {
         }
     }
 
+    /// Saves the model. If the run did not finish, a finished model at `path` is first kept as a copy.
     private func writeModel(to path: String, option: String, _ output: OutputPlan) throws {
         var rows = rows
         rows.remember(result)

@@ -102,6 +102,7 @@ final class TrainingDisplay {
         if algorithms.count == 1 { showLine(record) }
     }
 
+    /// Prints a run's line in the table of algorithms or of seeds.
     private func showLine(_ record: RunRecord) {
         guard let running, !isOneTable, seeds > 1 || algorithms.count > 1 else { return }
         if seeds == 1 {
@@ -166,6 +167,7 @@ final class TrainingDisplay {
         runs.allSatisfy(\.options.clock.kind.isModel) ? TrainingTables.clock(ofSweep: records) : ""
     }
 
+    /// The text below the table with `--details`.
     private func details(_ first: RunRecord) -> String {
         // Only algorithms that exchange messages, or run on a modelled clock, have an exchange to show.
         let dataParallel = Set(runs.map(\.options.algorithm).filter(\.facts.isDataParallel).map(\.description))
@@ -179,6 +181,7 @@ final class TrainingDisplay {
         return remarks + "\n" + TrainingTables.exchangeComparison(of: exchanged)
     }
 
+    /// The text below the table without `--details`.
     private func outline(_ first: RunRecord) -> String {
         if algorithms.count == 1 && seeds == 1 { return "\n" + TrainingTables.outline(of: first) }
         let isModelled = first.exchange.map { $0.clock != "native" } ?? false
