@@ -4,6 +4,7 @@ import Platform
 
 package final class ClockSection: OptionSection {
     package let title = "Clock and network"
+    /// Verbs that can use a modelled network.
     private static let networked: Set<Verb> = [
         .train, .staleness, .theory, .advise, .simulate, .topology, .benchCollectives,
     ]
@@ -161,10 +162,10 @@ package final class ClockSection: OptionSection {
             OptionRule(layerwise.facts, needs: layers.facts, verbs: [.simulate]),
         ]
         let excluded = exclusions.flatMap { option, others in others.map { OptionRule(option, excludes: $0) } }
-        let ofThreads = [straggler.facts, compute.facts].map {
+        let notWithMPI = [straggler.facts, compute.facts].map {
             OptionRule($0, excludes: clock.facts, of: ["mpi"], verbs: [.train, .staleness])
         }
-        return [bandwidth.excludes(transferPerMb)] + ofThreads + excluded + needs
+        return [bandwidth.excludes(transferPerMb)] + notWithMPI + excluded + needs
             + modelled.map { OptionRule($0, needs: clock.facts, of: ["virtual", "wall"], verbs: Self.clocked) }
     }
 

@@ -65,6 +65,7 @@ struct OptionTraits {
     var help: [Verb: String] = [:]
 }
 
+/// Builds an option. The functions below call it, one for each kind of value.
 private func declared<Value: Sendable>(
     _ name: Setting, _ valueName: String?, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits,
     choices: [String] = [], example: String = "", takesHyphens: Bool = true,
@@ -129,11 +130,13 @@ func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: Optio
         var settings = try NamedSettings(parsing: text, at: place)
         guard choices.contains(settings.name) else { throw InputError(at: place, unknown: text, expected: choices) }
         let trials = try settings.integer("trials", default: 0, in: 1...80)
-        let judge = settings.take("by")
-        let judges = ["training", "held-out"]
-        if let judge, !judges.contains(judge) { throw InputError(at: place, unknown: judge, expected: judges) }
+        let criterion = settings.take("by")
+        let criteria = ["training", "held-out"]
+        if let criterion, !criteria.contains(criterion) {
+            throw InputError(at: place, unknown: criterion, expected: criteria)
+        }
         try settings.finish()
-        return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: judge.map { $0 == judges[1] })
+        return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: criterion.map { $0 == criteria[1] })
     }
 }
 
@@ -147,14 +150,14 @@ func count(
     }
 }
 
-/// A finite number for which `isMeant` returns true. Errors use `expected` to say which numbers are allowed.
+/// A finite number for which `isValid` returns true. Errors use `expected` to say which numbers are allowed.
 func number(
     _ name: Setting, _ valueName: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
     expected: String = "a number", example: String = "0.5",
-    where isMeant: @escaping @Sendable (Double) -> Bool = { _ in true }
+    where isValid: @escaping @Sendable (Double) -> Bool = { _ in true }
 ) -> DeclaredOption<Double> {
     declared(name, valueName, help, verbs, traits, example: example) { (text, place) throws(InputError) in
-        if let value = Double(text), value.isFinite, isMeant(value) { return value }
+        if let value = Double(text), value.isFinite, isValid(value) { return value }
         throw InputError(at: place, found: "\"\(text)\"", expected: expected)
     }
 }

@@ -33,12 +33,12 @@ package struct OptionRule: Sendable {
     func check(_ given: GivenOptions, for verb: Verb) throws(InputError) {
         guard verbs.contains(verb), given.has(option) else { return }
         let value = given.text(of: other)
-        let isMet = given.has(other) && (values.map { $0.contains(value ?? "") } ?? true)
-        if isNeed && !isMet {
+        let isOtherGiven = given.has(other) && (values.map { $0.contains(value ?? "") } ?? true)
+        if isNeed && !isOtherGiven {
             let wanted = values.map { $0.map { "\(other) \($0)" }.joined(separator: " or ") } ?? "\(other)"
             throw InputError(at: option.description, "needs \(wanted)")
         }
-        if !isNeed && isMet {
+        if !isNeed && isOtherGiven {
             let found = values == nil ? "\(other)" : "\(other) \(value ?? "")"
             throw InputError(at: option.description, "cannot be combined with \(found)")
         }

@@ -2,7 +2,7 @@
 
 import Platform
 
-private let generated = "Write the rows to this file. Default: standard output."
+private let generatorHelp = "Write the rows to this file. Default: standard output."
 
 package final class OutputSection: OptionSection {
     package let title = "Output"
@@ -44,7 +44,7 @@ package final class OutputSection: OptionSection {
                 .survey: "The file for the HTML page. Default: survey.html.",
                 .report:
                     "The file for the page or the figure; - is standard output. Default for the page: report.html.",
-                .generateSparse: generated, .generateQuadratic: generated, .generateRatings: generated,
+                .generateSparse: generatorHelp, .generateQuadratic: generatorHelp, .generateRatings: generatorHelp,
                 .theory: "The file for --figure: .svg, .pdf, .png or .csv. Default: descent.svg.",
                 .simulate: "The file for --figure. Default: machines.svg.",
             ]))

@@ -2,6 +2,7 @@
 
 import Platform
 
+// Help texts, or their beginnings, that several verbs share.
 private let onePerCore = "N, the number of workers. Default: one per core."
 private let threads = "The number of threads. Default: by the size of the file."
 private let eight = "N, the number of workers. Default: 8."
