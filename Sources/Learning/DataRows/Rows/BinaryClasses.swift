@@ -40,6 +40,8 @@ extension SparseDataset {
         withLabels(try signs(positive: classes.positive), classes: classes)
     }
 
+    /// Divides the labels of the data into the two classes. `needsPositive` requires a row with one of the labels
+    /// of `PositiveRule.labels`.
     package func binaryClasses(_ rule: PositiveRule, needsPositive: Bool = true) throws(InputError) -> BinaryClasses {
         let summary = labelSummary()
         func refusal(_ expected: String) -> InputError {
@@ -96,6 +98,7 @@ extension SparseDataset {
         throw InputError.oneClass(labels.joined(separator: ", "), in: name)
     }
 
+    /// +1 for each row with a `positive` label, and -1 for the others.
     private func signs(positive: [Label]) throws(InputError) -> LabelPages {
         guard positive.count == 1 else {
             let ascending = positive.sorted()
