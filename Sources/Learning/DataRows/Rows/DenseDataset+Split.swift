@@ -13,9 +13,9 @@ extension DenseDataset {
         train: DenseDataset, test: DenseDataset
     ) {
         let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
-        let rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
+        let training = Blocks.indices(of: rowCount) { !isHeld[$0] }
         let held = Blocks.indices(of: rowCount) { isHeld[$0] }
-        return (try copy(rest.count) { rest[$0] }, try copy(held.count) { held[$0] })
+        return (try copy(training.count) { training[$0] }, try copy(held.count) { held[$0] })
     }
 
     /// Holds out rows k, 2k, 3k, … of the file, counted from 1, for testing. The others are for training. Both keep the
@@ -32,6 +32,7 @@ extension DenseDataset {
         )
     }
 
+    /// A copy of `count` rows: row k of the copy is row `row(k)` of the original.
     func copy(_ count: Int, row: (Int) -> Int) throws(InputError) -> DenseDataset {
         return DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames,
@@ -64,10 +65,10 @@ package func heldOut(_ share: Double, of count: Int, name: String, seed: UInt64)
     }
     // Selection sampling. The draws above ran in parallel, but this step depends on how many earlier rows were held
     // out.
-    var left = UInt32(wanted)
+    var stillToHoldOut = UInt32(wanted)
     return draws.map { draw in
-        let isHeld = draw < left
-        left &-= isHeld ? 1 : 0
+        let isHeld = draw < stillToHoldOut
+        stillToHoldOut &-= isHeld ? 1 : 0
         return isHeld
     }
 }

@@ -6,7 +6,7 @@ public import Platform
 @usableFromInline package final class LabelPages: Sendable {
     package let buffer: PageBuffer<Float>
     private let exact: ExactLabels?
-    private let counted = Locked<LabelSummary?>(nil)
+    private let cachedSummary = Locked<LabelSummary?>(nil)
 
     /// Creates labels that floats hold exactly.
     @usableFromInline package init(_ buffer: consuming PageBuffer<Float>) {
@@ -33,9 +33,9 @@ public import Platform
             self.init(buffer)
             return
         }
-        let rest = try PageBuffer<Int16>(count: remainders.isEmpty ? 0 : values.count)
-        for remainder in remainders { unsafe rest.pointer[remainder.row] = remainder.remainder }
-        self.init(buffer, ExactLabels(values: values, remainders: rest))
+        let remainderOfRow = try PageBuffer<Int16>(count: remainders.isEmpty ? 0 : values.count)
+        for remainder in remainders { unsafe remainderOfRow.pointer[remainder.row] = remainder.remainder }
+        self.init(buffer, ExactLabels(values: values, remainders: remainderOfRow))
     }
 
     /// Creates labels from their Float values. `exact` is nil if Float represents all labels exactly.
@@ -55,7 +55,7 @@ public import Platform
     }
 
     /// The distinct labels. They are counted once, since many decisions depend on them.
-    package var summary: LabelSummary { counted.once { LabelSummary(of: self) } }
+    package var summary: LabelSummary { cachedSummary.once { LabelSummary(of: self) } }
 
     /// Returns new labels, with `change` applied to each. `change` is called on several threads at once.
     @inlinable @inline(__always) package func mapped(_ change: (Label) -> Float) throws(InputError) -> LabelPages {

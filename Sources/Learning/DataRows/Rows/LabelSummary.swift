@@ -67,14 +67,14 @@ extension LabelSummary {
     private static func range(_ labels: LabelView, count: Int) -> LabelSummary {
         let blocks = Blocks.map(of: count) { rows in
             let first = unsafe labels[rows.lowerBound]
-            var found = (least: first, greatest: first, sum: 0.0)
+            var extremes = (least: first, greatest: first, sum: 0.0)
             for row in rows {
                 let label = unsafe labels[row]
-                found.least = min(found.least, label)
-                found.greatest = max(found.greatest, label)
-                found.sum += label.value
+                extremes.least = min(extremes.least, label)
+                extremes.greatest = max(extremes.greatest, label)
+                extremes.sum += label.value
             }
-            return found
+            return extremes
         }
         return .real(
             minimum: blocks.map(\.least).min()!, maximum: blocks.map(\.greatest).max()!,

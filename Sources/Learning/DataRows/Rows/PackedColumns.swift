@@ -26,6 +26,7 @@ package import Platform
     /// Three values for each indicator column: for a row with another category, for a row with this category, and for a
     /// row whose category is missing.
     private let floats: PageBuffer<Float>
+    /// Two numbers for each field: its first column, and its number of categories, or -1 if it has no indicators.
     private let places: PageBuffer<Int32>
 
     /// Creates indicators with the values 0 and 1, and NaN if the category is missing.
@@ -66,8 +67,8 @@ package import Platform
     /// Returns the value of the one-hot indicator for `category`, which is in `column` of the matrix. `value` is the
     /// category number that the row stores, or NaN if it is missing.
     package func indicator(_ column: Int, _ category: Int, of value: Double) -> Double {
-        let kind = value.isNaN ? 2 : Int(value) == category ? 1 : 0
-        return unsafe Double(floats.pointer[kind * width + column])
+        let section = if value.isNaN { 2 } else if Int(value) == category { 1 } else { 0 }
+        return unsafe Double(floats.pointer[section * width + column])
     }
 
     /// Whether the full matrix would take much more memory than the packed rows.
@@ -92,6 +93,8 @@ package import Platform
 
     /// Writes all columns of a row to `target`.
     package func expand(_ row: Int, into target: UnsafeMutablePointer<Float>) {
+        // Start with all indicators off. Then each field sets its value, turns one indicator on, or, if it is NaN,
+        // marks all its indicators as missing.
         unsafe memcpy(target, floats, 4 * width)
         let source = unsafe values + row * fieldCount
         for k in unsafe 0..<fieldCount {

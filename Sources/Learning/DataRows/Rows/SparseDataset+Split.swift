@@ -27,15 +27,17 @@ extension SparseDataset {
         train: SparseDataset, test: SparseDataset
     ) {
         let isHeld = try holdOut.rows(among: rowCount, name: name, seed: seed)
-        let rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
+        let training = Blocks.indices(of: rowCount) { !isHeld[$0] }
         let held = Blocks.indices(of: rowCount) { isHeld[$0] }
-        groups = groups?.copy(rest.count) { rest[$0] }
-        return (try copy(rest), try copy(held))
+        groups = groups?.copy(training.count) { training[$0] }
+        return (try copy(training), try copy(held))
     }
 
+    /// A copy of the rows with the indices `chosen`, in that order.
     package func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {
         let from = unsafe rows
         let length = blockRows
+        // The index of the first nonzero of each block of the copy, followed by the number of all nonzeros.
         let starts = Blocks.starts(of: chosen.count, length: length) { places in
             places.reduce(0) { unsafe $0 + from.rowOffsets[chosen[$1] + 1] - from.rowOffsets[chosen[$1]] }
         }

@@ -86,6 +86,7 @@ package final class SparseDataset: Sendable {
         let values = try PageBuffer<Float>(count: nonzeroCount, hugePages: true)
         let labels = try PageBuffer<Float>(count: rows.count)
         var next = 0
+        // One more than the largest feature so far.
         var seen = 0
         unsafe rowOffsets.pointer[0] = 0
         for (r, row) in rows.enumerated() {

@@ -23,16 +23,16 @@ package final class AliasTable: Sendable {
         let cells = unsafe buffer.pointer
         let mean = sizes.reduce(0, +) / Double(sizes.count)
         precondition(mean > 0 && mean.isFinite, "sizes with the mean \(mean)")
-        var left = sizes.map { $0 / mean }
-        var small = left.indices.filter { left[$0] < 1 }
-        var large = left.indices.filter { left[$0] >= 1 }
+        var weights = sizes.map { $0 / mean }
+        var small = weights.indices.filter { weights[$0] < 1 }
+        var large = weights.indices.filter { weights[$0] >= 1 }
         // Every cell starts with probability 1. That is right for cells that the loop below never reaches, because
         // their weight is 1 up to rounding.
-        for i in left.indices { unsafe cells[i] = Cell(keeps: 1, alias: i) }
+        for i in weights.indices { unsafe cells[i] = Cell(keeps: 1, alias: i) }
         while let donor = large.last, let cell = small.popLast() {
-            unsafe cells[cell] = Cell(keeps: left[cell], alias: donor)
-            left[donor] -= 1 - left[cell]
-            if left[donor] < 1 { small.append(large.removeLast()) }
+            unsafe cells[cell] = Cell(keeps: weights[cell], alias: donor)
+            weights[donor] -= 1 - weights[cell]
+            if weights[donor] < 1 { small.append(large.removeLast()) }
         }
         self.cells = buffer
     }
@@ -45,12 +45,12 @@ package final class AliasTable: Sendable {
 
     /// The probability with which each number is drawn.
     package var probabilities: [Double] {
-        var found = [Double](repeating: 0, count: cells.count)
-        for place in found.indices {
+        var probabilities = [Double](repeating: 0, count: cells.count)
+        for place in probabilities.indices {
             let cell = unsafe cells.pointer[place]
-            found[place] += cell.keeps / Double(cells.count)
-            found[cell.alias] += (1 - cell.keeps) / Double(cells.count)
+            probabilities[place] += cell.keeps / Double(cells.count)
+            probabilities[cell.alias] += (1 - cell.keeps) / Double(cells.count)
         }
-        return found
+        return probabilities
     }
 }

@@ -43,10 +43,12 @@ extension HashedRows {
     func choose(share: Double, groups: Keys? = nil) -> ChosenRows? {
         var chosen = choose(share, keys: hashes, groups: groups)
         let expected = share * Double(rowCount)
-        let sizes = [Double(chosen.train.count) / (0.75 * expected), Double(chosen.held.count) / (0.25 * expected)]
+        let relativeSizes = [
+            Double(chosen.train.count) / (0.75 * expected), Double(chosen.held.count) / (0.25 * expected),
+        ]
         // If a part is far from its expected size, the data have only a few distinct rows. Future data will repeat
         // these rows anyway, so identical rows need not stay together: sample by row number instead.
-        if !sizes.allSatisfy((0.5...1.5).contains) {
+        if !relativeSizes.allSatisfy((0.5...1.5).contains) {
             chosen = choose(share, keys: { $0.map { UInt64($0) } }, groups: nil)
         }
         return chosen.train.isEmpty || chosen.held.isEmpty ? nil : chosen
@@ -54,14 +56,15 @@ extension HashedRows {
 
     private func choose(_ share: Double, keys: Keys, groups: Keys?) -> ChosenRows {
         func hash(_ key: UInt64) -> UInt64 { scrambled(scrambled(key &+ Checksum.factor)) }
+        // The upper 32 bits of a hash decide whether a row is sampled, and the lowest two whether it is held out.
         let limit = UInt64(min(1, share) * 0x1p32)
         let blocks = Blocks.map(of: rowCount, length: 2_048) { rows in
-            let own = keys(rows)
+            let rowKeys = keys(rows)
             var train = [Int]()
             var held = [Int]()
-            for (offset, group) in (groups?(rows) ?? own).enumerated() where hash(group) >> 32 < limit {
+            for (offset, group) in (groups?(rows) ?? rowKeys).enumerated() where hash(group) >> 32 < limit {
                 let row = rows.lowerBound + offset
-                if hash(own[offset]) & 3 == 0 { held.append(row) } else { train.append(row) }
+                if hash(rowKeys[offset]) & 3 == 0 { held.append(row) } else { train.append(row) }
             }
             return ChosenRows(train: train, held: held)
         }

@@ -66,15 +66,16 @@ package struct Partition: Sendable, Equatable {
     package init(rowCount: Int, blockLength: Int, rank: Int, workers: Int) {
         precondition(rank >= 0 && rank < workers, "rank \(rank) of \(workers)")
         let blockCount = (rowCount + blockLength - 1) / blockLength
+        // The data is dealt out in rounds, in each of which every worker gets one chunk.
         let rounds = max(1, min(Self.chunksPerWorker, blockCount / (4 * workers)))
         // The last workers take one block more, because they also have the last block of the data, which may be short.
         let (share, rest) = blockCount.quotientAndRemainder(dividingBy: workers)
         let smaller = workers - rest
         /// The total number of blocks in the first `round` chunks of the first `ranks` workers.
         func blocks(of ranks: Int, before round: Int) -> Int {
-            let few = min(ranks, smaller)
-            let many = max(0, ranks - smaller)
-            return few * (share * round / rounds) + many * ((share + 1) * round / rounds)
+            let smallRanks = min(ranks, smaller)
+            let largeRanks = max(0, ranks - smaller)
+            return smallRanks * (share * round / rounds) + largeRanks * ((share + 1) * round / rounds)
         }
         chunks = (0..<rounds).map { round in
             func start(of rank: Int) -> Int {

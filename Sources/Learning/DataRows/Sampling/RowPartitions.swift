@@ -244,20 +244,20 @@ public final class RowPartitions: Sendable {
     /// weights. No worker gets more rows than its `room`; the excess goes to the other workers.
     private static func counts(of count: Int, _ room: [Int], _ weights: [Double]) -> [Int] {
         var counts = [Int](repeating: 0, count: room.count)
-        var left = count
-        let falling = room.indices.sorted { weights[$0] > weights[$1] }
-        while left > 0 {
-            let open = falling.filter { counts[$0] < room[$0] }
+        var unassigned = count
+        let heaviestFirst = room.indices.sorted { weights[$0] > weights[$1] }
+        while unassigned > 0 {
+            let withRoom = heaviestFirst.filter { counts[$0] < room[$0] }
             // For each worker: (its weight + all smaller weights) / its weight. Ratios are used because the smallest
             // weights would underflow to 0.
-            var sums = [Double](repeating: 1, count: open.count)
-            for k in open.indices.dropLast().reversed() {
-                sums[k] += sums[k + 1] * exp(weights[open[k + 1]] - weights[open[k]])
+            var sums = [Double](repeating: 1, count: withRoom.count)
+            for k in withRoom.indices.dropLast().reversed() {
+                sums[k] += sums[k + 1] * exp(weights[withRoom[k + 1]] - weights[withRoom[k]])
             }
-            for (k, worker) in open.enumerated() {
-                let taken = min(room[worker] - counts[worker], Int((Double(left) / sums[k]).rounded()))
+            for (k, worker) in withRoom.enumerated() {
+                let taken = min(room[worker] - counts[worker], Int((Double(unassigned) / sums[k]).rounded()))
                 counts[worker] += taken
-                left -= taken
+                unassigned -= taken
             }
         }
         return counts

@@ -34,23 +34,24 @@ extension SparseDataset {
         let blockGroups = max(1, blockRows / length)
         @Sendable func members(of group: Int) -> Int { min(length, count - group * length) }
 
+        // The first pass counts the nonzeros of each block of groups, so that the second knows where to copy them.
         let lengths = try PageBuffer<Int>(count: (groups + blockGroups - 1) / blockGroups)
-        nonisolated(unsafe) let ownLengths = unsafe lengths.pointer
-        team.forEachBlock(of: groups, length: blockGroups) { own in
+        nonisolated(unsafe) let blockNonzeros = unsafe lengths.pointer
+        team.forEachBlock(of: groups, length: blockGroups) { block in
             var sum = 0
-            for group in own {
+            for group in block {
                 let row = order[group * length]
                 let source = current?.place(ofRow: row) ?? row
                 unsafe firstRows[group] = UInt32(source)
                 unsafe sum += from.rowOffsets[source + members(of: group)] - from.rowOffsets[source]
             }
-            unsafe ownLengths[own.lowerBound / blockGroups] = sum
+            unsafe blockNonzeros[block.lowerBound / blockGroups] = sum
         }
-        let starts = (0..<lengths.count).reduce(into: [0]) { unsafe $0.append($0[$1] + ownLengths[$1]) }
-        team.forEachBlock(of: groups, length: blockGroups) { own in
-            var next = starts[own.lowerBound / blockGroups]
-            for group in own {
-                unsafe Self.prefetch(from, firstRows, group, before: own.upperBound)
+        let starts = (0..<lengths.count).reduce(into: [0]) { unsafe $0.append($0[$1] + blockNonzeros[$1]) }
+        team.forEachBlock(of: groups, length: blockGroups) { block in
+            var next = starts[block.lowerBound / blockGroups]
+            for group in block {
+                unsafe Self.prefetch(from, firstRows, group, before: block.upperBound)
                 let source = unsafe Int(firstRows[group])
                 let place = group * length
                 let rows = members(of: group)

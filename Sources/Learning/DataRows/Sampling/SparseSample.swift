@@ -37,12 +37,12 @@ package struct SparseSample {
         }
         let indices = unsafe held.nonzeros.indices.pointer
         let blocks = Blocks.map(of: held.nonzeroCount, length: SparseDataset.indicesPerBlock) { block in
-            var found = [Int](repeating: 0, count: Self.enoughRows + 1)
+            var histogram = [Int](repeating: 0, count: Self.enoughRows + 1)
             for k in block {
                 unsafe indices[k] = used[indices[k]]
-                unsafe found[min(Int(counts.pointer[Int(indices[k])]), Self.enoughRows)] += 1
+                unsafe histogram[min(Int(counts.pointer[Int(indices[k])]), Self.enoughRows)] += 1
             }
-            return found
+            return histogram
         }
         nonzerosByRows = (0...Self.enoughRows).map { count in blocks.reduce(0) { $0 + $1[count] } }
         self.train = train.narrowed(to: max(1, used.count))

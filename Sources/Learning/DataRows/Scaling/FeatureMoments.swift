@@ -12,18 +12,20 @@ package struct FeatureMoments {
     fileprivate var sum = 0.0
     fileprivate var squares = 0.0
 
+    /// Whether all nonzero values are 1.
     package var isIndicator: Bool { origin == 1 && squares == 0 }
     /// The root mean square of the nonzero values.
-    package var size: Double { (ownVariance + ownMean * ownMean).squareRoot() }
-    private var ownMean: Double { origin + sum / Double(count) }
-    private var ownVariance: Double { max(0, squares - sum * sum / Double(count)) / Double(count) }
+    package var size: Double { (nonzeroVariance + nonzeroMean * nonzeroMean).squareRoot() }
+    private var nonzeroMean: Double { origin + sum / Double(count) }
+    private var nonzeroVariance: Double { max(0, squares - sum * sum / Double(count)) / Double(count) }
 
-    package func mean(rows: Int) -> Double { ownMean * Double(count) / Double(rows) }
+    /// The mean over `rows` rows, zeros included.
+    package func mean(rows: Int) -> Double { nonzeroMean * Double(count) / Double(rows) }
 
     /// The standard deviation, zeros included; nil if all rows have the same value.
     package func deviation(rows: Int) -> Double? {
         let share = Double(count) / Double(rows)
-        let variance = share * (ownVariance + (1 - share) * ownMean * ownMean)
+        let variance = share * (nonzeroVariance + (1 - share) * nonzeroMean * nonzeroMean)
         return variance > 0 ? variance.squareRoot() : nil
     }
 
@@ -32,24 +34,24 @@ package struct FeatureMoments {
         let tiles = NonzeroTiles(data)
         let features = data.featureCount
         // `table` has an entry for each band of rows and each feature. The entry is 0 until the feature is seen, and
-        // then 1 + the index of its moments in `own`.
+        // then 1 + the index of its moments in `moments`.
         let table = try PageBuffer<UInt32>(count: tiles.bands * features)
-        let found = unsafe tiles.map { tile in
+        let byTile = unsafe tiles.map { tile in
             let places = unsafe table.pointer + tile.band * features
-            var own: [FeatureMoments] = []
+            var moments: [FeatureMoments] = []
             unsafe tile.visit { feature, value in
                 if value == 0 { return }
                 if unsafe places[feature] == 0 {
-                    own.append(FeatureMoments(feature: UInt32(feature), origin: Double(value)))
-                    unsafe places[feature] = UInt32(own.count)
+                    moments.append(FeatureMoments(feature: UInt32(feature), origin: Double(value)))
+                    unsafe places[feature] = UInt32(moments.count)
                 }
-                unsafe own[Int(places[feature]) - 1].add(Double(value))
+                unsafe moments[Int(places[feature]) - 1].add(Double(value))
             }
-            return unsafe tile.features.compactMap { unsafe places[$0] == 0 ? nil : own[Int(places[$0]) - 1] }
+            return unsafe tile.features.compactMap { unsafe places[$0] == 0 ? nil : moments[Int(places[$0]) - 1] }
         }
-        if tiles.bands == 1 { return Blocks.concatenated(found) }
+        if tiles.bands == 1 { return Blocks.concatenated(byTile) }
         var joined = [FeatureMoments?](repeating: nil, count: features)
-        for later in found.joined() {
+        for later in byTile.joined() {
             joined[Int(later.feature)] = joined[Int(later.feature)]?.joined(with: later) ?? later
         }
         return joined.compactMap(\.self)
@@ -58,13 +60,13 @@ package struct FeatureMoments {
     /// The moments over every `step`th row, in no particular order, and the number of these rows. Meant for small
     /// samples.
     static func sample(of data: SparseDataset, every step: Int) -> ([FeatureMoments], rows: Int) {
-        var found: [UInt32: FeatureMoments] = [:]
+        var byFeature: [UInt32: FeatureMoments] = [:]
         for row in stride(from: 0, to: data.rowCount, by: step) {
             for (feature, value) in data.features(ofRow: row) where value != 0 {
-                found[feature, default: FeatureMoments(feature: feature, origin: Double(value))].add(Double(value))
+                byFeature[feature, default: FeatureMoments(feature: feature, origin: Double(value))].add(Double(value))
             }
         }
-        return (Array(found.values), (data.rowCount + step - 1) / step)
+        return (Array(byFeature.values), (data.rowCount + step - 1) / step)
     }
 
     private func joined(with later: FeatureMoments) -> FeatureMoments {

@@ -18,9 +18,9 @@ package struct NonzeroTiles {
         /// Calls `body` with the nonzeros in the order of the rows.
         @inline(__always) func visit(_ body: (_ feature: Int, _ value: Float) -> Void) {
             for row in unsafe rows {
-                let own = unsafe data.rowOffsets[row]..<data.rowOffsets[row + 1]
-                var k = unsafe data.firstNonzero(from: features.lowerBound, in: own)
-                while k < own.upperBound, unsafe Int(data.indices[k]) < features.upperBound {
+                let nonzeros = unsafe data.rowOffsets[row]..<data.rowOffsets[row + 1]
+                var k = unsafe data.firstNonzero(from: features.lowerBound, in: nonzeros)
+                while k < nonzeros.upperBound, unsafe Int(data.indices[k]) < features.upperBound {
                     unsafe body(Int(data.indices[k]), data.values[k])
                     k += 1
                 }
@@ -78,8 +78,8 @@ extension SparseDataset {
         var sums = try PageBuffer<Sum>(count: tiles.bands * width)
         let first = unsafe sums.pointer
         _ = unsafe tiles.map { tile in
-            let own = unsafe first + tile.band * width
-            unsafe tile.visit { unsafe add(&own[$0], $1) }
+            let bandSums = unsafe first + tile.band * width
+            unsafe tile.visit { unsafe add(&bandSums[$0], $1) }
         }
         for band in 1..<tiles.bands {
             for feature in 0..<features { unsafe join(&first[feature], first[band * width + feature]) }

@@ -28,6 +28,7 @@ extension SparseDataset {
         else { return nil }
         let sizes = try FeatureSizes(self)
         let usual = sizes.medianMaximum
+        // Warn only if the large features make up more than 90% of the sum of all squares.
         guard greatest >= Self.largeRatio * usual,
             sizes.squares(fromMaximum: Self.largeRatio * usual) > 0.9 * sizes.squares(fromMaximum: 0)
         else { return nil }
@@ -79,28 +80,28 @@ private struct FeatureSizes: ~Copyable {
     /// Positive floats are ordered like their bit patterns, so counting finds the median byte by byte, without a sort.
     var medianMaximum: Float {
         let all = unsafe UnsafeBufferPointer(start: sizes.pointer, count: sizes.count)
-        var known: UInt64 = 0
+        var leadingBytes: UInt64 = 0
         var rank: Int?
         for shift in [24, 16, 8, 0] {
             let blocks = Blocks.map(of: all.count) { features in
                 var counts = [Int](repeating: 0, count: 256)
                 for feature in features {
                     let bits = unsafe UInt64(all[feature].maximum.bitPattern)
-                    if bits > 0 && bits >> (shift + 8) == known { counts[Int(bits >> shift & 255)] += 1 }
+                    if bits > 0 && bits >> (shift + 8) == leadingBytes { counts[Int(bits >> shift & 255)] += 1 }
                 }
                 return counts
             }
             let counts = (0..<256).map { byte in blocks.reduce(0) { $0 + $1[byte] } }
-            var rest = rank ?? (counts.reduce(0, +) - 1) / 2
+            var rankInByte = rank ?? (counts.reduce(0, +) - 1) / 2
             var byte = 0
-            while rest >= counts[byte] {
-                rest -= counts[byte]
+            while rankInByte >= counts[byte] {
+                rankInByte -= counts[byte]
                 byte += 1
             }
-            known = known << 8 | UInt64(byte)
-            rank = rest
+            leadingBytes = leadingBytes << 8 | UInt64(byte)
+            rank = rankInByte
         }
-        return Float(bitPattern: UInt32(known))
+        return Float(bitPattern: UInt32(leadingBytes))
     }
 
     /// The sum of the squares of the features whose maximum is at least `least`.

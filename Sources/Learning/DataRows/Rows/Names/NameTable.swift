@@ -14,6 +14,7 @@ internal import Synchronization
 
     /// The hash table. Its size is a power of two, and at most half of the slots are used.
     @usableFromInline var slots = [Slot](repeating: Slot(), count: 1 << 10)
+    /// 64 minus log2 of the number of slots. Shifting a 64-bit hash right by this much gives the index of a slot.
     @usableFromInline var shift: UInt64 = 64 - 10
     /// The names in the order of their numbers.
     package private(set) var list = NameList()
@@ -66,15 +67,16 @@ internal import Synchronization
             unsafe UInt64(littleEndian: UnsafeRawPointer(text + place).loadUnaligned(as: UInt64.self))
         }
         if count == 0 { return 0 }
-        let last = UInt64.max &>> UInt64(truncatingIfNeeded: 8 &* ((8 &- count & 7) & 7))
-        if count <= 8 { return word(0) & last }
+        // Keeps only those bytes of the last 8-byte word that belong to the name.
+        let lastWordMask = UInt64.max &>> UInt64(truncatingIfNeeded: 8 &* ((8 &- count & 7) & 7))
+        if count <= 8 { return word(0) & lastWordMask }
         var hash = UInt64(truncatingIfNeeded: count)
         var place = 0
         while place &+ 8 < count {
             hash = mixed(hash ^ word(place))
             place &+= 8
         }
-        return mixed(hash ^ word(place) & last) | 0xFF &<< 56
+        return mixed(hash ^ word(place) & lastWordMask) | 0xFF &<< 56
     }
 
     private static func withKey<Result>(
@@ -93,6 +95,7 @@ internal import Synchronization
         }
     }
 
+    /// Scrambles a word: multiplies it by 2^64 divided by the golden ratio, and folds the 128-bit product in half.
     @inlinable @inline(__always) static func mixed(_ word: UInt64) -> UInt64 {
         let product = word.multipliedFullWidth(by: 0x9E37_79B9_7F4A_7C15)
         return product.high ^ product.low

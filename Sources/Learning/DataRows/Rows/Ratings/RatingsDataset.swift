@@ -161,11 +161,11 @@ internal import Synchronization
                 let size = 1 << 12
                 var recent = Array(repeating: (number: Rating.unknown, count: 0), count: size)
                 for row in rows {
-                    let own = unsafe number(buffer.pointer[row])
-                    let place = Int(own) % size
-                    if recent[place].number != own {
+                    let key = unsafe number(buffer.pointer[row])
+                    let place = Int(key) % size
+                    if recent[place].number != key {
                         report(recent[place])
-                        recent[place] = (own, 0)
+                        recent[place] = (key, 0)
                     }
                     recent[place].count += 1
                 }
