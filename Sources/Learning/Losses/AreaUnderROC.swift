@@ -31,6 +31,7 @@ package struct RankKey {
 
     @inline(__always) package init(score: Float, label: Float) {
         let bits = (score + 0).bitPattern  // + 0: -0 becomes 0
+        // Flip all bits of a negative float, and only the sign bit of others. The integers then sort like the floats.
         let ordered = bits ^ (UInt32(bitPattern: Int32(bitPattern: bits) &>> 31) | 0x8000_0000)
         word = UInt64(ordered) &<< 1 | (label > 0 ? 1 : 0)
     }
@@ -86,6 +87,7 @@ private struct PairCounts {
 /// Bucket 2k + 1 has the scores that equal bound k, and bucket 2k those between the bounds k - 1 and k. A score that
 /// many rows share becomes a bound, so ties never need sorting.
 private struct ScoreBuckets {
+    /// Fewer rows are sorted on one thread, without buckets.
     static let fewestRows = 1 << 15
 
     private let parts: [Range<Int>]
@@ -100,15 +102,19 @@ private struct ScoreBuckets {
         var count = 4
         while count < 128 && count * 8_192 < rows { count *= 2 }
         let filled = parts.filter { !$0.isEmpty }
-        let each = (16 * count + filled.count - 1) / filled.count
-        let sample = filled.flatMap { part in (0..<each).map { key(part.lowerBound + $0 * part.count / each).score } }
-            .sorted()
+        let samplesPerPart = (16 * count + filled.count - 1) / filled.count
+        let sample = filled.flatMap { part in
+            (0..<samplesPerPart).map { key(part.lowerBound + $0 * part.count / samplesPerPart).score }
+        }
+        .sorted()
         bounds = (1..<count).map { sample[$0 * sample.count / count] } + [.max]
         length = max(1, 4_096 * parts.count / rows)
     }
 
+    /// Counts the pairs of all rows: finds each row's bucket, groups the keys by bucket, and sorts each bucket.
     func pairs(key: (Int) -> RankKey) -> PairCounts {
         let tasks = Blocks.map(of: parts.count, length: length) { classify(parts[$0], key) }
+        // `starts` says where each task writes its keys of each bucket, and `ends` has the boundaries of the buckets.
         var starts = [Int](repeating: 0, count: tasks.count * bounds.count)
         var ends = [0]
         var next = 0
@@ -121,25 +127,25 @@ private struct ScoreBuckets {
         }
         let words = unsafe [UInt64](uninitialised: next) { buffer, initialised in
             let words = unsafe buffer
-            Blocks.forEach(of: parts.count, length: length) { [starts] own in
-                let task = own.lowerBound / length
+            Blocks.forEach(of: parts.count, length: length) { [starts] taskParts in
+                let task = taskParts.lowerBound / length
                 var places = Array(starts[task * bounds.count..<(task + 1) * bounds.count])
-                for (row, bucket) in zip(parts[own].joined(), tasks[task].buckets) where bucket & 1 == 0 {
+                for (row, bucket) in zip(parts[taskParts].joined(), tasks[task].buckets) where bucket & 1 == 0 {
                     unsafe words.initializeElement(at: places[Int(bucket / 2)], to: key(row).word)
                     places[Int(bucket / 2)] += 1
                 }
             }
             initialised = next
         }
-        let found = Blocks.map(of: bounds.count, length: 1) { [ends] block in
+        let byBound = Blocks.map(of: bounds.count, length: 1) { [ends] block in
             let bound = block.lowerBound
-            var own = Array(words[ends[bound]..<ends[bound + 1]])
-            var counts = PairCounts(sorting: &own)
+            var keys = Array(words[ends[bound]..<ends[bound + 1]])
+            var counts = PairCounts(sorting: &keys)
             let tied = [0, 1].map { bit in tasks.indices.reduce(0) { $0 + tasks[$1].tied[2 * bound + bit] } }
             counts.append(higher: PairCounts(tiedPositives: tied[1], tiedNegatives: tied[0]))
             return counts
         }
-        return found.reduce(into: PairCounts()) { $0.append(higher: $1) }
+        return byBound.reduce(into: PairCounts()) { $0.append(higher: $1) }
     }
 
     /// Finds the bucket of each row. `between` counts, for each bound, the rows in the bucket just below it. `tied`

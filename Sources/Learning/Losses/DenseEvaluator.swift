@@ -72,10 +72,10 @@ package import Platform
         let pairs = unsafe [Float](uninitialised: 2 * count) { buffer, initialised in
             let target = unsafe SendablePointer(buffer.baseAddress!)
             unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
-                let own = unsafe target.pointer + 2 * starts[slice]
+                let slicePairs = unsafe target.pointer + 2 * starts[slice]
                 let length = 2 * slices[slice].count
-                unsafe own.initialize(repeating: 0, count: length)
-                var span = unsafe MutableSpan(_unsafeStart: own, count: length)
+                unsafe slicePairs.initialize(repeating: 0, count: length)
+                var span = unsafe MutableSpan(_unsafeStart: slicePairs, count: length)
                 unsafe workspace.predict(at: x, for: rows, in: slices[slice], into: &span)
             }
             initialised = 2 * count
@@ -105,15 +105,15 @@ package import Platform
     package func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         let count = objective.parameterCount
         precondition(gradient.count == count, "\(gradient.count) coordinates for \(count)")
-        let atOnce = Self.gradientCount(parameters: count)
+        let slicesAtOnce = Self.gradientCount(parameters: count)
         let rowCount = unsafe rows.rowCount
-        let all = slices(atMost: max(atOnce, (rowCount + Self.mostRowsInFloat - 1) / Self.mostRowsInFloat))
+        let all = slices(atMost: max(slicesAtOnce, (rowCount + Self.mostRowsInFloat - 1) / Self.mostRowsInFloat))
         try layOutGradient()
         let partial = unsafe gradients.pointer
         let target = unsafe SendablePointer(partial)
         for j in 0..<count { gradient[j] = 0 }
-        for first in stride(from: 0, to: all.count, by: atOnce) {
-            let slices = Array(all[first..<min(all.count, first + atOnce)])
+        for first in stride(from: 0, to: all.count, by: slicesAtOnce) {
+            let slices = Array(all[first..<min(all.count, first + slicesAtOnce)])
             unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
                 var span = unsafe MutableSpan(_unsafeStart: target.pointer + slice * count, count: count)
                 _ = unsafe workspace.gradient(at: x, of: rows, in: slices[slice], into: &span)
@@ -154,11 +154,8 @@ package import Platform
         let rowCount = unsafe rows.rowCount
         let blocks = (rowCount + Self.blockRows - 1) / Self.blockRows
         let count = min(limit, blocks)
-        return (0..<count).map {
-            min(
-                rowCount, blocks * $0 / count * Self.blockRows)..<min(
-                    rowCount, blocks * ($0 + 1) / count * Self.blockRows)
-        }
+        func start(of slice: Int) -> Int { min(rowCount, blocks * slice / count * Self.blockRows) }
+        return (0..<count).map { start(of: $0)..<start(of: $0 + 1) }
     }
 
     private static func sumOfSquaresAboutMeans(_ rows: LabelledRows, in slices: [Range<Int>]) -> Double {

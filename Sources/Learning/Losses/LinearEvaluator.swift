@@ -52,6 +52,7 @@ package final class LinearEvaluator {
         _ model: SharedParameters, team: WorkerTeam, withAUC: Bool = true, onSample: Bool = false
     ) -> Evaluation {
         let rows = onSample ? ranges.map(SampledRows.head) : ranges
+        // Checking for a model of zeros reads all of it, so skip the check if the model is far larger than the data.
         let isZero = model.count <= 16 * data.nonzeroCount && model.isZero
         pass(isZero ? nil : model, rows, team: team)
         return figures(rows, withAUC: withAUC)
@@ -78,7 +79,7 @@ package final class LinearEvaluator {
         guard model.count > 0 else { return }
         try layOutGradient()
         gradientPass(model, team: team)
-        let mean = 1 / Double(max(1, data.rowCount))
+        let rowWeight = 1 / Double(max(1, data.rowCount))
         let slices = slices
         let features = features
         let l2 = objective.l2
@@ -90,7 +91,7 @@ package final class LinearEvaluator {
                 for j in coordinates {
                     var sum = 0.0
                     for slice in 0..<slices { unsafe sum += partial.pointer[slice * model.count + j] }
-                    unsafe gradient.pointer[j] = sum * mean + (j < features ? l2 * Double(model[j]) : 0)
+                    unsafe gradient.pointer[j] = sum * rowWeight + (j < features ? l2 * Double(model[j]) : 0)
                 }
             }
         }
@@ -137,16 +138,16 @@ package final class LinearEvaluator {
                 } else {
                     unsafe (scores.pointer + range.lowerBound).update(repeating: 0, count: range.count)
                 }
-                let own = unsafe UnsafePointer(scores.pointer + range.lowerBound)
+                let partScores = unsafe UnsafePointer(scores.pointer + range.lowerBound)
                 let labels = unsafe rows.labels + range.lowerBound
                 let sum =
                     switch loss {
-                    case .logistic: unsafe LogisticLoss.sum(own, targets: labels, count: range.count)
-                    case .hinge: unsafe HingeLoss.sum(own, targets: labels, count: range.count)
-                    case .squared: unsafe SquaredLoss.sum(own, targets: labels, count: range.count)
+                    case .logistic: unsafe LogisticLoss.sum(partScores, targets: labels, count: range.count)
+                    case .hinge: unsafe HingeLoss.sum(partScores, targets: labels, count: range.count)
+                    case .squared: unsafe SquaredLoss.sum(partScores, targets: labels, count: range.count)
                     }
                 var right = 0
-                for i in 0..<range.count { unsafe right += (own[i] > 0) == (labels[i] > 0) ? 1 : 0 }
+                for i in 0..<range.count { unsafe right += (partScores[i] > 0) == (labels[i] > 0) ? 1 : 0 }
                 unsafe sums.pointer[part] = Sums(loss: sum, right: right)
             }
         }
@@ -161,8 +162,8 @@ package final class LinearEvaluator {
         let hasIntercept = objective.intercept
         let loss = objective.loss
         let gradients = unsafe SendablePointer(gradients.pointer)
-        team.forEachBlock(of: slices, length: rowCount > data.blockRows ? 1 : slices) { own in
-            for slice in own {
+        team.forEachBlock(of: slices, length: rowCount > data.blockRows ? 1 : slices) { taskSlices in
+            for slice in taskSlices {
                 let range = rowCount * slice / slices..<rowCount * (slice + 1) / slices
                 let gradient = unsafe gradients.pointer + slice * model.count
                 switch loss {
@@ -267,7 +268,8 @@ private func addGradients<L: Loss>(
 extension LinearEvaluator {
     /// The smallest number of features whose gradients are summed at once.
     private static let windowFeatures = 1 << 21
-    private static let shares = 16
+    /// The number of ranges into which a window's features are divided among the workers.
+    private static let rangesPerWindow = 16
 
     /// Returns the squared norm of the gradient of the objective at `model`, penalty included, in double precision.
     ///
@@ -287,7 +289,7 @@ extension LinearEvaluator {
         }
         let window = max(1, max(min(features, Self.windowFeatures), (features + 3) / 4))
         let sums = try PageBuffer<Double>(count: window)
-        let mean = 1 / Double(max(1, data.rowCount))
+        let rowWeight = 1 / Double(max(1, data.rowCount))
         var squares = 0.0
         for start in stride(from: 0, to: features, by: window) {
             let range = start..<min(start + window, features)
@@ -298,14 +300,14 @@ extension LinearEvaluator {
             let l2 = objective.l2
             squares += Blocks.sum(of: range.count) { block in
                 block.reduce(0.0) { squares, j in
-                    let g = unsafe summed[j] * mean + l2 * Double(weights[start + j])
+                    let g = unsafe summed[j] * rowWeight + l2 * Double(weights[start + j])
                     return squares + g * g
                 }
             }
         }
         if objective.intercept {
             let sum = Blocks.sum(of: data.rowCount) { rows in rows.reduce(0.0) { unsafe $0 + derivatives.pointer[$1] } }
-            squares += sum * mean * (sum * mean)
+            squares += sum * rowWeight * (sum * rowWeight)
         }
         return squares
     }
@@ -345,11 +347,11 @@ extension LinearEvaluator {
     ) {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
-        let shares = Self.shares
-        team.forEachBlock(of: shares, length: rowCount > data.blockRows ? 1 : shares) { own in
-            for share in own {
-                let lower = window.lowerBound + window.count * share / shares
-                let upper = window.lowerBound + window.count * (share + 1) / shares
+        let featureRanges = Self.rangesPerWindow
+        team.forEachBlock(of: featureRanges, length: rowCount > data.blockRows ? 1 : featureRanges) { taskRanges in
+            for featureRange in taskRanges {
+                let lower = window.lowerBound + window.count * featureRange / featureRanges
+                let upper = window.lowerBound + window.count * (featureRange + 1) / featureRanges
                 unsafe (sums.pointer + (lower - window.lowerBound)).update(repeating: 0, count: upper - lower)
                 for row in 0..<rowCount {
                     let derivative = unsafe derivatives.pointer[row]

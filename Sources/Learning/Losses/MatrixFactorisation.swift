@@ -167,9 +167,9 @@ public import Synchronization
         }
         let b = unsafe shape.userBiases + Int(rating.user)
         let c = unsafe shape.itemBiases + Int(rating.item)
-        let ofBias = unsafe e * Sum(shape.biasUnit)
-        unsafe sums[b] += ofBias + decay * Sum(model[b].load(ordering: .relaxed))
-        unsafe sums[c] += ofBias + decay * Sum(model[c].load(ordering: .relaxed))
+        let biasGradient = unsafe e * Sum(shape.biasUnit)
+        unsafe sums[b] += biasGradient + decay * Sum(model[b].load(ordering: .relaxed))
+        unsafe sums[c] += biasGradient + decay * Sum(model[c].load(ordering: .relaxed))
     }
 }
 

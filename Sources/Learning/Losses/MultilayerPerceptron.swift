@@ -105,16 +105,18 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         }
     }
 
-    /// The layers as the kernels need them. With `hasTable`, they leave out the weights of the first one.
+    /// The layers as the kernels need them. With `hasTable`, the layout leaves out the weights of the first layer,
+    /// which a `SparseNetwork` keeps in its table.
     package func layout(hasTable: Bool = false) -> DenseLayers.Layout {
-        let own: DenseLayers.Activation =
+        let kernelActivation: DenseLayers.Activation =
             switch activation {
             case .relu: .relu
             case .tanh: .tanh
             case .gelu: .gelu
             }
         return DenseLayers.Layout(
-            widths: [hasTable ? 0 : inputs] + hidden + [outputs], activation: own, isSoftmax: loss == .softmax)
+            widths: [hasTable ? 0 : inputs] + hidden + [outputs], activation: kernelActivation,
+            isSoftmax: loss == .softmax)
     }
 
     /// Returns zeros if there are no hidden layers, because the objective is then convex. Otherwise biases are 0 and
@@ -158,7 +160,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
                 at: name, found: rows.labels == nil ? "no labels" : "\(rows.labelsPerRow) labels a row",
                 expected: "\(labelsPerRow) for each row")
         }
-        let wrong = Blocks.map(of: unsafe rows.rowCount * labelsPerRow) { block in
+        let firstInvalid = Blocks.map(of: unsafe rows.rowCount * labelsPerRow) { block in
             block.first { i in
                 let label = unsafe labels[i]
                 return switch loss {
@@ -167,7 +169,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
                 }
             }
         }
-        if let i = wrong.compactMap(\.self).first {
+        if let i = firstInvalid.compactMap(\.self).first {
             throw InputError(
                 at: "\(name), row \(i / labelsPerRow + 1)", found: "the label \(unsafe labels[i])",
                 expected: loss == .softmax ? "a class, 0 to \(outputs - 1)" : "a finite number")

@@ -11,9 +11,11 @@ package import Platform
     private let layers: DenseLayers
     private let maximumRows: Int
     private let memory: PageBuffer<Float>
+    /// The parts of `memory`: copies of a block's rows and labels, the results of the layers for each row (its trace),
+    /// the outputs of the last layer, and the kernels' scratch space.
     private let gathered, gatheredLabels, traces, scores, scratch: UnsafeMutablePointer<Float>
-    /// The rows that `backpropagate` has passed.
-    private var passed: DenseLayers.Batch?
+    /// The rows of the last call of `backpropagate`.
+    private var lastBatch: DenseLayers.Batch?
 
     package init(_ model: MultilayerPerceptron, maximumRows: Int) throws(InputError) {
         precondition(maximumRows > 0, "blocks of \(maximumRows) rows")
@@ -147,24 +149,25 @@ package import Platform
             case .range(let range):
                 precondition(unsafe range.lowerBound >= 0 && range.upperBound <= rows.rowCount, "rows \(range)")
                 let first = range.lowerBound + start
-                let own = unsafe labels.map { unsafe $0 + first * labelWidth }
+                let blockLabels = unsafe labels.map { unsafe $0 + first * labelWidth }
                 if let packed = unsafe rows.packed {
                     for i in 0..<count { unsafe packed.expand(first + i, into: gathered + i * model.inputs) }
-                    unsafe body(Block(values: gathered, stride: model.inputs, labels: own, count: count))
+                    unsafe body(Block(values: gathered, stride: model.inputs, labels: blockLabels, count: count))
                     continue
                 }
                 switch unsafe rows.values {
                 case .floats(let values):
                     unsafe body(
                         Block(
-                            values: values + first * rows.stride, stride: rows.stride, labels: own, count: count))
+                            values: values + first * rows.stride, stride: rows.stride, labels: blockLabels, count: count
+                        ))
                 case .bytes(let values, let divisor):
                     for i in 0..<count {
                         unsafe expand(
                             values + (first + i) * rows.stride, divisor: divisor, into: gathered + i * model.inputs,
                             count: model.inputs)
                     }
-                    unsafe body(Block(values: gathered, stride: model.inputs, labels: own, count: count))
+                    unsafe body(Block(values: gathered, stride: model.inputs, labels: blockLabels, count: count))
                 }
             case .list(let chosen):
                 let indices = unsafe chosen.baseAddress! + start
@@ -217,7 +220,7 @@ package import Platform
                 unsafe forEachBlock(of: rows, selection, withLabels: true) { block in
                     unsafe loss += backpropagate(block, at: x)
                     unsafe layers.addGradient(
-                        passed!, scale: 1 / Float(rowCount), to: atomics(target), isAdding: !isFirst)
+                        lastBatch!, scale: 1 / Float(rowCount), to: atomics(target), isAdding: !isFirst)
                     isFirst = false
                 }
             }
@@ -252,7 +255,7 @@ package import Platform
             case .squared: unsafe squaredGradient(scores, targets: labels, count: count * model.outputs, scale: 1)
             }
         unsafe layers.backward(batch, x)
-        unsafe passed = batch
+        unsafe lastBatch = batch
         return loss
     }
 
@@ -271,12 +274,12 @@ package import Platform
 
     /// Adds `scale` times the sum of the gradients of the rows that `backpropagate` has passed, without the penalty.
     package func addGradient(scale: Float, to x: ParameterPointer) {
-        unsafe layers.addGradient(passed!, scale: scale, to: x)
+        unsafe layers.addGradient(lastBatch!, scale: scale, to: x)
     }
 
     /// Replaces that sum by one that is 1 for every parameter, and takes as long to add.
     package func makeGradientOnes() {
-        let rows = unsafe passed!.rows
+        let rows = unsafe lastBatch!.rows
         for unsafe(floats, width) in unsafe [
             (gathered, model.inputs), (traces, layers.traceCount), (scores, model.outputs),
         ] {

@@ -18,6 +18,7 @@ package final class RatingsEvaluator {
     /// The sums over one part of the ratings.
     private struct Sums: BitwiseCopyable {
         var squaredErrors = 0.0
+        /// The sum of the centred ratings, and the sum of their squares, for R2.
         var ratings = 0.0
         var squares = 0.0
     }
@@ -100,9 +101,9 @@ package final class RatingsEvaluator {
                 var total = 0.0
                 for row in rows {
                     let first = factors + row * shape.factors
-                    var own = Double(x[biases + row]) * Double(x[biases + row])
-                    for j in first..<first + shape.factors { own += Double(x[j]) * Double(x[j]) }
-                    total += Double(counts[row]) * own
+                    var normSquared = Double(x[biases + row]) * Double(x[biases + row])
+                    for j in first..<first + shape.factors { normSquared += Double(x[j]) * Double(x[j]) }
+                    total += Double(counts[row]) * normSquared
                 }
                 return total
             }

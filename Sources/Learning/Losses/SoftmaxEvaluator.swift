@@ -38,9 +38,9 @@ package final class SoftmaxEvaluator {
             // Each block writes its own element.
             nonisolated(unsafe) let partial = unsafe buffer
             unsafe table.forEachBlock(ranges, parameters) { block, range, scores in
-                let found = unsafe softmaxLoss(
+                let sums = unsafe softmaxLoss(
                     scores, labels: rows.labels + range.lowerBound, rows: range.count, classes: classes)
-                unsafe partial[block] = DenseSums(loss: found.loss, right: found.right)
+                unsafe partial[block] = DenseSums(loss: sums.loss, right: sums.right)
             }
         }
         var total = DenseSums(right: 0)
@@ -55,9 +55,9 @@ package final class SoftmaxEvaluator {
 
     /// Returns the K scores of each row, before the softmax. Labels are not read.
     package func scores(_ parameters: Span<Float>) throws(InputError) -> [Float] {
-        let found = try PageBuffer<Float>(count: data.rowCount * objective.classes)
-        unsafe fill(found.pointer, at: parameters) { _, _ in }
-        return unsafe Blocks.copy(of: UnsafeBufferPointer(start: found.pointer, count: found.count))
+        let allScores = try PageBuffer<Float>(count: data.rowCount * objective.classes)
+        unsafe fill(allScores.pointer, at: parameters) { _, _ in }
+        return unsafe Blocks.copy(of: UnsafeBufferPointer(start: allScores.pointer, count: allScores.count))
     }
 
     /// Like `evaluate(_:onSample:)`, with a choice of metrics. The AUC is computed only if there are two classes, and
@@ -88,12 +88,12 @@ package final class SoftmaxEvaluator {
         }
         unsafe table.writeGradient(from: derivatives.pointer, l2: objective.l2, at: parameters, to: &gradient)
         guard objective.intercept else { return }
-        let mean = 1 / Double(max(1, data.rowCount))
+        let rowWeight = 1 / Double(max(1, data.rowCount))
         let source = unsafe SendablePointer(derivatives.pointer)
         let blocks = Blocks.map(of: data.rowCount, length: Blocks.usualLength / 4) { rows in
             (0..<classes).map { k in rows.reduce(0.0) { unsafe $0 + Double(source.pointer[$1 * classes + k]) } }
         }
-        for k in 0..<classes { gradient[features * classes + k] = mean * blocks.reduce(0) { $0 + $1[k] } }
+        for k in 0..<classes { gradient[features * classes + k] = rowWeight * blocks.reduce(0) { $0 + $1[k] } }
     }
 
     /// Writes the K scores of each row to `target`, and calls `body` for each row with its scores.
@@ -105,9 +105,9 @@ package final class SoftmaxEvaluator {
         let classes = objective.classes
         unsafe table.forEachBlock(table.blocks(), parameters) { _, range, scores in
             for row in range {
-                let own = unsafe all.pointer + row * classes
-                unsafe own.update(from: scores + (row - range.lowerBound) * classes, count: classes)
-                unsafe body(row, own)
+                let rowScores = unsafe all.pointer + row * classes
+                unsafe rowScores.update(from: scores + (row - range.lowerBound) * classes, count: classes)
+                unsafe body(row, rowScores)
             }
         }
     }

@@ -9,14 +9,16 @@ package import Platform
 package final class SparseNetworkEvaluator {
     private let network: SparseNetwork
     private let table: TableProducts
-    /// The derivatives of each row's loss along the sums of the table, used by `gradient`.
+    /// The derivatives of each row's loss with respect to the outputs of the table (the first layer), used by
+    /// `gradient`.
     private var derivatives: PageBuffer<Float>
 
     package init(_ network: SparseNetwork, on data: SparseDataset, team: WorkerTeam) throws(InputError) {
         self.network = network
         table = TableProducts(data: data, features: network.features, width: network.width, hasBiases: true, team: team)
-        let ofBlock = unsafe SparseBlock.floatCount(network.densePart, rows: TableProducts.blockRows)
-        try MemoryCount.add(4 * (ofBlock + TableProducts.blockRows * network.perceptron.outputs), times: team.count)
+        let floatsPerBlock = unsafe SparseBlock.floatCount(network.densePart, rows: TableProducts.blockRows)
+        try MemoryCount.add(
+            4 * (floatsPerBlock + TableProducts.blockRows * network.perceptron.outputs), times: team.count)
         derivatives = try PageBuffer(count: 0)
     }
 
@@ -28,13 +30,14 @@ package final class SparseNetworkEvaluator {
         let classes = network.perceptron.outputs
         let isSoftmax = network.perceptron.loss == .softmax
         let partial = Locked([DenseSums](repeating: DenseSums(), count: blocks.count))
-        unsafe forEachBlockOfScores(blocks, parameters) { block, rows, scores, own in
+        unsafe forEachBlockOfScores(blocks, parameters) { block, rows, scores, blockLabels in
             var sums = DenseSums()
             if isSoftmax {
-                for i in 0..<rows.count { unsafe own[i] = max(own[i], 0) }
-                (sums.loss, sums.right) = unsafe softmaxLoss(scores, labels: own, rows: rows.count, classes: classes)
+                for i in 0..<rows.count { unsafe blockLabels[i] = max(blockLabels[i], 0) }
+                (sums.loss, sums.right) = unsafe softmaxLoss(
+                    scores, labels: blockLabels, rows: rows.count, classes: classes)
             } else {
-                sums.loss = unsafe squaredGradient(scores, targets: own, count: rows.count, scale: 1)
+                sums.loss = unsafe squaredGradient(scores, targets: blockLabels, count: rows.count, scale: 1)
             }
             partial.withLock { $0[block] = sums }
         }
@@ -48,8 +51,8 @@ package final class SparseNetworkEvaluator {
             result.r2 = 1 - 2 * total.loss / squares
         }
         if figures.contains(.auc), isSoftmax, classes == 2 {
-            let known = Blocks.elements(of: data.rowCount) { unsafe max(labels.labels[$0], 0) }
-            result.auc = areaUnderROC(pairs: scores(parameters), classes: known)
+            let classOfRow = Blocks.elements(of: data.rowCount) { unsafe max(labels.labels[$0], 0) }
+            result.auc = areaUnderROC(pairs: scores(parameters), classes: classOfRow)
         }
         return result
     }
@@ -57,8 +60,8 @@ package final class SparseNetworkEvaluator {
     private func sumOfSquaresAboutMean(in blocks: [Range<Int>], count: Int) -> Double {
         let labels = unsafe table.data.rows.labels
         func total(_ term: (_ label: Double) -> Double) -> Double {
-            Blocks.sum(of: blocks.count, length: Blocks.usualLength / TableProducts.blockRows) { own in
-                blocks[own].joined().reduce(0.0) { unsafe $0 + term(Double(labels[$1])) }
+            Blocks.sum(of: blocks.count, length: Blocks.usualLength / TableProducts.blockRows) { taskBlocks in
+                blocks[taskBlocks].joined().reduce(0.0) { unsafe $0 + term(Double(labels[$1])) }
             }
         }
         let mean = total { $0 } / Double(max(1, count))
@@ -86,22 +89,22 @@ package final class SparseNetworkEvaluator {
     package func gradient(at parameters: Span<Float>, into gradient: inout [Double]) throws(InputError) {
         try layOutGradient()
         let network = network
-        let ofRows = unsafe SendablePointer(derivatives.pointer)
+        let rowDerivatives = unsafe SendablePointer(derivatives.pointer)
         let first = network.tableCount
         let dense = denseParameters(in: parameters)
         var sums = [Double](repeating: 0, count: dense.count)
         // Each block has a gradient of the dense part, so only some blocks are in memory at once.
         let all = table.blocks()
-        let atOnce = max(1, (1 << 22) / dense.count)
-        for start in stride(from: 0, to: all.count, by: atOnce) {
-            let blocks = Array(all[start..<min(all.count, start + atOnce)])
+        let blocksAtOnce = max(1, (1 << 22) / dense.count)
+        for start in stride(from: 0, to: all.count, by: blocksAtOnce) {
+            let blocks = Array(all[start..<min(all.count, start + blocksAtOnce)])
             let partial = try PageBuffer<Float>(count: blocks.count * dense.count)
-            let ofBlocks = unsafe SendablePointer(partial.pointer)
+            let blockGradients = unsafe SendablePointer(partial.pointer)
             unsafe forEachBlock(blocks, parameters) { index, rows, block, x in
                 _ = unsafe block.pass(x, x + first)
-                unsafe block.addGradient(scale: 1, toDensePart: atomics(ofBlocks.pointer + index * dense.count))
+                unsafe block.addGradient(scale: 1, toDensePart: atomics(blockGradients.pointer + index * dense.count))
                 for (i, row) in rows.enumerated() {
-                    unsafe (ofRows.pointer + row * network.width).update(
+                    unsafe (rowDerivatives.pointer + row * network.width).update(
                         from: block.trace(i) + network.densePart.firstDerivatives, count: network.width)
                 }
             }

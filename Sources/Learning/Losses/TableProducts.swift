@@ -36,11 +36,13 @@ struct TableProducts {
         fileprivate let limit: Int?
 
         @inline(__always) func nonzeros(of row: Int) -> Nonzeros {
-            var own = unsafe rows.nonzeros(of: row, prefetching: rows.rowOffsets[row] &+ 16)
-            while let limit = unsafe limit, unsafe own.count > 0 && Int(own.features[own.count - 1]) >= limit {
-                unsafe own.count -= 1
+            var nonzeros = unsafe rows.nonzeros(of: row, prefetching: rows.rowOffsets[row] &+ 16)
+            while let limit = unsafe limit,
+                unsafe nonzeros.count > 0 && Int(nonzeros.features[nonzeros.count - 1]) >= limit
+            {
+                unsafe nonzeros.count -= 1
             }
-            return unsafe own
+            return unsafe nonzeros
         }
     }
 
@@ -77,15 +79,15 @@ struct TableProducts {
                             unsafe prefetchWeights(
                                 x.pointer, rows.indices + later[0], later[1] - later[0], classes: width)
                         }
-                        let own = unsafe sums + place * width
+                        let rowSums = unsafe sums + place * width
                         if hasBiases {
-                            unsafe own.update(from: x.pointer + features * width, count: width)
+                            unsafe rowSums.update(from: x.pointer + features * width, count: width)
                         } else {
-                            unsafe own.update(repeating: 0, count: width)
+                            unsafe rowSums.update(repeating: 0, count: width)
                         }
                         let nonzeros = unsafe known.nonzeros(of: row)
                         unsafe addClassProducts(
-                            to: own, model, isShared: false, nonzeros.features, nonzeros.values, nonzeros.count,
+                            to: rowSums, model, isShared: false, nonzeros.features, nonzeros.values, nonzeros.count,
                             classes: width)
                     }
                     unsafe body(block, range, sums)
@@ -96,7 +98,7 @@ struct TableProducts {
     }
 
     /// Writes the table's part of the mean gradient, with the penalty, to the start of `gradient`. `derivatives` has
-    /// those of each row's loss along its `width` sums.
+    /// the derivatives of each row's loss with respect to its `width` sums.
     func writeGradient(
         from derivatives: UnsafeMutablePointer<Float>, l2: Double, at parameters: Span<Float>,
         to gradient: inout [Double]
@@ -104,7 +106,7 @@ struct TableProducts {
         precondition(gradient.count == parameters.count, "\(gradient.count) coordinates for \(parameters.count)")
         precondition(data.featureCount <= features, "\(data.featureCount) features, the model has \(features)")
         let rows = unsafe data.rows
-        let mean = 1 / Double(max(1, data.rowCount))
+        let rowWeight = 1 / Double(max(1, data.rowCount))
         let (features, width) = (features, width)
         let shares = max(Self.shares, team.count)
         let source = unsafe SendablePointer(derivatives)
@@ -112,15 +114,16 @@ struct TableProducts {
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 let target = unsafe SendablePointer(gradient.baseAddress!)
-                team.forEachBlock(of: shares, length: width * data.rowCount > data.blockRows ? 1 : shares) { own in
+                team.forEachBlock(of: shares, length: width * data.rowCount > data.blockRows ? 1 : shares) {
+                    taskShares in
                     // Each coordinate is summed in the order of the rows.
-                    for share in own {
+                    for share in taskShares {
                         let window = features * share / shares..<features * (share + 1) / shares
                         let sums = unsafe target.pointer
                         unsafe (sums + window.lowerBound * width).update(repeating: 0, count: window.count * width)
                         unsafe addGradients(rows, of: window, source.pointer, classes: width, into: sums)
                         for j in window.lowerBound * width..<window.upperBound * width {
-                            unsafe sums[j] = mean * sums[j] + l2 * Double(x.pointer[j])
+                            unsafe sums[j] = rowWeight * sums[j] + l2 * Double(x.pointer[j])
                         }
                     }
                 }

@@ -57,6 +57,7 @@ package struct FeatureCurvature: Sendable, Equatable {
     /// The curvature of these rows and of `other` rows together.
     package func adding(_ other: FeatureCurvature) -> FeatureCurvature {
         var both = FeatureCurvature(total: total + other.total, features: [], sums: [], squares: [])
+        // Merge the two sorted lists of features. An exhausted list yields `.max`, which is above every feature.
         var own = 0
         var theirs = 0
         while own < features.count || theirs < other.features.count {
@@ -81,7 +82,8 @@ package struct FeatureCurvature: Sendable, Equatable {
         return both
     }
 
-    /// Follows new scales. The old value of each feature in `changes` is `shift` + `stretch` times the new one.
+    /// Adapts the sums to rescaled features. The old value of each feature in `changes` is `shift` + `stretch` times
+    /// the new one.
     package mutating func rescale(_ changes: [Int: (shift: Double, stretch: Double)]) {
         if changes.isEmpty { return }
         for (place, feature) in features.enumerated() {
