@@ -12,6 +12,7 @@ package struct LockWaits: Sendable {
     /// percent.
     package static let period = 251
 
+    /// For each bin, the number of waits, and the sum of the staleness of their updates.
     private var counts = [UInt64](repeating: 0, count: 64)
     private var sums = [UInt64](repeating: 0, count: 64)
     /// Sums over the sampled updates. `missed` counts the updates of others during the wait.
@@ -21,9 +22,9 @@ package struct LockWaits: Sendable {
 
     /// Adds a wait of `ticks` by an update of staleness `tau`.
     package mutating func record(ticks: UInt64, tau: UInt64) {
-        let place = 63 - min(ticks, 1 << 62).leadingZeroBitCount
-        counts[max(0, place)] += 1
-        sums[max(0, place)] &+= tau
+        let bin = 63 - min(ticks, 1 << 62).leadingZeroBitCount
+        counts[max(0, bin)] += 1
+        sums[max(0, bin)] &+= tau
     }
 
     /// Adds a wait during which other workers made `updates` updates, by an update of staleness `staleness`.
@@ -58,12 +59,12 @@ package struct LockWaits: Sendable {
     /// The waits of all workers, the shortest first. Waits that are too short to measure count as 0 seconds.
     package static func summary(of waits: [LockWaits]) -> [StalenessSummary.LockWait] {
         let tick = 1 / StampClock.best.ticksPerSecond
-        return (0..<64).compactMap { place in
-            let count = waits.reduce(0) { $0 + $1.counts[place] }
-            let sum = waits.reduce(0) { $0 &+ $1.sums[place] }
+        return (0..<64).compactMap { bin in
+            let count = waits.reduce(0) { $0 + $1.counts[bin] }
+            let sum = waits.reduce(0) { $0 &+ $1.sums[bin] }
             guard count > 0 else { return nil }
             return StalenessSummary.LockWait(
-                atLeastSeconds: place == 0 ? 0 : Double(UInt64(1) << UInt64(place)) * tick, count: count,
+                atLeastSeconds: bin == 0 ? 0 : Double(UInt64(1) << UInt64(bin)) * tick, count: count,
                 meanStaleness: Double(sum) / Double(count))
         }
     }

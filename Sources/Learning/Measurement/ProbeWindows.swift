@@ -89,15 +89,15 @@ package struct ProbeWindows: Sendable, Equatable {
     /// `counted`.
     package func phase(at now: UInt64) -> (mode: UpdateProbe.Mode, until: UInt64, counted: Range<UInt64>) {
         if isAlwaysOpen { return (.stamping, .max, 0..<UInt64.max) }
-        let (index, place) = (now &- min(start, now)).quotientAndRemainder(dividingBy: period)
-        let periodStart = now &- place
-        let stamping = opening(index)
-        if place >= stamping && place < stamping + length {
+        let (index, ticksIntoPeriod) = (now &- min(start, now)).quotientAndRemainder(dividingBy: period)
+        let periodStart = now &- ticksIntoPeriod
+        let opensAt = opening(index)
+        if ticksIntoPeriod >= opensAt && ticksIntoPeriod < opensAt + length {
             // The worker's first updates are not evaluated: its code and log are not in the caches yet.
-            let end = periodStart + stamping + counted.upperBound
-            let begin = max(periodStart + stamping + counted.lowerBound, now + counted.lowerBound / 8)
-            return (.stamping, periodStart &+ stamping &+ length, min(begin, end)..<end)
+            let end = periodStart + opensAt + counted.upperBound
+            let begin = max(periodStart + opensAt + counted.lowerBound, now + counted.lowerBound / 8)
+            return (.stamping, periodStart &+ opensAt &+ length, min(begin, end)..<end)
         }
-        return (.away, periodStart &+ (place < stamping ? stamping : period), 0..<0)
+        return (.away, periodStart &+ (ticksIntoPeriod < opensAt ? opensAt : period), 0..<0)
     }
 }

@@ -42,22 +42,22 @@ extension RunRecord {
         targetAccuracy = try object.optional("targetAccuracy")
         varied = try object.optional("varied")
         identity = try object.optional("identity")
-        notes = object.fitting("notes") ?? []
-        defaults = object.fitting("defaults")
-        traits = object.fitting("traits")
-        constantLoss = object.fitting("constantLoss")
-        witness = object.fitting("witness")
-        speedUpOverFastest = object.fitting("speedUpOverFastest")
-        pairs = object.fitting("pairs") ?? []
-        delaysOfRepeats = object.fitting("delaysOfRepeats")
-        undisturbedRowsPerSecond = object.fitting("undisturbedRowsPerSecond")
-        controls = object.fitting("controls")
-        gradientError = object.fitting("gradientError")
-        race = object.fitting("race")
-        rival = object.fitting("rival")
-        lossTables = object.fitting("lossTables") ?? []
-        loadOfOthers = object.fitting("loadOfOthers")
-        unfinished = object.fitting("unfinished")
+        notes = object.ifTypeMatches("notes") ?? []
+        defaults = object.ifTypeMatches("defaults")
+        traits = object.ifTypeMatches("traits")
+        constantLoss = object.ifTypeMatches("constantLoss")
+        witness = object.ifTypeMatches("witness")
+        speedUpOverFastest = object.ifTypeMatches("speedUpOverFastest")
+        pairs = object.ifTypeMatches("pairs") ?? []
+        delaysOfRepeats = object.ifTypeMatches("delaysOfRepeats")
+        undisturbedRowsPerSecond = object.ifTypeMatches("undisturbedRowsPerSecond")
+        controls = object.ifTypeMatches("controls")
+        gradientError = object.ifTypeMatches("gradientError")
+        race = object.ifTypeMatches("race")
+        rival = object.ifTypeMatches("rival")
+        lossTables = object.ifTypeMatches("lossTables") ?? []
+        loadOfOthers = object.ifTypeMatches("loadOfOthers")
+        unfinished = object.ifTypeMatches("unfinished")
         figures = try object.remainingFigures()
         RecordMigration.migrate(&self)
     }
@@ -135,7 +135,7 @@ private struct RecordReader {
     }
 
     /// The value of a key that a user's algorithm may use, too. A value of another type stays among the figures.
-    mutating func fitting<Value: Decodable>(_ name: String) -> Value? {
+    mutating func ifTypeMatches<Value: Decodable>(_ name: String) -> Value? {
         let value = try? object.decodeIfPresent(Value.self, forKey: StringKey(stringValue: name))
         if value != nil { known.insert(name) }
         return value

@@ -267,7 +267,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var secondsPerIteration = 0.0
         /// The switch model's prediction of `secondsPerIteration`, for a run with the same number of iterations.
         public var predictedSecondsPerIteration: Double?
-        /// Bytes and messages that all ranks together send, on average.
+        /// The mean number of bytes that all ranks together sent in an iteration.
         public var bytesPerIteration = 0.0
         /// The mean number of messages that all ranks together sent in an iteration.
         public var messagesPerIteration = 0.0
@@ -505,8 +505,9 @@ public struct RunRecord: RecordWithFigures, Sendable {
     package var gradientError: GradientError?
     /// Nil unless a study has searched for the rows that this run needs. It does so for the lowest seed of a series.
     package var race: RaceResult?
+    /// The best alternative use of this run's cores; nil unless a study has tried one.
     package var rival: RivalResult?
-    /// The trials behind `race`, `rival` and the step size. If lines share a table, only the first run has it.
+    /// The trials behind `race`, `rival` and the step size. If configurations share a table, only the first run has it.
     package var lossTables: [LossTable] = []
     /// The share of the workers' cores that other programs took just before and after the run; nil if it was not
     /// probed.

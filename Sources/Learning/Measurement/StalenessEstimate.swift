@@ -76,15 +76,16 @@ package struct StalenessEstimate: Sendable {
         let absentTicks = logs.reduce(0) { $0 + $1.absentTicks }
         let interpolation =
             absences > 0 ? Double(logPeriod) * missed / max(1, absentTicks) * (absences / 6).squareRoot() / updates : 0
-        func root(_ errors: Double...) -> Double { errors.reduce(0) { $0 + $1 * $1 }.squareRoot() }
+        /// The standard error of a sum of independent errors.
+        func inQuadrature(_ errors: Double...) -> Double { errors.reduce(0) { $0 + $1 * $1 }.squareRoot() }
         let squares = logs.reduce(0) {
             $0 + f * (1 - f) * $1.squaresAtUnknownPlace + Self.misplaced * $1.squaresAtKnownPlace
         }
         let errors = (
-            concurrency: root(
+            concurrency: inQuadrature(
                 peerUpdatesPerUpdate * updateShare.standardError, interpolation, 0.0015 * peerUpdatesPerUpdate,
                 Self.windowBias * concurrency),
-            interruption: root(
+            interruption: inQuadrature(
                 interpolation, 0.0015, 0.005 * interruption, squares.squareRoot() / updates)
         )
         let interrupted = logs.reduce(0.0) {
@@ -93,7 +94,8 @@ package struct StalenessEstimate: Sendable {
         return StalenessParts(
             concurrency: .init(concurrency, standardError: errors.concurrency),
             interruption: .init(interruption, standardError: errors.interruption),
-            total: .init(concurrency + interruption, standardError: root(errors.concurrency, errors.interruption)),
+            total: .init(
+                concurrency + interruption, standardError: inQuadrature(errors.concurrency, errors.interruption)),
             interruptedUpdates: UInt64(interrupted.rounded()))
     }
 
@@ -158,17 +160,17 @@ extension StalenessSummary {
 
     /// Adds the overlap and the correlation of successive delays. `estimate` is nil if all updates were stamped.
     package mutating func addOverlap(_ results: [UpdateMerge.Result], _ estimate: StalenessEstimate?) {
-        let ofStamped = StalenessRecorder(all: results.map(\.overlap))
-        guard ofStamped.count > 0 else { return }
+        let stampedOverlap = StalenessRecorder(all: results.map(\.overlap))
+        guard stampedOverlap.count > 0 else { return }
         successiveCorrelation = SuccessiveDelays.correlation(of: results.map(\.successive))
         guard let estimate else {
-            overlap = Distribution(ofStamped)
+            overlap = Distribution(stampedOverlap)
             return
         }
-        let ofWorkers = results.map { estimate.distribution($0.overlap.count > 0 ? $0.overlap : ofStamped, $0) }
+        let ofWorkers = results.map { estimate.distribution($0.overlap.count > 0 ? $0.overlap : stampedOverlap, $0) }
         overlap = Distribution(StalenessRecorder(all: ofWorkers))
         // As for tau, the logs give a better mean than the histogram does.
-        let underWay = results.reduce(0) { $0 + $1.writesUnderWay } / Double(ofStamped.count)
-        overlap?.mean = all.mean + underWay
+        let writesInFlight = results.reduce(0) { $0 + $1.writesUnderWay } / Double(stampedOverlap.count)
+        overlap?.mean = all.mean + writesInFlight
     }
 }

@@ -440,7 +440,8 @@ public struct StalenessParts: Codable, Sendable, Equatable {
 
 /// The mean staleness of consecutive periods of a run. If there are more than 512, neighbouring periods are joined.
 package struct StalenessOverTime: Sendable {
-    private static let most = 512
+    private static let mostPeriods = 512
+    /// The number of recorded updates and the sum of their staleness, at the end of the last stretch.
     private var seen: (count: UInt64, sum: UInt64) = (0, 0)
     private var periods: [(updates: UInt64, count: UInt64, sum: UInt64)] = []
     /// A stretch is the training between two evaluations. `length` is the number of stretches in a full period, and
@@ -473,8 +474,8 @@ package struct StalenessOverTime: Sendable {
             filled += 1
             return
         }
-        if periods.count == Self.most {
-            periods = stride(from: 0, to: Self.most, by: 2).map {
+        if periods.count == Self.mostPeriods {
+            periods = stride(from: 0, to: Self.mostPeriods, by: 2).map {
                 (
                     periods[$0 + 1].updates, periods[$0].count + periods[$0 + 1].count,
                     periods[$0].sum &+ periods[$0 + 1].sum

@@ -1,8 +1,8 @@
 /// Computes the staleness of one worker's updates from the time stamps in all workers' logs.
 ///
 /// The staleness tau = t - D(t) of an update is the number of updates that other workers applied between the start of
-/// its read and the start of its write. Its overlap also counts the writes of others that were under way then. The logs
-/// are merged after each stretch of training, while the workers pause.
+/// its read and the start of its write. Its overlap also counts the writes of others that were in progress then. The
+/// logs are merged after each stretch of training, while the workers pause.
 package struct UpdateMerge {
     /// The results of all stretches so far.
     package struct Result: Sendable {
@@ -70,7 +70,8 @@ package struct UpdateMerge {
         result.windows = []
         let isSample = !ownLog.windows.isAlwaysOpen
         if isSample { result.logged.add(rank: rank, of: probes, during: time) }
-        var follower: UInt64?
+        // The number of the update that directly follows the last counted one.
+        var expectedNext: UInt64?
         for index in 0..<ownLog.count {
             let update = ownLog[index]
             guard update.isCounted, time?.contains(update.begin) ?? true else { continue }
@@ -101,14 +102,14 @@ package struct UpdateMerge {
             readSpan.record(duringRead)
             if writers.unknown < peers.count {
                 // Workers that have not noticed the window yet write as often as the others.
-                let underWay = Double(writers.seen * peers.count) / Double(peers.count - writers.unknown)
-                result.overlap.record(tau &+ UInt64(underWay.rounded()))
-                result.writesUnderWay += underWay
+                let writesInFlight = Double(writers.seen * peers.count) / Double(peers.count - writers.unknown)
+                result.overlap.record(tau &+ UInt64(writesInFlight.rounded()))
+                result.writesUnderWay += writesInFlight
             }
             result.versions?.append((version, version &+ tau))
-            if update.completed != follower { result.successive.interrupt() }
+            if update.completed != expectedNext { result.successive.interrupt() }
             result.successive.record(tau)
-            follower = update.completed &+ 1
+            expectedNext = update.completed &+ 1
             let ticks = (inFlight: Double(update.write &- update.begin), whole: Double(end &- update.begin))
             result.inFlightTicks += ticks.inFlight
             result.updateTicks += ticks.whole

@@ -26,10 +26,10 @@ package final class UpdateOrder {
     private var steady: SteadyOrder
     /// The number of updates that were examined one by one, and the largest number of gradients in flight at any of
     /// them.
-    private var single: UInt64 = 0
+    private var examined: UInt64 = 0
     private var most = 0
     /// The number of updates whose delays are in the matrix.
-    package var covered: UInt64 { single + steady.covered }
+    package var covered: UInt64 { examined + steady.covered }
     /// The largest number of gradients in flight when a covered update was applied, including its own.
     package var mostUnderWay: Int { max(most, steady.mostUnderWay) }
 
@@ -61,29 +61,30 @@ package final class UpdateOrder {
     /// at the boundary between the two segments.
     package func merge(_ traces: [UpdateTrace], end: UInt64) {
         let start = traces.first?.start ?? 0
-        var known = end
+        // All updates before this version are in the traces. Later ones may be missing, because a trace was full.
+        var recordedEnd = end
         for trace in traces where !trace.isComplete {
-            known = min(known, trace.count == 0 ? start : start + UInt64(trace[trace.count - 1].t) + 1)
+            recordedEnd = min(recordedEnd, trace.count == 0 ? start : start + UInt64(trace[trace.count - 1].t) + 1)
         }
         // All workers run the same program, so all of them record their first reads, or none does. A worker that has
         // not read the model yet has made no updates.
         if traces.contains(where: { $0.firstRead != nil }) {
-            steady.merge(traces, start: start, known: known, end: end)
+            steady.merge(traces, start: start, known: recordedEnd, end: end)
             for trace in traces { trace.begin(at: end) }
             return
         }
         var taken = Array(repeating: 0, count: traces.count)
         var begin = start
         var additions = 0
-        while begin < known {
-            let next = min(known, begin + UInt64(Self.partLength))
+        while begin < recordedEnd {
+            let next = min(recordedEnd, begin + UInt64(Self.partLength))
             let parts = zip(traces, taken).map { $0.part(from: $1, before: Int(next - start)) }
             for (rank, part) in parts.enumerated() { taken[rank] += part.count }
             merge(parts, of: Int(begin - first)..<Int(next - first), &additions)
             begin = next
             if writers.count > 4 * Self.history { forget(before: begin - UInt64(Self.history)) }
         }
-        if known < end { forget(before: end) }
+        if recordedEnd < end { forget(before: end) }
         for trace in traces { trace.begin(at: end) }
     }
 
@@ -100,6 +101,7 @@ package final class UpdateOrder {
         addDelays(parts, of: places, &additions)
     }
 
+    /// Records in `writers` that `rank` made the updates in `part`.
     private func note(_ rank: Int, _ part: TracePart) {
         let offset = Int(part.start) - Int(first)
         let writer = UInt8(rank)
@@ -113,14 +115,14 @@ package final class UpdateOrder {
 
     private func addDelays(_ parts: [TracePart], of places: Range<Int>, _ additions: inout Int) {
         // If an update takes several gradients, there are more entries than versions.
-        let isOneEach = parts.reduce(0) { $0 + $1.count } == places.count
+        let hasOneEntryPerVersion = parts.reduce(0) { $0 + $1.count } == places.count
         var sums = Sums(summed: summed.count, additions: additions, least: summed.count)
         unsafe delays.withUnsafeMutableBufferPointer { delays in
             unsafe steps.withUnsafeMutableBufferPointer { steps in
                 unsafe writers.withUnsafeBufferPointer { writers in
                     for (rank, part) in parts.enumerated() {
                         let order = unsafe PartOrder(
-                            parts: isOneEach ? parts : [], begin: places.lowerBound, end: places.upperBound,
+                            parts: hasOneEntryPerVersion ? parts : [], begin: places.lowerBound, end: places.upperBound,
                             offset: Int(part.start) - Int(first), writers: writers.baseAddress!)
                         unsafe Self.addDelays(
                             rank, part, order, steps.baseAddress!, row: delays.baseAddress! + rank * workers, &sums)
@@ -128,7 +130,7 @@ package final class UpdateOrder {
                 }
             }
         }
-        single += sums.covered
+        examined += sums.covered
         additions = sums.additions
         noteMostUnderWay(sums, until: places.upperBound)
     }
@@ -146,19 +148,20 @@ package final class UpdateOrder {
 
         /// Adds the number of updates by rank j in `versions` to row[j]. Returns the number of additions.
         func add(_ versions: Range<Int>, to row: UnsafeMutablePointer<UInt64>) -> Int {
-            var single = versions
+            var unsearched = versions
             var additions = 0
-            let here = unsafe max(versions.lowerBound, begin)..<max(versions.upperBound, begin)
-            if unsafe here.count > 64 * parts.count && !parts.isEmpty {
+            let inParts = unsafe max(versions.lowerBound, begin)..<max(versions.upperBound, begin)
+            // In a long range, two binary searches for each rank replace the visit of every version.
+            if unsafe inParts.count > 64 * parts.count && !parts.isEmpty {
                 for (rank, part) in unsafe parts.enumerated() {
-                    let before = unsafe part.count(before: here.lowerBound - offset)
-                    unsafe row[rank] &+= UInt64(part.count(before: here.upperBound - offset) - before)
+                    let before = unsafe part.count(before: inParts.lowerBound - offset)
+                    unsafe row[rank] &+= UInt64(part.count(before: inParts.upperBound - offset) - before)
                 }
-                single = versions.lowerBound..<here.lowerBound
+                unsearched = versions.lowerBound..<inParts.lowerBound
                 additions = unsafe parts.count
             }
-            for version in single { unsafe row[Int(writers[version])] &+= 1 }
-            return additions + single.count
+            for version in unsearched { unsafe row[Int(writers[version])] &+= 1 }
+            return additions + unsearched.count
         }
     }
 
@@ -172,7 +175,7 @@ package final class UpdateOrder {
     ) {
         let entries = unsafe part.entries
         let offset = unsafe order.offset
-        let isOneEach = unsafe !order.parts.isEmpty
+        let hasOneEntryPerVersion = unsafe !order.parts.isEmpty
         // These describe the current sequence: its first read, its last update, and the number of updates between the
         // two. `last` is -1 before the first sequence.
         var read = 0
@@ -201,10 +204,10 @@ package final class UpdateOrder {
             read = place &- tau
             last = place
             between = 0
-            let behind = isOneEach ? part.countReadRightBehind(from: next) : 0
-            if behind > 0 {
-                next &+= behind
-                between = UInt64(behind)
+            let following = hasOneEntryPerVersion ? part.countReadRightBehind(from: next) : 0
+            if following > 0 {
+                next &+= following
+                between = UInt64(following)
                 sums.covered &+= between
                 last = unsafe offset &+ part.place(of: entries[next &- 1])
             }
@@ -253,14 +256,15 @@ package final class UpdateOrder {
         summed = (end, sum)
     }
 
+    /// Drops the history of the versions before `version`.
     private func forget(before version: UInt64) {
-        let gone = min(Int(version - first), writers.count)
-        writers.removeFirst(gone)
-        steps.removeFirst(gone)
+        let forgotten = min(Int(version - first), writers.count)
+        writers.removeFirst(forgotten)
+        steps.removeFirst(forgotten)
         first = version
         // After a gap, nothing is known about earlier versions.
         if writers.isEmpty { steps = [0] }
-        summed = writers.isEmpty ? (0, 0) : (summed.count - gone, summed.value)
+        summed = writers.isEmpty ? (0, 0) : (summed.count - forgotten, summed.value)
     }
 }
 

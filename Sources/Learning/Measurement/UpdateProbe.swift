@@ -192,14 +192,19 @@ package import Platform
 
     // MARK: The log
 
+    /// Whether `ticks` exceeds the usual time of this many updates by so much that the worker must have been paused.
     private func isLate(_ ticks: UInt64, _ updates: Int) -> Bool {
         ticks > usualCheckTicks.value &* UInt64(updates) / UInt64(updatesPerLook) &+ thresholds.absence
     }
 
+    /// Determines where in its loop the worker was paused.
     private func absence(_ interrupted: Bool?) -> UpdateStamps.Absence {
         let switches = replayedSwitches ?? contextSwitches()
         let slept = sleeps()
-        defer { (switchesSeen, sleepsSeen) = (switches, slept) }
+        defer {
+            switchesSeen = switches
+            sleepsSeen = slept
+        }
         // A worker sleeps only while it waits for a gradient. New kernels leave the mark of a sleeping thread intact.
         if slept > sleepsSeen { return .inUpdate }
         guard let interrupted else { return .unknown }

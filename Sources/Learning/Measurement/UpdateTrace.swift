@@ -81,10 +81,10 @@ package import Platform
     /// already collected for the first update of the new segment remain.
     package func begin(at start: UInt64) {
         let first = count > 0 ? all.count(before: Int(start - self.start)) : 0
-        let rest = count - first
-        for index in 0..<rest { unsafe cells[1 + index] = cells[1 + first + index] }
+        let keptCount = count - first
+        for index in 0..<keptCount { unsafe cells[1 + index] = cells[1 + first + index] }
         self.start = start
-        unsafe cells[0] = UInt64(rest)
+        unsafe cells[0] = UInt64(keptCount)
     }
 }
 
@@ -103,6 +103,7 @@ package import Platform
     /// t of the entry at `index`, counted from the start of the segment.
     func place(_ index: Int) -> Int { unsafe place(of: entries[index]) }
 
+    /// The number of entries whose t is below `place`.
     func count(before place: Int) -> Int {
         var (low, high) = (0, count)
         while low < high {
@@ -118,7 +119,7 @@ package import Platform
         precondition(first >= 1 && first <= count, "entry \(first) of \(count)")
         guard let entries = unsafe entries.baseAddress else { return 0 }
         /// 0 if the read of the entry at `index` began right after the update of the entry before it.
-        func apart(_ index: Int) -> UInt32 {
+        func readGap(_ index: Int) -> UInt32 {
             let entry = unsafe entries[index]
             let before = unsafe entries[index &- 1]
             return UInt32(truncatingIfNeeded: entry &>> 32 &- entry &- before &>> 32 &- 1)
@@ -128,11 +129,11 @@ package import Platform
         while next + block <= count {
             // Checking a block without branches handles several entries at once.
             var sum: UInt32 = 0
-            for index in next..<next &+ block { sum |= apart(index) }
+            for index in next..<next &+ block { sum |= readGap(index) }
             if sum != 0 { break }
             next += block
         }
-        while next < count, apart(next) == 0 { next += 1 }
+        while next < count, readGap(next) == 0 { next += 1 }
         return next - first
     }
 }

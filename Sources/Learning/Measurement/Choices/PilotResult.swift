@@ -6,9 +6,10 @@ internal import Platform
 package struct PilotResult: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
         package let stepSize: Double
-        /// A built-in model has the first, and an own model the second. Both are nil if the trial has diverged.
+        /// A built-in model has `heldOutLoss`, and a user's own model has `trainLoss`. Both are nil if the trial has
+        /// diverged.
         package let heldOutLoss, trainLoss: Double?
-        /// Nil unless the pilot chooses it.
+        /// The trial's value of `PilotResult.denseShare`; nil unless the pilot chooses that share.
         package var denseShare: Double?
 
         package init(stepSize: Double, heldOutLoss: Double? = nil, trainLoss: Double? = nil) {
@@ -43,8 +44,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
     /// The chosen step size as a multiple of `auto`.
     package var factor: Double { stepSize.map { $0 / (trials.first?.stepSize ?? $0) } ?? 1 }
 
-    /// The step size for a second run, if the first one fails. Nil stands for `auto`, which is a way out only if the pilot
-    /// has exceeded it or has added momentum.
+    /// The step size for a second run, if the first one fails. It is nil, which stands for `auto`, if the pilot has
+    /// exceeded `auto` or has added momentum to it. Otherwise it is a quarter of the failed step size.
     package var saferStepSize: Double? {
         let isBeyondAuto = factor > 1 || factor == 1 && momentum != nil
         return isBeyondAuto ? nil : (stepSize ?? trials.first?.stepSize).map { $0 / 4 }

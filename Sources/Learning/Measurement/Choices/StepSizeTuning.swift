@@ -39,14 +39,15 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
             let values = record.points.compactMap(value)
             let all = record.evaluations
             let kept = record.status == .diverged ? nil : record.points[record.keptPoint]
-            let last = kept.flatMap(value).map { values.suffix(endsByChance ? values.count / 3 : 0).reduce($0, max) }
+            let noisyTail = values.suffix(endsByChance ? values.count / 3 : 0)
+            let finalValue = kept.flatMap(value).map { noisyTail.reduce($0, max) }
             testLoss = record.test == nil || byHeldOutRows ? nil : kept?.loss
             self.stepSize = stepSize
             self.schedule = schedule
-            objective = last?.isFinite == true ? last : nil
+            objective = finalValue?.isFinite == true ? finalValue : nil
             blewUp = objective != nil && values.contains { $0 - values[0] > abs(values[0]) } ? true : nil
-            let lastMiss = all.lastIndex { !isTarget($0) } ?? -1
-            secondsToTarget = objective == nil ? nil : all.dropFirst(lastMiss + 1).first?.seconds
+            let afterLastMiss = all.lastIndex { !isTarget($0) }.map { $0 + 1 } ?? 0
+            secondsToTarget = objective == nil ? nil : all.dropFirst(afterLastMiss).first?.seconds
         }
     }
 
@@ -83,7 +84,7 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         if stepSize == sizes.min() || stepSize == sizes.max() {
             return "tuning found no minimum: the step size is at the edge of those that were tried"
         }
-        let rose = trials.contains { ($0.stepSize, $0.blewUp == true) == (stepSize, true) && $0.schedule == schedule }
+        let rose = trials.contains { $0.stepSize == stepSize && $0.schedule == schedule && $0.blewUp == true }
         return rose ? "at the tuned step size, the loss first rose to twice its start" : nil
     }
 

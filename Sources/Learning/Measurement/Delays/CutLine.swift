@@ -8,7 +8,8 @@ enum CutLine {
     /// Returns `text` without the lines that are cut off, and adds notes on them. It may be several joined logs.
     static func removed(from text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8> {
         let kept = withoutThoseBeforeHeaders(text, name: name, notes: &notes)
-        guard kept.count < text.count, let end = kept.lastIndex(where: { $0 == 10 || $0 == 13 }),
+        guard kept.count < text.count,
+            let end = kept.lastIndex(where: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }),
             end + 1 < kept.endIndex
         else { return withoutLast(kept, name: name, notes: &notes) }
         // The other workers were killed, so the last one probably was, too.
@@ -16,7 +17,8 @@ enum CutLine {
         return kept[...end]
     }
 
-    /// `cat` puts the first line of the next log directly behind a line that is cut off. Line numbers do not change.
+    /// Removes the cut-off lines inside joined logs. `cat` puts the first line of the next log directly behind a line
+    /// that is cut off. Line numbers do not change.
     private static func withoutThoseBeforeHeaders(_ text: ArraySlice<UInt8>, name: String, notes: inout [String])
         -> ArraySlice<UInt8>
     {
@@ -27,9 +29,9 @@ enum CutLine {
         let header = first.bytes
         let cut = TableLine.all(in: text).compactMap { line -> TableLine? in
             guard line.bytes.count > header.count, line.bytes.suffix(header.count) == header else { return nil }
-            let rest = line.bytes.dropLast(header.count)
-            let hasDigit = rest.contains { $0 &- 48 < 10 }
-            return hasDigit && !line.isComment ? TableLine(bytes: rest, number: line.number) : nil
+            let beforeHeader = line.bytes.dropLast(header.count)
+            let hasDigit = beforeHeader.contains { $0 &- UInt8(ascii: "0") < 10 }
+            return hasDigit && !line.isComment ? TableLine(bytes: beforeHeader, number: line.number) : nil
         }
         guard let example = cut.first else { return text }
         let more = cut.count > 1 ? ", and \(cut.count - 1) more" : ""
@@ -51,7 +53,7 @@ enum CutLine {
     /// last number only may have lost digits.
     private static func withoutLast(_ text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8>
     {
-        guard text.last != 10, text.last != 13 else { return text }
+        guard text.last != UInt8(ascii: "\n"), text.last != UInt8(ascii: "\r") else { return text }
         // The first line of the suffix may itself be cut off.
         let tail = text.suffix(1 << 14)
         let lines = Array(TableLine.all(in: tail).dropFirst(tail.count < text.count ? 1 : 0))
@@ -68,7 +70,8 @@ enum CutLine {
         let lacksField =
             fields.count < earlier[earlier.count - 1].count
             || fields.last?.isEmpty == true && earlier.allSatisfy { $0.last?.isEmpty == false }
-        if isLong, lacksField || value.map({ $0 < least / 5 && least >= 100 }) == true {
+        let lacksDigits = value.map { $0 < least / 5 && least >= 100 } ?? false
+        if isLong, lacksField || lacksDigits {
             notes.append("\(name.printable): left out the last line, \(last.shown), which is cut off")
             return text[..<last.bytes.startIndex]
         }

@@ -9,6 +9,7 @@ struct DelayColumns {
     private static let shareNames: Set = ["share", "fraction", "probability", "proportion", "percent", "weight"]
     /// The limit on the sum of all delays of a histogram, which keeps that sum from overflowing.
     private static let mostWeightedSum = 1e18
+    /// Names of columns that only number the lines.
     private static let indexNames: Set = ["", "index", "t", "step", "update", "iteration"]
     /// Values from this one on look like time stamps: seconds since 1970 are above it, and plausible delays are far
     /// below it.
@@ -50,6 +51,7 @@ struct DelayColumns {
         }
     }
 
+    /// Reads the table once. `countPlace` is a column to read as counts, whatever its name.
     private init(_ table: LogTable, keepsOrder: Bool, countPlace: Int?) throws(InputError) {
         inOrder = keepsOrder ? [] : nil
         self.table = table

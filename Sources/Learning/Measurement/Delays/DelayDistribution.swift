@@ -104,17 +104,17 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
             let trials = parameters[1]
             if k > trials { return 0 }
             if first == trials { return k == trials ? 1 : 0 }
-            let ways = Self.logGamma(trials + 1) - Self.logGamma(k + 1) - Self.logGamma(trials - k + 1)
-            return exp(ways + k * log(first / trials) + (trials - k) * log1p(-first / trials))
+            let logCombinations = Self.logGamma(trials + 1) - Self.logGamma(k + 1) - Self.logGamma(trials - k + 1)
+            return exp(logCombinations + k * log(first / trials) + (trials - k) * log1p(-first / trials))
         case .negativeBinomial:
             let shape = parameters[1]
-            let ways = Self.logGamma(k + shape) - Self.logGamma(shape) - Self.logGamma(k + 1)
-            return exp(ways - shape * log1p(first / shape) + k * (log(first) - log(first + shape)))
+            let logCombinations = Self.logGamma(k + shape) - Self.logGamma(shape) - Self.logGamma(k + 1)
+            return exp(logCombinations - shape * log1p(first / shape) + k * (log(first) - log(first + shape)))
         case .conwayMaxwellPoisson: return conway?.probability(of: k) ?? 0
         }
     }
 
-    /// `lgamma` writes a global variable, so threads cannot share it.
+    /// The logarithm of the gamma function. `lgamma` writes a global variable, so threads cannot share it.
     static func logGamma(_ x: Double) -> Double {
         var sign: Int32 = 0
         return unsafe lgamma_r(x, &sign)

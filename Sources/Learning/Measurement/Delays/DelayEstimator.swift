@@ -67,6 +67,7 @@ struct DelayEstimator {
         let centre = Point(family == .geometric ? law.mean : law.parameters[0], law.parameters.dropFirst().first ?? 1)
         func moved(_ a: Double, _ b: Double) -> Point { centre * Point(exp(a * h), hasShape ? exp(b * h) : 1) }
         func value(_ a: Double, _ b: Double) -> Double { divergence(family, moved(a, b)) / (h * h) }
+        // The Hessian of the divergence in the logarithms of the parameters, by central differences with step h.
         let xx = value(1, 0) - 2 * value(0, 0) + value(-1, 0)
         let yy = hasShape ? value(0, 1) - 2 * value(0, 0) + value(0, -1) : 1
         let xy = hasShape ? (value(1, 1) - value(1, -1) - value(-1, 1) + value(-1, -1)) / 4 : 0
@@ -85,6 +86,7 @@ struct DelayEstimator {
         return (pointwiseMax(squares - sum * sum, .zero) / samples).squareRoot()
     }
 
+    /// The distribution at `point`. A geometric one takes the ratio mean / (1 + mean) as its parameter.
     private static func law(_ family: Family, _ point: Point) -> DelayDistribution? {
         let first = family == .geometric ? point.x / (1 + point.x) : point.x
         return DelayDistribution(family, family.parameterCount == 2 ? [first, point.y] : [first])
@@ -110,31 +112,35 @@ struct DelayEstimator {
 
     /// The parameters that give the mean and the variance of the lowest `share` of the delays.
     private func start(_ family: Family, ofLowest share: Double) -> Point {
-        var left = share
+        var remainingShare = share
         var sum = 0.0
         var squares = 0.0
-        for cell in cells where left > 0 {
-            let weight = min(left, cell.share) / share
+        for cell in cells where remainingShare > 0 {
+            let weight = min(remainingShare, cell.share) / share
             let tau = Double(cell.middle)
-            left = left - cell.share
+            remainingShare = remainingShare - cell.share
             sum = sum + weight * tau
             squares = squares + weight * tau * tau
         }
-        let excess = squares - sum * sum - sum
+        // The variance minus the mean, which is 0 for a Poisson distribution.
+        let overdispersion = squares - sum * sum - sum
         // The search multiplies the parameters, so it would be stuck at a mean of 0, or at a second parameter too large
         // to have any effect.
         let mean = max(sum, 1e-3)
-        let most = 100 * (1 + sum)
+        let upperLimit = 100 * (1 + sum)
         if family == .binomial {
-            let trials = min(excess < 0 ? sum * sum / -excess : most, most, Double(DelayDistribution.longest - 1))
+            let trials = min(
+                overdispersion < 0 ? sum * sum / -overdispersion : upperLimit, upperLimit,
+                Double(DelayDistribution.longest - 1))
             return Point(mean, max(trials.rounded(), mean.rounded(.up)))
         }
         if family == .conwayMaxwellPoisson {
             // The variance is about centre / nu.
             let exponents = ConwayMaxwellPoisson.exponents
-            return Point(sum + 0.5, min(max(mean / max(0.1, excess + sum), exponents.lowerBound), exponents.upperBound))
+            return Point(
+                sum + 0.5, min(max(mean / max(0.1, overdispersion + sum), exponents.lowerBound), exponents.upperBound))
         }
-        let shape = min(excess > 0 ? sum * sum / excess : most, most)
+        let shape = min(overdispersion > 0 ? sum * sum / overdispersion : upperLimit, upperLimit)
         let shapes = DelayDistribution.shapes
         return Point(mean, min(max(shape, shapes.lowerBound), shapes.upperBound))
     }

@@ -82,6 +82,7 @@ package struct DelayFitter {
         samples = max(1, count / Double(max(1, every)))
     }
 
+    /// Tries the families from the simplest to the most flexible.
     var fit: StalenessSummary.Fit {
         var best = candidate(.constant)
         // If a constant delay already fits, skip the binomial distribution. Its fit would have a mean close to its
@@ -96,6 +97,7 @@ package struct DelayFitter {
         return fit
     }
 
+    /// The best distribution of each family.
     package func candidates(_ families: [Family]) -> [Candidate] {
         // A search through a wide histogram takes so long that each family gets a thread.
         let found = Blocks.map(of: families.count, length: cells.count > 256 ? 1 : families.count) { block in
@@ -130,8 +132,11 @@ package struct DelayFitter {
             ]
         }
         let names =
-            law.family == .geometric
-            ? ["ratio"] : law.family == .conwayMaxwellPoisson ? ["centre", "nu"] : ["mean", "shape"]
+            switch law.family {
+            case .geometric: ["ratio"]
+            case .conwayMaxwellPoisson: ["centre", "nu"]
+            default: ["mean", "shape"]
+            }
         return law.parameters.enumerated().map { k, value in
             // The ratio is mean / (1 + mean).
             let slope = law.family == .geometric ? value * (1 - value) : value
@@ -144,6 +149,7 @@ package struct DelayFitter {
         cells.reduce(0) { $0 + min($1.share, ($1.share * (1 - $1.share) / (2 * .pi * samples)).squareRoot()) }
     }
 
+    /// Returns `simple`, unless only `other` fits, or `other` is closer by more than the sampling noise.
     private func preferring(_ simple: Candidate, to other: Candidate) -> Candidate {
         if simple.fits != other.fits { return simple.fits ? simple : other }
         return other.distance < simple.distance - margin ? other : simple

@@ -10,7 +10,7 @@ enum DelayText {
     /// The bytes after the byte order mark. Throws unless they are text in UTF-8, apart from a last line that is cut off.
     static func text(of bytes: [UInt8], name: String, expected: String) throws(InputError) -> ArraySlice<UInt8> {
         let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
-        let lines = text.lastIndex { $0 == 10 || $0 == 13 }.map { text[...$0] } ?? text
+        let lines = text.lastIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }.map { text[...$0] } ?? text
         try TextLines.requireText(lines, name: name, expected: expected)
         return text
     }
@@ -67,7 +67,9 @@ enum DelayText {
         } catch {
             guard let columns = try? DelayColumns(table, keepsOrder: keepsOrder) else { throw error }
             let pairs = Array(zip(columns.byWorker[1] ?? [], columns.byWorker[2] ?? []))
-            guard 20 * pairs.count(where: { $1 < $0 }) > max(20, pairs.count) else { throw error }
+            // More than one line, and more than 5% of all, must be impossible in a log.
+            let writesBeforeReads = pairs.count { read, write in write < read }
+            guard 20 * writesBeforeReads > max(20, pairs.count) else { throw error }
             return .columns(columns)
         }
         if UpdateLogReader.repeatsVersions(updates) {

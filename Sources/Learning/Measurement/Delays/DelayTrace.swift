@@ -59,10 +59,12 @@ package enum DelayTrace: Sendable, Equatable {
         self = .sequence(delays.map { Int($0) })
     }
 
+    /// Pools the seeds of the setting that `run` selects.
     private init(_ runs: [StoredDelays], run: Int?, name: String) throws(InputError) {
         let lines = StoredDelays.byLine(runs)
         let names = lines.enumerated().map { "run=\($0 + 1)" + ($1[0].label.isEmpty ? "" : " (\($1[0].label))") }
-        guard run.map({ lines.indices.contains($0 - 1) }) ?? (lines.count <= 1) else {
+        let selectsOneSetting = run.map { lines.indices.contains($0 - 1) } ?? (lines.count <= 1)
+        guard selectsOneSetting else {
             throw InputError(
                 at: name, found: "\(lines.count) run\(lines.count == 1 ? "" : "s")",
                 expected: "one of the settings " + names.prefix(8).joined(separator: ", ")

@@ -63,6 +63,7 @@ struct LogTable {
         try TextLines.requireMemory(bytesPerLine * TextLines.lineCount(of: text) + bytesPerField * fields, toRead: name)
     }
 
+    /// The error for a row that cannot be read.
     func refusal(_ row: Row, found: String? = nil, expected: String) -> InputError {
         InputError(at: "\(name):\(row.line.number)", found: found ?? row.line.shown, expected: expected)
     }
@@ -78,7 +79,9 @@ struct LogTable {
     /// Whether a field is empty, or says that its number is missing. An infinite delay is not a missing one.
     static func isMissing(_ field: String) -> Bool {
         guard let first = field.utf8.first else { return true }
-        return (first == UInt8(ascii: "#") || first | 0x20 == UInt8(ascii: "n")) && TextLines.isMissingNumber(field)
+        // Setting the bit 0x20 turns an ASCII letter into lower case.
+        let mayBeMissing = first == UInt8(ascii: "#") || first | 0x20 == UInt8(ascii: "n")
+        return mayBeMissing && TextLines.isMissingNumber(field)
     }
 
     // MARK: Around the rows
@@ -91,15 +94,15 @@ struct LogTable {
     /// The first lines that have values, each split at its own separator. They end with the first row of numbers.
     private static func top(of text: ArraySlice<UInt8>) -> [Row] {
         var top: [Row] = []
-        var others = 0
+        var contentLines = 0
         for whole in TableLine.all(in: text) {
             let line =
                 whole.isComment || whole.withoutComment.separator != TableLine.blank ? whole : whole.withoutComment
             let row = Row(line: line, fields: line.fields(separator: line.separator))
             if row.fields.allSatisfy(isMissing) || line.isComment && !row.namesKnownColumns { continue }
             top.append(row)
-            if !line.isComment { others += 1 }
-            if !row.hasNames && row.hasOnlyNumbers || others > mostLinesAbove { break }
+            if !line.isComment { contentLines += 1 }
+            if !row.hasNames && row.hasOnlyNumbers || contentLines > mostLinesAbove { break }
         }
         return top
     }
@@ -115,8 +118,8 @@ struct LogTable {
                 && (row.namesKnownColumns || !row.isPaddedTitle)
         }.map(\.element)
         // NumPy writes the header as a comment. But a comment may also be prose, so other lines come first.
-        let others = candidates.filter { !$0.line.isComment }
-        return others.first(where: \.namesKnownColumns) ?? others.max { $0.valueCount < $1.valueCount }
+        let uncommented = candidates.filter { !$0.line.isComment }
+        return uncommented.first(where: \.namesKnownColumns) ?? uncommented.max { $0.valueCount < $1.valueCount }
             ?? candidates.last
     }
 
@@ -136,7 +139,7 @@ struct LogTable {
 
     /// The lines that begin with a word such as `Total`. If two lines in a row do, the word is a value of its column.
     private func findTotals() -> Set<Int> {
-        var found: [Int: String] = [:]
+        var wordByLine: [Int: String] = [:]
         let initials = Set(Self.wordsForTotals.compactMap(\.utf8.first))
         for line in lines {
             guard let initial = line.bytes.first(where: { !" \t\",;".utf8.contains($0) }),
@@ -144,10 +147,10 @@ struct LogTable {
                 let word = line.fields(separator: separator).first(where: { !$0.isEmpty })?.lowercased(),
                 Self.wordsForTotals.contains(word)
             else { continue }
-            if found[line.number - 1] == word { return [] }
-            found[line.number] = word
+            if wordByLine[line.number - 1] == word { return [] }
+            wordByLine[line.number] = word
         }
-        return Set(found.keys)
+        return Set(wordByLine.keys)
     }
 }
 

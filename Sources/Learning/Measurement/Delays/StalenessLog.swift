@@ -148,10 +148,11 @@ extension StalenessSummary {
     private static func periods(_ updates: [LoggedUpdate]) -> [Period] {
         let count = min(mostPeriods, updates.count)
         return (0..<count).map { part in
-            let own = updates[updates.count * part / count..<updates.count * (part + 1) / count]
-            let sum = own.reduce(0.0) { $0 + Double($1.tau) }
+            let period = updates[updates.count * part / count..<updates.count * (part + 1) / count]
+            let sum = period.reduce(0.0) { $0 + Double($1.tau) }
             return Period(
-                updates: own[own.endIndex - 1].write + 1, count: UInt64(own.count), mean: sum / Double(own.count))
+                updates: period[period.endIndex - 1].write + 1, count: UInt64(period.count),
+                mean: sum / Double(period.count))
         }
     }
 }

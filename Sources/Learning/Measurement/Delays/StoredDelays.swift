@@ -41,7 +41,8 @@ struct StoredDelays {
     static func all(csv bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [StoredDelays] {
         var runs = [StoredDelays]()
         var isInRun = false
-        let hasLines = bytes.prefix { $0 != 10 && $0 != 13 }.suffix(9).elementsEqual("tableLine".utf8)
+        let hasTableLineColumn = bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }.suffix(9)
+            .elementsEqual("tableLine".utf8)
         for line in TableLine.all(in: bytes) {
             let fields = line.fields(separator: TableLine.comma)
             let isAll = fields[0] == "all"
@@ -52,11 +53,12 @@ struct StoredDelays {
                     at: "\(name):\(line.number)", found: line.shown, expected: "all,,TAU,COUNT")
             }
             if !isInRun {
-                let keys = Array(fields.dropFirst(4).dropLast(hasLines ? 1 : 0))
+                let keys = Array(fields.dropFirst(4).dropLast(hasTableLineColumn ? 1 : 0))
                 let label = keys.count < 3 ? "" : label(keys[0], keys[1])
                 runs.append(
                     StoredDelays(
-                        label: label, seed: keys.last ?? "", line: hasLines ? fields.last.flatMap(LogTable.number) : nil
+                        label: label, seed: keys.last ?? "",
+                        line: hasTableLineColumn ? fields.last.flatMap(LogTable.number) : nil
                     )
                 )
             }

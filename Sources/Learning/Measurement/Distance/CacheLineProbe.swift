@@ -45,9 +45,11 @@ package enum CacheLineProbe {
         let rounds = tournament(team.count)
         let start = monotonicNanoseconds()
         for (done, partners) in rounds.enumerated() {
-            let used = Double(monotonicNanoseconds() - start) / 1e9
+            let elapsedSeconds = Double(monotonicNanoseconds() - start) / 1e9
             // The first rounds say little about the others, so the estimate counts only after a quarter of the time.
-            if done > 0, used > mostSeconds / 4, used / Double(done) * Double(rounds.count) > mostSeconds {
+            if done > 0, elapsedSeconds > mostSeconds / 4,
+                elapsedSeconds / Double(done) * Double(rounds.count) > mostSeconds
+            {
                 throw InputError(at: .maxSeconds, "is too short for the latencies of \(team.count) CPUs")
             }
             for (rank, time) in try measure(partners, on: team) {
@@ -92,14 +94,14 @@ package enum CacheLineProbe {
     private static func measure(_ partners: [Int], on team: WorkerTeam) throws(InputError) -> [Int: Double] {
         let lines = try partners.indices.map { rank throws(InputError) in rank < partners[rank] ? try Lines() : nil }
         team.run { rank in lines[rank]?.touch() }
-        let found = Locked<[Int: Double]>([:])
+        let medians = Locked<[Int: Double]>([:])
         team.run { rank in
             let partner = partners[rank]
             guard partner != rank, let shared = lines[min(rank, partner)] else { return }
             let times = shared.times(firstTurn: rank < partner ? 0 : 1)
-            if rank < partner { found.withLock { $0[rank] = times.median } }
+            if rank < partner { medians.withLock { $0[rank] = times.median } }
         }
-        return found.withLock { $0 }
+        return medians.withLock { $0 }
     }
 
     /// Plays one worker's side of the exchange: changes the counter at every second turn. Returns the mean time of a

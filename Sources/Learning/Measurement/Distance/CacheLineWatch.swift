@@ -2,7 +2,8 @@
 
 package import Platform
 
-/// Watches the distance between the first and the last worker of a placement. `DistanceStates` sorts its spans.
+/// Measures how long a cache line takes between the first and the last worker of a placement, before and after each
+/// round. `DistanceStates` groups the rounds by these times.
 package struct CacheLineWatch: Sendable {
     /// The CPUs of these two workers.
     package let cpus: [Int]

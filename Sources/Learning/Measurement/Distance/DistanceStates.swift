@@ -32,11 +32,11 @@ package struct DistanceStates: Equatable, Sendable {
         /// The state that has the most of the `candidates`. Of two such states, it is the nearer one.
         fileprivate init?(among candidates: [Int], of spans: [LineSpan]) {
             var best: (range: Range<Double>, rounds: [Int])?
-            var tried = 0.0
+            var lastTried = 0.0
             // Skipping ranges that begin within a percent keeps thousands of rounds cheap.
-            for least in candidates.flatMap({ spans[$0].ends }).sorted() where least > 1.01 * tried {
-                tried = least
-                let range = least..<DistanceStates.change * least
+            for least in candidates.flatMap({ spans[$0].ends }).sorted() where least > 1.01 * lastTried {
+                lastTried = least
+                let range = least..<DistanceStates.distinctFactor * least
                 let rounds = candidates.filter { spans[$0].ends.allSatisfy(range.contains) }
                 if rounds.count > best?.rounds.count ?? 0 { best = (range, rounds) }
             }
@@ -49,7 +49,7 @@ package struct DistanceStates: Equatable, Sendable {
     }
 
     /// The factor from which two times of a cache line count as different distances.
-    private static let change = 2.0
+    private static let distinctFactor = 2.0
 
     /// The state with the most rounds. It has all rounds if the distance never changed.
     package let usual: State

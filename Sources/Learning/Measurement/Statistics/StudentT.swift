@@ -2,6 +2,7 @@
 
 internal import Glibc
 
+/// Student's t distribution. `freedom` is the number of degrees of freedom.
 package enum StudentT {
     /// The value that Student's t exceeds with this `probability`, which is below 1/2.
     package static func quantile(above probability: Double, freedom: Double) -> Double {
@@ -17,6 +18,7 @@ package enum StudentT {
     /// P(T > t), by Abramowitz and Stegun 26.7.3 and 26.7.4. Rounding the degrees of freedom down errs on the safe
     /// side.
     private static func tail(_ t: Double, freedom: Double) -> Double {
+        // With many degrees of freedom, the normal distribution is a close approximation.
         guard freedom < 200 else { return erfc(t / 2.0.squareRoot()) / 2 }
         let n = max(1, Int(freedom + 1e-9))
         let angle = atan(t / Double(n).squareRoot())

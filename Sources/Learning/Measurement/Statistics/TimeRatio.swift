@@ -33,11 +33,11 @@ package struct TimeRatio: Sendable {
     /// - `value`: the ratio that a table shows. The interval includes it. Default: an estimate from the rounds.
     /// - `measuredShare`: the share of the times that was measured. The rest was modelled, and has no noise.
     package init(_ times: [Double], over reference: [Double], value: Double? = nil, measuredShare: Double = 1) {
-        let gaps = zip(times, reference).map { log($0 / $1) }.sorted()
+        let logRatios = zip(times, reference).map { log($0 / $1) }.sorted()
         let (middle, margin) =
-            gaps.count > Self.errorsOfFewRounds.count
-            ? Self.trimmedMean(of: gaps, measuredShare: measuredShare)
-            : Self.middle(ofFew: gaps, measuredShare: measuredShare)
+            logRatios.count > Self.errorsOfFewRounds.count
+            ? Self.trimmedMean(of: logRatios, measuredShare: measuredShare)
+            : Self.middle(ofFew: logRatios, measuredShare: measuredShare)
         let value = value ?? exp(middle)
         self.value = value
         interval = min(value, exp(middle - margin))...max(value, exp(middle + margin))
@@ -51,19 +51,20 @@ package struct TimeRatio: Sendable {
         return .undecided
     }
 
-    /// The middle of the sorted gaps. Its margin reaches well beyond the smallest and the largest.
-    private static func middle(ofFew gaps: [Double], measuredShare: Double) -> (value: Double, margin: Double) {
-        let range = gaps[gaps.count - 1] - gaps[0]
-        let unseen = log(1 + measuredShare * (errorsOfFewRounds[gaps.count - 1] - 1))
-        return (gaps[0] + range / 2, 0.75 * range + unseen)
+    /// The midrange of the sorted logarithms of the ratios. Its margin reaches well beyond the smallest and the
+    /// largest.
+    private static func middle(ofFew logRatios: [Double], measuredShare: Double) -> (value: Double, margin: Double) {
+        let range = logRatios[logRatios.count - 1] - logRatios[0]
+        let unseen = log(1 + measuredShare * (errorsOfFewRounds[logRatios.count - 1] - 1))
+        return (logRatios[0] + range / 2, 0.75 * range + unseen)
     }
 
-    /// The mean of the sorted gaps without a fifth at each end, so that a disturbed round does not count. Its margin is
-    /// that of Tukey and McLaughlin (1963), with a floor, because a few rounds can agree by chance.
-    private static func trimmedMean(of gaps: [Double], measuredShare: Double) -> (value: Double, margin: Double) {
-        let count = Double(gaps.count)
-        let kept = Array(gaps.dropFirst(gaps.count / 5).dropLast(gaps.count / 5))
-        let clipped = gaps.map { min(max($0, kept[0]), kept[kept.count - 1]) }
+    /// The mean of the sorted logarithms without a fifth at each end, so that a disturbed round does not count. Its
+    /// margin is that of Tukey and McLaughlin (1963), with a floor, because a few rounds can agree by chance.
+    private static func trimmedMean(of logRatios: [Double], measuredShare: Double) -> (value: Double, margin: Double) {
+        let count = Double(logRatios.count)
+        let kept = Array(logRatios.dropFirst(logRatios.count / 5).dropLast(logRatios.count / 5))
+        let clipped = logRatios.map { min(max($0, kept[0]), kept[kept.count - 1]) }
         let center = Double.mean(of: clipped)
         let squares = clipped.reduce(0) { $0 + ($1 - center) * ($1 - center) }
         let error = (squares / Double(kept.count * (kept.count - 1))).squareRoot()

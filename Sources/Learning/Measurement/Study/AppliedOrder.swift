@@ -49,17 +49,17 @@ package final class AppliedOrder: @unchecked Sendable {
         guard hasRoom(for: count) else { return }
         ranks += repeatElement(0, count: count)
         if withStaleness { staleness += repeatElement(0, count: count) }
-        var found = 0
+        var tracedUpdates = 0
         for (rank, trace) in traces.enumerated() {
-            let own = trace.part(from: 0, before: count).count
-            found += own
-            for index in 0..<own {
+            let entryCount = trace.part(from: 0, before: count).count
+            tracedUpdates += entryCount
+            for index in 0..<entryCount {
                 let update = trace[index]
                 ranks[first + Int(update.t)] = UInt16(rank)
                 if withStaleness { staleness[first + Int(update.t)] = update.tau }
             }
         }
-        if found != count { isComplete = false }
+        if tracedUpdates != count { isComplete = false }
     }
 
     /// Appends the updates of a stretch of Hogwild, in the order of their write times. `logs` has one element for each

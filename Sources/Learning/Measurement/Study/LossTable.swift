@@ -1,12 +1,13 @@
 // Defines the final losses of a study's trials, as its record holds them.
 
-/// The trials of one line. A trial is a complete run: it takes shuffled rows, and its step size falls to 0 at its end.
+/// The trials of one configuration of a study. A trial is a complete run: it takes shuffled rows, and its step size
+/// falls to 0 at its end.
 package struct LossTable: Codable, Sendable, Equatable {
     /// What the trials of one cell have in common.
     package struct Place: Codable, Sendable, Hashable {
         package var rows: Double
         package var stepSize: Double
-        /// A constant delay that replaces those of the line, in the search for the tolerated tau.
+        /// A constant delay that replaces the configuration's own delays, in the search for the tolerated tau.
         package var tau: UInt64?
 
         package init(rows: Double, stepSize: Double, tau: UInt64? = nil) {
@@ -18,17 +19,18 @@ package struct LossTable: Codable, Sendable, Equatable {
         fileprivate var order: (UInt64, Double, Double) { (tau ?? 0, rows, stepSize) }
     }
 
+    /// The trials with the same length, step size and delay, one for each seed.
     package struct Cell: Codable, Sendable, Equatable {
         package let place: Place
-        /// The rows that whole minibatches have allowed.
+        /// The rows that the trials really used, which are a whole number of minibatches.
         package fileprivate(set) var usedRows = 0.0
         /// One for each seed; nil if the trial has diverged. All cells of a study have the same seeds.
         package fileprivate(set) var losses: [Double?] = []
     }
 
-    /// All that decides the losses, apart from their places.
+    /// All settings that determine the losses, apart from those in `Place`.
     package let identity: RunIdentity
-    /// If one thread replays the line's delays: pairs of a tau and its count.
+    /// If one thread replays the configuration's delays: pairs of a tau and its count.
     package var delays: [[UInt64]]?
     package private(set) var cells: [Cell] = []
 

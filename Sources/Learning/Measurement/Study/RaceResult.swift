@@ -49,8 +49,9 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
     /// The geometric mean.
     package var meanRows: Double { MeanRatio(rows)?.value ?? .nan }
 
-    /// The standard error of the logarithm of these rows over `other`, and the seeds behind it. It covers only the luck
-    /// of the seeds, and luck that the two share cancels. Nil for results without resamples.
+    /// The standard error of the logarithm of these rows over `other`, and the seeds behind it. It covers only the
+    /// variation between seeds. Both results use the same seeds, so their common variation cancels. Nil for results
+    /// without resamples.
     package func error(over other: RowsToTarget) -> (relative: Double, seeds: Int)? {
         guard let seeds = [seeds, other.seeds].compactMap(\.self).min(), seeds > 1 else { return nil }
         // If the shortest trial reaches the target, it does so in each resample.
@@ -81,9 +82,10 @@ package struct ToleratedDelay: Codable, Sendable, Equatable {
 
 /// What the search of a study has found for one algorithm with one worker count.
 package struct RaceResult: Codable, Sendable, Equatable {
-    /// The relative standard error of "sooner" that a study tries to reach.
+    /// The relative standard error that a study aims at, for how much sooner the workers reach the target.
     package static let wantedError = 0.1
 
+    /// The reasons that `omission` can give.
     package static let noTime = "\(Setting("budget")) left no time to search for it; raise it"
     package static let onlySpeeds = "\(Setting("quick")) measures only tau and the speeds"
     package static let notFastest = "other numbers of workers were faster"
@@ -95,7 +97,8 @@ package struct RaceResult: Codable, Sendable, Equatable {
     /// Whether each length of a run had its best step size.
     package var isTuned: Bool?
     package var toleratedDelay: ToleratedDelay?
-    /// The rows per second of these workers and of the single worker, in each round in which the lines took turns.
+    /// The rows per second of these workers and of the single worker, in each round in which the configurations took
+    /// turns.
     package var ownSpeeds, singleSpeeds: [Double]?
     /// The time of a cache line around each of these rounds; nil unless the study has workers on several real cores.
     package var lineSpans: [LineSpan]?
@@ -107,12 +110,15 @@ package struct RaceResult: Codable, Sendable, Equatable {
     package var chosenSeeds: Int?
 
     /// Whether the study has ended before `own` had the chosen seeds.
-    package var lacksSeeds: Bool { own?.isLowerBound == false && own?.seeds ?? 0 < chosenSeeds ?? 0 }
+    package var lacksSeeds: Bool {
+        guard let own, !own.isLowerBound else { return false }
+        return (own.seeds ?? 0) < (chosenSeeds ?? 0)
+    }
 
     package init() {}
 }
 
-/// The best other use of a line's cores. It has trials, but no run of its own.
+/// The best alternative use of a configuration's cores. It has trials, but no run of its own.
 package struct RivalResult: Codable, Sendable, Equatable {
     package let algorithm: String
     package let race: RaceResult

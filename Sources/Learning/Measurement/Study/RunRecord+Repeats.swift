@@ -66,8 +66,8 @@ extension RunRecord {
     }
 }
 
-/// The price and its three factors. Each is nil if there are no repeats, or if one of its runs has diverged or is
-/// missing.
+/// The excess loss over one worker (`price`), and its three factors. Each is nil if there are no repeats, or if one of
+/// its runs has diverged or is missing.
 extension [RunRecord.Repeat] {
     /// The loss of the run over that of one worker: the product of `effectOfSteps`, `effectOfOrder` and `cost`.
     package var price: LossChange? { LossChange(map { ($0.stale.loss, $0.baseline?.loss) }) }

@@ -27,13 +27,14 @@ package struct TargetCrossing {
 
     private var seedCount: Int { reaching.gaps[0].count }
 
+    /// The length or the delay at which the median gap is 0, interpolated on a logarithmic scale.
     package var position: Double { position(seeds: Array(0..<seedCount)) }
 
     /// The position for each resample of the seeds. Each resample chooses its step sizes anew.
     package var resampled: [Double] { (1...Self.resamples).map { position(seeds: seeds(ofResample: $0)) } }
 
     /// The standard error of a delay, if the length of its trials is a multiple of the rows needed. The delay that a
-    /// trial tolerates grows about in proportion to its length, so it shares the luck of these rows.
+    /// trial tolerates grows about in proportion to its length, so it also has the random error of these rows.
     package func standardError(withRows resampledRows: [Double]) -> Double? {
         Self.relativeError(of: zip(resampled, resampledRows).map(*), seeds: seedCount).map { $0 * position }
     }
@@ -61,8 +62,8 @@ package struct TargetCrossing {
         return missing.position * pow(reaching.position / missing.position, share)
     }
 
-    /// All lines draw the same numbers, and skip the seeds that they lack. So luck that two lines share cancels in
-    /// their ratio.
+    /// Draws the seeds of one bootstrap resample. All configurations draw the same numbers, and skip the seeds that
+    /// they lack. So the variation that two configurations share cancels in their ratio.
     private func seeds(ofResample number: Int) -> [Int] {
         let mixed = UInt64(number) &* 0x9E37_79B9_7F4A_7C15
         var state = [16, 32, 48].map { UInt16(truncatingIfNeeded: mixed >> $0) }
@@ -86,7 +87,8 @@ private struct SortedSide {
         gaps = side.gaps.map { $0.enumerated().map { (seed: $0, gap: $1) }.sorted { $0.gap < $1.gap } }
     }
 
-    /// The lowest median of any step size, if each seed counts as often as `counts` says. Their sum is their number.
+    /// The lowest median of any step size, if each seed counts as often as `counts` says. The counts add up to the
+    /// number of seeds.
     func lowestMedian(counts: [Int]) -> Double {
         gaps.lazy.map { sorted in
             func gap(atRank rank: Int) -> Double {
