@@ -60,7 +60,8 @@ package struct Advisor {
         package let loss: Double
     }
 
-    private func model(workers: Int) throws(InputError) -> Straggler {
+    /// Parses `straggler` for N `workers`.
+    private func stragglerModel(workers: Int) throws(InputError) -> Straggler {
         let model = try Straggler(parsing: straggler ?? "none", ranks: workers, seed: seed)
         if model.isTrace {
             throw InputError(
@@ -70,6 +71,7 @@ package struct Advisor {
         return model
     }
 
+    /// The candidates to compare: synchronous ones first, then compressing ones, then the others.
     private func candidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         let all =
             if let algorithms {
@@ -137,11 +139,11 @@ package struct Advisor {
     ) throws -> [Row] {
         let cost = cost.placingServers(after: workers)
         let all = try candidates(workers: workers, over: cost)
-        let straggler = try model(workers: workers)
+        let straggler = try stragglerModel(workers: workers)
         let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
         let total = Double(all.count + min(running, all.count))
-        let free = try outcomes(all, prices, workers: workers, straggler, slack: 4) { looked, candidate, state in
-            progress(Progress(candidate: candidate, fraction: Double(looked) / total, loss: state.loss))
+        let free = try outcomes(all, prices, workers: workers, straggler, slack: 4) { position, candidate, state in
+            progress(Progress(candidate: candidate, fraction: Double(position) / total, loss: state.loss))
         }
         let exact = try exactCandidates(workers: workers, over: cost)
         let exactPrices =
@@ -171,7 +173,7 @@ package struct Advisor {
         guard algorithms == nil, let first = rows.first else { return [] }
         let cost = cost.placingServers(after: workers)
         let all = try furtherCandidates(workers: workers, over: cost)
-        let straggler = try model(workers: workers)
+        let straggler = try stragglerModel(workers: workers)
         let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
         let free = try outcomes(all, prices, workers: workers, straggler, slack: 1, after: rows) {
             _, candidate, state in
@@ -191,9 +193,9 @@ package struct Advisor {
     ) throws(InputError) -> Row {
         var slowedBy: Double?
         if straggler != .none {
-            let alike = try advice.price(candidate, workers: workers, over: cost).secondsPerGradient
+            let withoutStragglers = try advice.price(candidate, workers: workers, over: cost).secondsPerGradient
             // Avoids 0 / 0 if gradients take no time.
-            slowedBy = price.secondsPerGradient == alike ? 1 : price.secondsPerGradient / alike
+            slowedBy = price.secondsPerGradient == withoutStragglers ? 1 : price.secondsPerGradient / withoutStragglers
         }
         let codecTime = try advice.clock(for: candidate, workers: workers, over: cost).codecTime
         let codingTime = candidate.codec.flatMap { advice.codingTimes[$0.description] }
@@ -228,27 +230,28 @@ package struct Advisor {
         // Synchronous candidates come first, because the others are compared with them. All synchronous candidates
         // share the same training runs.
         let order = all.indices.sorted {
-            let a = all[$0].relaxation == .none
-            let b = all[$1].relaxation == .none
-            return a == b ? prices[$0].secondsPerGradient < prices[$1].secondsPerGradient : a
+            let isExact = all[$0].relaxation == .none
+            let isOtherExact = all[$1].relaxation == .none
+            return isExact == isOtherExact ? prices[$0].secondsPerGradient < prices[$1].secondsPerGradient : isExact
         }
-        var least = earlier.compactMap(\.predictedSeconds).min() ?? .infinity
-        var needed =
+        var bestSeconds = earlier.compactMap(\.predictedSeconds).min() ?? .infinity
+        // The number of gradients that synchronous SGD needs; 0 while it is unknown.
+        var exactGradients =
             earlier.first { $0.candidate.relaxation == .none }.map {
                 ($0.free?.progress?.updates ?? 0) * Double($0.price.gradients)
             } ?? 0
-        for (looked, i) in order.enumerated() {
-            let limit = all[i].relaxation == .none ? .infinity : slack * least / prices[i].seconds
-            if limit * Double(prices[i].gradients) < needed / 8 || limit < Double(all[i].longPeriod ?? 0) {
+        for (position, i) in order.enumerated() {
+            let limit = all[i].relaxation == .none ? .infinity : slack * bestSeconds / prices[i].seconds
+            if limit * Double(prices[i].gradients) < exactGradients / 8 || limit < Double(all[i].longPeriod ?? 0) {
                 outcomes[i] = .givenUp(updates: limit)
                 continue
             }
             outcomes[i] = try runs?.iterations(all[i], workers: workers, straggler: straggler, limit: limit) {
-                progress(looked, all[i], $0)
+                progress(position, all[i], $0)
             }
-            guard let found = outcomes[i]?.progress else { continue }
-            least = min(least, all[i].charged(found.updates) * prices[i].seconds)
-            if all[i].relaxation == .none { needed = found.updates * Double(prices[i].gradients) }
+            guard let reached = outcomes[i]?.progress else { continue }
+            bestSeconds = min(bestSeconds, all[i].charged(reached.updates) * prices[i].seconds)
+            if all[i].relaxation == .none { exactGradients = reached.updates * Double(prices[i].gradients) }
         }
         return outcomes
     }
@@ -305,7 +308,7 @@ package struct Advisor {
         var places: [Place] = []
         func done() -> Double { Double(places.count) / Double(counts.count * networks.count) }
         for workers in counts {
-            let straggler = try model(workers: workers)
+            let straggler = try stragglerModel(workers: workers)
             for network in networks.map({ $0.placingServers(after: workers) }) {
                 func times(of all: [Candidate]) throws -> [Double] {
                     let prices = try all.map { candidate in

@@ -81,8 +81,10 @@ package struct Candidate: Sendable, CustomStringConvertible {
     {
         var all = try all(workers: workers, over: cost)
         // On unequal links, steps overlap so much that another exchange can be the fastest in a long run.
-        for pause in cost.links == nil ? [nil] : [nil, computing] {
-            let name = PlainExchange.fastest(workers: workers, floats: parameters, over: cost, computing: pause).name
+        for computeSeconds in cost.links == nil ? [nil] : [nil, computing] {
+            let name = PlainExchange.fastest(
+                workers: workers, floats: parameters, over: cost, computing: computeSeconds
+            ).name
             let exact = all.filter { $0.relaxation == .none }
             if exact.contains(where: { $0.collective == name }) { continue }
             all.insert(try Candidate(.none, "gradient-aggregation", collective: name), at: exact.count)

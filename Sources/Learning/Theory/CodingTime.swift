@@ -22,10 +22,11 @@ extension CodecConfiguration {
         return try codingTime(in: CodecTrial(exchange, parameters: parameters, workers: workers))
     }
 
-    /// The mean of the faster half of the iterations, because other programs can only slow an iteration down.
+    /// Returns the mean of the faster half of the iterations, because other programs can only slow an iteration down.
     private func codingTime(in trial: CodecTrial) throws(InputError) -> CodingTime {
         var stream = RandomStream(seed: 1, for: .theory, rank: 5)
         let numbers = SampleGradient(count: trial.size.elements) { (0..<$0).map { _ in Float(stream.nextNormal()) } }
+        // Larger trials get fewer iterations, from 16 down to 4.
         let work = trial.size.workers * (trial.size.elements + 1_024 * trial.size.workers)
         let iterations = min(max((1 << 22) / work, 4), 16)
         do {

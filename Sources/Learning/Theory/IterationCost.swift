@@ -148,9 +148,10 @@ package struct IterationCost: Sendable, Encodable, Equatable {
     ) throws(InputError) -> IterationCost {
         // Algorithms that pair workers at random need many rounds for a reliable mean. They get the shortest vectors,
         // which make the rounds cheap.
-        let isDrawn = algorithm.facts.evaluates == .windows
+        let pairsAtRandom = algorithm.facts.evaluates == .windows
         let size = min(
-            parameters, isDrawn ? fewestFloats(for: parameters) : max(1_024, min(4_096, (1 << 18) / max(1, workers))))
+            parameters,
+            pairsAtRandom ? fewestFloats(for: parameters) : max(1_024, min(4_096, (1 << 18) / max(1, workers))))
         let scale = Double(parameters) / Double(size)
         var options = options(algorithm, try slowed(clock, by: scale), exchange)
         let forecast = try TrainingRun.forecast(
@@ -161,16 +162,17 @@ package struct IterationCost: Sendable, Encodable, Equatable {
         let affordable = max(32, mostMessages / (2 * max(1, forecast.servers) * workers))
         let enough = if clock.straggler != .none { 512 } else if isAsynchronous { 192 } else { 32 }
         let fewest = min(affordable, enough)
-        let rounds = isDrawn ? max(fewest, 32_768 / workers) : fewest
+        let rounds = pairsAtRandom ? max(fewest, 32_768 / workers) : fewest
         // Round the steps up to a multiple of 16 periods, so that each of the 16 evaluations comes at the end of a
         // period.
-        let least = isAsynchronous ? rounds * workers / gradients : rounds
-        let whole = 16 * forecast.period
-        let steps = (least + whole - 1) / whole * whole
+        let leastSteps = isAsynchronous ? rounds * workers / gradients : rounds
+        let stepMultiple = 16 * forecast.period
+        let steps = (leastSteps + stepMultiple - 1) / stepMultiple * stepMultiple
         options.evaluationsPerEpoch = 16
         options.trainLoss = .never
         let record = try run(
             ModelSize(parameters: size, rows: steps * gradients), workers: workers, options: options)
+        // Leave out the first quarter of the run and its last sixteenth.
         let begin = record.points[4]
         let end = record.points[15]
         return IterationCost(

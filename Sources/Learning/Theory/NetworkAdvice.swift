@@ -15,7 +15,7 @@ package struct NetworkAdvice {
     private let codecSecondsPerMegabyte: Double?
     /// The codec times measured on this machine, by the description of the codec.
     private(set) var codingTimes: [String: CodingTime] = [:]
-    /// The same, also by the number of workers.
+    /// The measured codec times, by the description of the codec and the number of workers.
     private var timesByWorkers: [String: [Int: CodingTime]] = [:]
 
     /// `codecSecondsPerMegabyte` is the time to encode or decode a megabyte of floats; nil to measure each codec on
@@ -26,7 +26,8 @@ package struct NetworkAdvice {
         self.codecSecondsPerMegabyte = codecSecondsPerMegabyte
     }
 
-    /// The same for N `workers`, each of which encodes the vector in N chunks.
+    /// The virtual clock of a candidate on a network. Its codec time is that of N `workers`, each of which encodes the
+    /// vector in N chunks.
     package mutating func clock(
         for candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> ClockOptions {
@@ -99,7 +100,7 @@ package struct NetworkAdvice {
 
     /// The seconds of one isolated iteration of a synchronous candidate, from a closed form. An iteration in a long run
     /// takes at least this long, so a candidate that is already too slow here need not be simulated.
-    private func alone(_ candidate: Candidate, workers: Int, over cost: NetworkCost) -> Double {
+    private func isolatedSeconds(_ candidate: Candidate, workers: Int, over cost: NetworkCost) -> Double {
         let pattern = candidate.collective.flatMap(Pattern.init)
         let exchange = pattern?.closedForm(workers: workers, megabytes: Double(parameters) * 4e-6, over: cost)
         return computeSeconds + (exchange?.seconds ?? 0)
@@ -124,43 +125,43 @@ package struct NetworkAdvice {
         let exact = all.filter { $0.relaxation == .none }
         /// The candidate's seconds per gradient minus those of the fastest synchronous candidate. As a function of the
         /// latency or of the seconds per megabyte, it is piecewise linear.
-        func loss(_ cost: NetworkCost) throws(InputError) -> Double {
+        func extraSeconds(_ cost: NetworkCost) throws(InputError) -> Double {
             var least = Double.infinity
-            for other in exact where alone(other, workers: workers, over: cost) < least {
+            for other in exact where isolatedSeconds(other, workers: workers, over: cost) < least {
                 least = min(least, try price(other, workers: workers, over: cost).seconds)
             }
             return try price(candidate, workers: workers, over: cost).secondsPerGradient - least / Double(workers)
         }
-        /// Finds the value of a network parameter at which `loss` is zero, by the false position method. The search
-        /// runs from `without`, the value for the fastest network, to `with`, the value for the slowest.
+        /// Finds the value of a network parameter at which `extraSeconds` is zero, by the false position method. The
+        /// search runs from `fastest`, the value for the fastest network, to `slowest`, the value for the slowest.
         ///
-        /// Returns infinity if the candidate already saves time at `without`, and nil if it still saves no time at
-        /// `with`.
+        /// Returns infinity if the candidate already saves time at `fastest`, and nil if it still saves no time at
+        /// `slowest`.
         func boundary(
-            _ without: Double, _ with: Double, _ network: (Double) throws(InputError) -> NetworkCost
+            _ fastest: Double, _ slowest: Double, _ network: (Double) throws(InputError) -> NetworkCost
         ) throws(InputError) -> Double? {
-            var a = (x: without, loss: try loss(network(without)))
-            var b = (x: with, loss: try loss(network(with)))
-            if a.loss < 0 { return .infinity }
+            var a = (x: fastest, extra: try extraSeconds(network(fastest)))
+            var b = (x: slowest, extra: try extraSeconds(network(slowest)))
+            if a.extra < 0 { return .infinity }
             // Gains below 0.1% are ignored.
-            let own = try price(candidate, workers: workers, over: network(with)).secondsPerGradient
-            if b.loss >= -1e-3 * own { return nil }
-            var last = a.x
+            let candidateSeconds = try price(candidate, workers: workers, over: network(slowest)).secondsPerGradient
+            if b.extra >= -1e-3 * candidateSeconds { return nil }
+            var previousX = a.x
             var iterations = 0
             while true {
                 // If false position converges slowly, fall back to bisection, which always converges.
                 iterations += 1
-                let x = iterations > 60 ? (a.x + b.x) / 2 : (a.x * b.loss - b.x * a.loss) / (b.loss - a.loss)
-                let found = try loss(network(x))
-                guard abs(x - last) > 1e-4 * abs(x) else { return x }
-                last = x
+                let x = iterations > 60 ? (a.x + b.x) / 2 : (a.x * b.extra - b.x * a.extra) / (b.extra - a.extra)
+                let extraAtX = try extraSeconds(network(x))
+                guard abs(x - previousX) > 1e-4 * abs(x) else { return x }
+                previousX = x
                 // The Illinois variant: halve the value at the retained endpoint, so that it does not get stuck.
-                if found < 0 {
-                    b = (x, found)
-                    a.loss /= 2
+                if extraAtX < 0 {
+                    b = (x, extraAtX)
+                    a.extra /= 2
                 } else {
-                    a = (x, found)
-                    b.loss /= 2
+                    a = (x, extraAtX)
+                    b.extra /= 2
                 }
             }
         }

@@ -19,14 +19,15 @@ package final class ProblemSurvey {
     private let gradients: any MinibatchGradients
     /// The maximum number of full gradients (over all rows, or over the sample) for one descent or one power iteration.
     private let passes: Int
-    private var known: Landmarks?
-    private var knownSpreads = Found<EstimatedConstant>()
-    private var knownErrors = Found<ProblemConstants.CodecErrors>()
+    private var cachedLandmarks: Landmarks?
+    private var knownSpreads = Cache<EstimatedConstant>()
+    private var knownErrors = Cache<ProblemConstants.CodecErrors>()
 
     /// The number of multiplications that the gradient descent may use. This many take a few seconds.
     private static let budget = 6e9
     /// The number of single-row gradients that fit into `budget`.
     let affordableRows: Double
+    /// The lower and the upper limit of the property `passes`.
     private static let passes = 20...200
     /// The maximum number of rows that are drawn to estimate a mean over rows. For a mean over minibatches, at most
     /// `mostDraws` / 4 minibatches are drawn.
@@ -100,9 +101,9 @@ package final class ProblemSurvey {
     }
 
     private func landmarks() throws(InputError) -> Landmarks {
-        if let known { return known }
-        let first = problem.hasHessian ? try lipschitz(at: start) : nil
-        let descent = try descend(from: start, stepSize: first.map { 1 / max($0.value, 1e-30) })
+        if let cachedLandmarks { return cachedLandmarks }
+        let lipschitzAtStart = problem.hasHessian ? try lipschitz(at: start) : nil
+        let descent = try descend(from: start, stepSize: lipschitzAtStart.map { 1 / max($0.value, 1e-30) })
         // Without a Hessian, L is estimated as the largest ratio of the gradient's change to the distance moved in the
         // descent. The standard error of this estimate is unknown, so it is given as 0.
         let ratio = EstimatedConstant(descent.largestRatio, standardError: 0)
@@ -117,11 +118,13 @@ package final class ProblemSurvey {
                     noiseVariance: try noiseVariance(at: x, gradient), spreadVariance: nil, codecs: [])
             )
         }
-        let last = problem.hasHessian ? try lipschitz(at: descent.end) : ratio
-        let found = Landmarks(
-            points: [try place("start", start, first ?? ratio), try place("end", descent.end, last)], gap: descent.gap)
-        known = found
-        return found
+        let lipschitzAtEnd = problem.hasHessian ? try lipschitz(at: descent.end) : ratio
+        let landmarks = Landmarks(
+            points: [
+                try place("start", start, lipschitzAtStart ?? ratio), try place("end", descent.end, lipschitzAtEnd),
+            ], gap: descent.gap)
+        cachedLandmarks = landmarks
+        return landmarks
     }
 
     /// Measures the seconds for a gradient of `batchSize` rows on this machine: the median of 11 gradients at x_1.
@@ -220,8 +223,8 @@ package final class ProblemSurvey {
         var weight = 1.0
         var before: (y: [Double], gradient: [Double])?
         var largestRatio = 0.0
-        let first = try loss(at: start)
-        var losses: [(loss: Double, x: [Float])] = [(first, start)]
+        let initialLoss = try loss(at: start)
+        var losses: [(loss: Double, x: [Float])] = [(initialLoss, start)]
         for pass in 1...passes {
             let g = try gradient(at: y.map { Float($0) })
             if let before {
@@ -232,22 +235,22 @@ package final class ProblemSurvey {
             var next = y
             for i in y.indices { next[i] -= step * g[i] }
             let uphill = g.indices.reduce(0.0) { $0 + g[$1] * (next[$1] - x[$1]) } > 0
-            let following = uphill ? 1 : (1 + (1 + 4 * weight * weight).squareRoot()) / 2
-            let momentum = uphill ? 0 : (weight - 1) / following
+            let nextWeight = uphill ? 1 : (1 + (1 + 4 * weight * weight).squareRoot()) / 2
+            let momentum = uphill ? 0 : (weight - 1) / nextWeight
             for i in y.indices { y[i] = next[i] + momentum * (next[i] - x[i]) }
             x = next
-            weight = following
+            weight = nextWeight
             if pass == passes / 2 || pass == passes {
                 let point = x.map { Float($0) }
                 losses.append((try loss(at: point), point))
             }
         }
         let best = losses.min { $0.loss < $1.loss } ?? losses[0]
-        let half = min(first, losses[1].loss)
+        let halfwayLoss = min(initialLoss, losses[1].loss)
         return Descent(
             end: best.x,
             gap: EstimatedConstant(
-                first - best.loss, standardError: max(half - best.loss, 0) + 1e-6 * abs(first)),
+                initialLoss - best.loss, standardError: max(halfwayLoss - best.loss, 0) + 1e-6 * abs(initialLoss)),
             largestRatio: largestRatio)
     }
 
@@ -256,19 +259,19 @@ package final class ProblemSurvey {
     /// Measures sigma^2: the mean of norm(F'_m(x) - f'(x))^2 over random rows, or over all rows if there are few.
     private func noiseVariance(at x: [Float], _ mean: [Double]) throws(InputError) -> EstimatedConstant {
         let draws = max(64, min(mostDraws, Int(4e8 / Double(x.count))))
-        let isWhole = problem.rowCount <= draws
+        let usesAllRows = problem.rowCount <= draws
         var stream = RandomStream(seed: seed, for: .theory, rank: 2)
         let source = try problem.makeGradients(batchSize: 1)
         var gradient = [Float](repeating: 0, count: x.count)
-        let values = (0..<(isWhole ? problem.rowCount : draws)).map { index in
-            let row = isWhole ? index : Int(stream.next(upperBound: UInt64(problem.rowCount)))
+        let values = (0..<(usesAllRows ? problem.rowCount : draws)).map { index in
+            let row = usesAllRows ? index : Int(stream.next(upperBound: UInt64(problem.rowCount)))
             source.write([row], at: x, into: &gradient)
             return gradient.indices.reduce(0.0) { sum, i in
                 let difference = Double(gradient[i]) - mean[i]
                 return sum + difference * difference
             }
         }
-        if !isWhole { return EstimatedConstant(meanOf: values) }
+        if !usesAllRows { return EstimatedConstant(meanOf: values) }
         let value = values.reduce(0, +) / Double(values.count)
         return EstimatedConstant(value, standardError: 1e-6 * value)
     }
@@ -284,18 +287,18 @@ package final class ProblemSurvey {
         let total = counts.reduce(0, +)
         let source = try problem.makeGradients(batchSize: largest)
         var mean = [Double](repeating: 0, count: x.count)
-        var own: [[Float]] = []
+        var workerGradients: [[Float]] = []
         for (rows, count) in zip(partitions, counts) {
             var gradient = [Float](repeating: 0, count: x.count)
             source.write(rows.flatMap { Array($0) }, at: x, into: &gradient)
             let weight = Float(count * partitions.count) / Float(total)
             for i in gradient.indices { gradient[i] *= weight }
             for i in mean.indices { mean[i] += Double(gradient[i]) / Double(partitions.count) }
-            own.append(gradient)
+            workerGradients.append(gradient)
         }
         var sum = 0.0
         var squares = 0.0
-        for gradient in own {
+        for gradient in workerGradients {
             for i in mean.indices {
                 sum += (Double(gradient[i]) - mean[i]) * (Double(gradient[i]) - mean[i])
                 squares += Double(gradient[i]) * Double(gradient[i])
@@ -307,7 +310,7 @@ package final class ProblemSurvey {
 }
 
 /// Stores measured values, so that nothing is measured twice. The key says what was measured.
-private struct Found<Value> {
+private struct Cache<Value> {
     private var values: [[String]: Value] = [:]
 
     mutating func value(for key: [String], _ find: () throws(InputError) -> Value) throws(InputError) -> Value {
@@ -345,10 +348,10 @@ extension ProblemSurvey {
         let draws = max(32, min(mostDraws / 4, Int(affordable)))
         let source = try problem.makeGradients(batchSize: batchSize)
         let plain = try LossyCopy(configuration, count: x.count)
-        let fed = try LossyCopy(configuration, count: x.count)
+        let withFeedback = try LossyCopy(configuration, count: x.count)
         var stream = RandomStream(seed: seed, for: .theory, rank: 3)
         var gradient = [Float](repeating: 0, count: x.count)
-        var rest = gradient
+        var residual = gradient
         var ratios: [Double] = []
         var losses: [Double] = []
         var feedback: [Double] = []
@@ -359,10 +362,10 @@ extension ProblemSurvey {
             let lost = plain.loss(of: gradient, seed: seed, step: step)
             losses.append(squares(lost))
             ratios.append(size > 0 ? squares(lost) / size : 0)
-            for i in rest.indices { rest[i] += gradient[i] }
+            for i in residual.indices { residual[i] += gradient[i] }
             if feedback.last?.isFinite ?? true {
-                rest = fed.loss(of: rest, seed: seed, step: step)
-                feedback.append(squares(rest))
+                residual = withFeedback.loss(of: residual, seed: seed, step: step)
+                feedback.append(squares(residual))
             }
         }
         return ProblemConstants.CodecErrors(

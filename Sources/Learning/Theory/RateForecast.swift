@@ -86,27 +86,28 @@ extension ProblemSurvey {
             throw refusal("\(algorithm) with the codec \(codec)", "csgd or ec-sgd, whose theorems include a codec")
         }
         // Algorithms without the option --clock have their model in shared memory and use no network.
-        let isAlone = !algorithm.facts.options.contains(.clock)
+        let usesNoNetwork = !algorithm.facts.options.contains(.clock)
         let steps =
-            isAlone ? StepForecast() : try TrainingRun.forecast(problem: problem, workers: workers, options: options)
+            usesNoNetwork
+            ? StepForecast() : try TrainingRun.forecast(problem: problem, workers: workers, options: options)
         let batch = algorithm.facts.options.contains(.batchSize) ? options.batchSize : 1
         let rowsPerIteration =
             theorem == .gradientDescent ? Double(problem.rowCount) : Double(steps.gradients * batch)
-        let epoch = max(1, (Double(problem.rowCount) / rowsPerIteration).rounded())
+        let iterationsPerEpoch = max(1, (Double(problem.rowCount) / rowsPerIteration).rounded())
         let minibatches = options.steps.map { Double($0) * Double(algorithm.facts.isSerial ? 1 : workers) }
-        let length = minibatches.map { max(1, ($0 / Double(steps.gradients)).rounded()) }
+        let iterationsFromSteps = minibatches.map { max(1, ($0 / Double(steps.gradients)).rounded()) }
         let rho = theorem == .decentralization && workers > 1 ? try rho(steps) : 0
         var codec: CodecConfiguration?
         if theorem.usesCodec, let name = steps.codec {
-            codec = if let own = options.exchange.codec { own } else { try CodecConfiguration(parsing: name) }
+            codec = if let given = options.exchange.codec { given } else { try CodecConfiguration(parsing: name) }
         }
-        let found = try constants(
+        let measured = try constants(
             partitions: theorem == .decentralization
                 ? try TrainingRun.workerRows(problem: problem, workers: workers, options: options) : [],
             batchSize: batch, codecs: codec.map { [$0] } ?? [])
         let isAsynchronous = theorem == .asynchrony
         let tau = isAsynchronous ? try delay(steps, options, workers: workers) : 0
-        let constants = found.theorem(
+        let constants = measured.theorem(
             batchSize: batch, workers: isAsynchronous ? 1 : steps.gradientsTaken, codec: codec?.description,
             withFeedback: theorem == .errorCompensation, rho: rho, delay: tau)
         guard constants.codecNoise.isFinite else {
@@ -115,7 +116,7 @@ extension ProblemSurvey {
                 "a codec whose error is smaller than the vector")
         }
         var seconds = steps.seconds
-        if seconds == nil, !isAlone, options.clock.kind.cost?.links != nil, options.clock.computeSeconds != nil {
+        if seconds == nil, !usesNoNetwork, options.clock.kind.cost?.links != nil, options.clock.computeSeconds != nil {
             // There is no formula for asynchronous workers on different links, so a short run measures the time.
             seconds = try IterationCost.measured(
                 of: algorithm, parameters: problem.parameterCount, workers: workers, clock: options.clock
@@ -124,10 +125,12 @@ extension ProblemSurvey {
         // One worker without a delay is plain SGD, whose theorem has smaller constants.
         let isSGD = isAsynchronous && workers == 1 && tau == 0
         return RateForecast(
-            algorithm: algorithm, theorem: isSGD ? .stochasticGradient : theorem, constants: constants, problem: found,
+            algorithm: algorithm, theorem: isSGD ? .stochasticGradient : theorem, constants: constants,
+            problem: measured,
             meanDelay: isAsynchronous && !algorithm.facts.isSerial ? Double(workers - 1) : nil,
-            iterations: iterations ?? length ?? Double(options.epochs) * epoch, rowsPerIteration: rowsPerIteration,
-            secondsPerIteration: isAlone
+            iterations: iterations ?? iterationsFromSteps ?? Double(options.epochs) * iterationsPerEpoch,
+            rowsPerIteration: rowsPerIteration,
+            secondsPerIteration: usesNoNetwork
                 ? options.clock.computeSeconds.map { $0 * rowsPerIteration / Double(options.batchSize) } : seconds
         )
     }
@@ -137,7 +140,7 @@ extension ProblemSurvey {
     /// An algorithm that averages all models every H steps gets rho = 1 - 1 / H. Gossip with that rho lets the models
     /// drift equally far apart, because rho / (1 - rho) = H - 1.
     private func rho(_ steps: StepForecast) throws(InputError) -> Double {
-        if let apart = steps.stepsUntilMixed { return 1 - 1 / Double(apart) }
+        if let stepsUntilMixed = steps.stepsUntilMixed { return 1 - 1 / Double(stepsUntilMixed) }
         guard let mixing = steps.mixing else {
             throw refusal(
                 "no weights that average the models and preserve their mean", "another graph, and exchanged models")

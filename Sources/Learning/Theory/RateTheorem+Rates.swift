@@ -124,8 +124,9 @@ extension RateTheorem {
             add(2 * c.delay * square(gammaL * c.noise), to: .delay)
         case .decentralization:
             scale(2)
-            let apart = square(gammaL * c.rho / (1 - c.rho))
-            let share = apart / (1 - 4 * apart)
+            // `drift` and `share` are c and k in the formula above.
+            let drift = square(gammaL * c.rho / (1 - c.rho))
+            let share = drift / (1 - 4 * drift)
             add(gammaL * square(c.noise) / n + share * square(c.noise), to: .noise)
             add(4 * share * square(c.spread), to: .spread)
             scale(1 / (1 - 2 * share))

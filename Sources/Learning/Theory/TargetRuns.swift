@@ -22,7 +22,8 @@ package struct TargetRuns {
     private var stepSize: Double
     /// The loss to reach. It refers to the test rows if there are any, and otherwise to the training rows.
     package private(set) var targetLoss: Double
-    private var found: [String: Outcome] = [:]
+    /// The results of earlier searches, by algorithm, codec and number of workers.
+    private var cachedOutcomes: [String: Outcome] = [:]
 
     /// The point at which a run reached the target loss. During the step size search, this point is interpolated
     /// linearly between two evaluations.
@@ -88,7 +89,8 @@ package struct TargetRuns {
         try Self.search(from: stepSize) { size in
             let ends = try seeds.map { seed in
                 let losses = try run(
-                    candidate, workers: workers, size, seed: seed, clock: Self.free(), collective: "parameter-server",
+                    candidate, workers: workers, size, seed: seed, clock: Self.clockWithFreeMessages(),
+                    collective: "parameter-server",
                     epochs: epochs, progress
                 ).points.map(\.loss)
                 return (start: losses[0], least: losses.filter(\.isFinite).min() ?? .infinity)
@@ -117,7 +119,7 @@ package struct TargetRuns {
     var parameterShapes: [[Int]] { problem.parameterShapes }
 
     /// A clock on which messages take no time and a gradient takes one second.
-    private static func free(_ straggler: Straggler = .none) throws(InputError) -> ClockOptions {
+    private static func clockWithFreeMessages(_ straggler: Straggler = .none) throws(InputError) -> ClockOptions {
         var clock = ClockOptions()
         clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         clock.computeSeconds = 1
@@ -136,24 +138,24 @@ package struct TargetRuns {
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> Outcome {
         let key = "\(candidate.algorithm) \(candidate.codec?.description ?? "") \(workers)"
-        switch found[key] {
+        switch cachedOutcomes[key] {
         case .reached(let progress): return progress.updates <= limit ? .reached(progress) : .givenUp(updates: limit)
         case .never: return .never
         case .givenUp(let updates) where updates >= limit: return .givenUp(updates: limit)
         case .givenUp, nil: break
         }
         var best: Progress?
-        let clock = try Self.free(straggler)
+        let clock = try Self.clockWithFreeMessages(straggler)
         // An exact sum does not depend on the collective, so it uses the one with the fewest messages.
         let isExactSum = candidate.collective != nil && candidate.codec == nil
         let collective = isExactSum ? "parameter-server" : candidate.collective
         try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.updates ?? limit
-            let (found, isSlow) = try self.progress(
+            let (reached, isSlow) = try self.progress(
                 candidate, workers: workers, size, clock: clock, collective: collective,
                 isOver: { updates, _ in updates > least }, progress)
-            if let found { best = found }
-            if found != nil { return .usable }
+            if let reached { best = reached }
+            if reached != nil { return .usable }
             return isSlow ? .tooSmall : .tooLarge
         }
         // The search evaluates rarely, and linear interpolation then overestimates the time to the target. So repeat
@@ -167,7 +169,7 @@ package struct TargetRuns {
         }
         let outcome: Outcome =
             if let best { .reached(best.whole) } else if limit.isFinite { .givenUp(updates: limit) } else { .never }
-        found[key] = outcome
+        cachedOutcomes[key] = outcome
         return outcome
     }
 
@@ -190,11 +192,11 @@ package struct TargetRuns {
         var best: Progress?
         try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.seconds ?? limit
-            let (found, isSlow) = try progress(
+            let (reached, isSlow) = try progress(
                 candidate, workers: workers, size, clock: clock, collective: candidate.collective,
                 isOver: { _, seconds in seconds > least }, { _ in })
-            if let found { best = found }
-            if found != nil { return .usable }
+            if let reached { best = reached }
+            if reached != nil { return .usable }
             return isSlow ? .tooSmall : .tooLarge
         }
         return best?.whole
