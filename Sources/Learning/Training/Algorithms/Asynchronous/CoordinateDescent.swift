@@ -146,15 +146,15 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
     private func step(_ column: Int, _ stepSize: EpochStepSize, rank: Int) -> Bool {
         let reader = readers[rank]
         let outputs = rows.outputs
-        let own = starts[column]..<starts[column + 1]
+        let columnEntries = starts[column]..<starts[column + 1]
         let l2 = column < rows.features ? rows.l2 : 0
-        let seen = workers.updates
+        let readVersion = workers.updates
         // The derivatives and the curvature below are sums over all M rows, so they are M times those of the mean loss
         // f.
         var curvature = Double(rows.count) * l2
         for k in 0..<outputs { reader.scratch[k] = curvature * x[column * outputs + k] }
         let bound = rows.curvature
-        for n in own {
+        for n in columnEntries {
             let (row, value) = entry(n)
             for k in 0..<outputs { reader.outputs[k] = scores[row &* outputs &+ k] }
             guard reader.differentiate(row) else { return false }
@@ -162,13 +162,13 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
             curvature += bound * value * value
         }
         let t = workers.label()
-        workers.record(staleness: t - seen, rank: rank)
+        workers.record(staleness: t - readVersion, rank: rank)
         guard curvature > 0 else { return true }
         for k in 0..<outputs {
             reader.scratch[k] *= -Double(stepSize.value(t)) / curvature
             x.add(reader.scratch[k], at: column * outputs + k)
         }
-        for n in own {
+        for n in columnEntries {
             let (row, value) = entry(n)
             for k in 0..<outputs { scores.add(reader.scratch[k] * value, at: row &* outputs &+ k) }
         }

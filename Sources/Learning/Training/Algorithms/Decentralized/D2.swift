@@ -33,7 +33,7 @@ package struct D2: StatefulAlgorithm {
         try asked.requireSymmetric(for: Self.facts.name, at: place)
         plan = run
         let least = try asked.mixing.matrix().symmetricEigen(withVectors: false).values.min() ?? 1
-        if least > Self.least {
+        if least > Self.eigenvalueLimit {
             graph = asked
             note = nil
         } else if asked.mixing.rule == .standard {
@@ -49,7 +49,7 @@ package struct D2: StatefulAlgorithm {
     }
 
     /// -1/3 plus a margin for rounding errors, so that a ring with even N always fails the eigenvalue check.
-    private static let least = -1.0 / 3 + 1e-9
+    private static let eigenvalueLimit = -1.0 / 3 + 1e-9
 
     package var stopLatency: UInt64? { UInt64(graph.diameter) }
     package var mixing: Mixing? { graph.mixing }

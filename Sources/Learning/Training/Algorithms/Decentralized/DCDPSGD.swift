@@ -22,7 +22,7 @@ package struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     ).with(rule: "x_n += Q(sum_j W_nj x_j - gamma g_n(x_n) - x_n)")
 
     private let compressed: CompressedNeighbours
-    /// The part of the way: see `Distortion.shrink`.
+    /// The fraction of the way to its neighbours that a worker moves when it mixes: see `Distortion.shrink`.
     private let shrink: Float
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {

@@ -85,17 +85,17 @@ package struct DSGD: StatefulAlgorithm, PlainWhenAlone {
         let mixed = state.mixed
         let (vector, stepsFirst) = sent == .models ? (worker.x, order == .stepMix) : (worker.gradient, false)
         var round: UInt64 = 0
-        var alone = 0
+        var stepsSinceMixing = 0
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             if stepsFirst { worker.descend(step.size) }
-            alone += 1
-            if alone == period {
+            stepsSinceMixing += 1
+            if stepsSinceMixing == period {
                 try neighbours.mix(vector, into: mixed, round: round, step: step.t, over: communicator)
                 vector.swap(with: mixed)
                 if worker.sparse != nil { worker.countPass() }
                 round += 1
-                alone = 0
+                stepsSinceMixing = 0
             }
             if !stepsFirst { worker.descend(step.size) }
         }

@@ -57,15 +57,18 @@ package struct GradientTracking: StatefulAlgorithm {
         let d = worker.x.count
         let sent = state.sent
         let mixed = state.mixed
-        let last = state.last
+        // `y` and `previousGradient` are one buffer. It holds y only while a step computes y.
+        let previousGradient = state.last
+        let y = previousGradient
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            // Compute y = W y + g - (previous g). Afterwards `gradient` holds y instead of g, and `last` holds g.
-            last.scale(by: -1)
-            last.add(times: worker.gradient)
-            last.add(1, times: mixed, from: d)
-            sent.copy(at: d, from: last)
-            last.copy(from: worker.gradient)
+            // y = -(previous g) + g + W y
+            y.scale(by: -1)
+            y.add(times: worker.gradient)
+            y.add(1, times: mixed, from: d)
+            sent.copy(at: d, from: y)
+            previousGradient.copy(from: worker.gradient)
+            // Step along y instead of g.
             worker.gradient.copy(from: sent, at: d)
             worker.descend(step.size)
             sent.copy(at: 0, from: worker.x)

@@ -89,6 +89,8 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
             let blocks = max(1, workers.map(\.schedule.blockCount).max()!)
             let halvings = min(
                 Self.mostHalvings, Int.bitWidth - 1 - max(1, blocks / segment.count).leadingZeroBitCount)
+            // A part (index, count) is piece `index` of `count` equal pieces. With 2 halvings, the parts are the first
+            // quarter, the second quarter and the second half.
             let parts = [(0, 1 << halvings)] + (0..<halvings).reversed().map { (1, 2 << $0) }
             /// The number of blocks that a worker has visited after a part.
             func end(_ part: (index: Int, count: Int)) -> Int {
@@ -107,8 +109,8 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         segmentsDone += 1
         timed { fit(room: room(from: segmentsDone, to: segmentsDone + 1)) }
         switch codes {
-        case .bits8(let own): own.copy(to: run.model)
-        case .bits16(let own): own.copy(to: run.model)
+        case .bits8(let parameters): parameters.copy(to: run.model)
+        case .bits16(let parameters): parameters.copy(to: run.model)
         }
         return (seconds, isFinite)
     }
@@ -120,17 +122,19 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         max(Self.leastRoom, 1.1 * Float(after) / Float(before)) * (bits == 16 ? 4 : 1)
     }
 
+    /// Quantises the run's float model. `reach` bounds how far the first part can move a parameter.
     private func take(reach: Float) {
         switch codes {
-        case .bits8(let own): own.take(run.model, room: Self.leastRoom, reach: reach)
-        case .bits16(let own): own.take(run.model, room: Self.leastRoom, reach: reach)
+        case .bits8(let parameters): parameters.take(run.model, room: Self.leastRoom, reach: reach)
+        case .bits16(let parameters): parameters.take(run.model, room: Self.leastRoom, reach: reach)
         }
     }
 
+    /// Chooses the unit again, so that the parameters can grow by the factor `room`.
     private func fit(room: Float) {
         switch codes {
-        case .bits8(let own): own.fit(room: room)
-        case .bits16(let own): own.fit(room: room)
+        case .bits8(let parameters): parameters.fit(room: room)
+        case .bits16(let parameters): parameters.fit(room: room)
         }
     }
 
@@ -138,8 +142,8 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         try super.complete(&result, seconds: seconds, status: status)
         let (unit, fits, limited) =
             switch codes {
-            case .bits8(let own): (own.unit, own.fits, own.limited)
-            case .bits16(let own): (own.unit, own.fits, own.limited)
+            case .bits8(let parameters): (parameters.unit, parameters.fits, parameters.limited)
+            case .bits16(let parameters): (parameters.unit, parameters.fits, parameters.limited)
             }
         let model = RunRecord.LowPrecision(
             bits: bits, rounding: rounding.rawValue, unit: unit, unitChanges: fits, limitedParameters: limited)
@@ -173,10 +177,10 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         let states = Locked<[Int: Result<WorkerState, InputError>]>([:])
         run.team.run { rank in
             guard rank < self.workers.count else { return }
-            let own = Result { () throws(InputError) in
+            let state = Result { () throws(InputError) in
                 try WorkerState(parameters: count, rounding, rank: rank, seed: seed)
             }
-            states.withLock { $0[rank] = own }
+            states.withLock { $0[rank] = state }
         }
         let made = states.withLock { $0 }
         return try workers.map { worker throws(InputError) in try made[worker.rank]!.get() }

@@ -67,7 +67,7 @@ internal import Platform
                 var graph = try ConflictGraph(features: data.featureCount)
                 for batch in stride(from: rank, to: self.batches, by: workers) {
                     let places = batch * rowsPerBatch..<min(count, (batch + 1) * rowsPerBatch)
-                    unsafe self.lay(batch, places, order: serial.pointer, of: data.rows, &graph)
+                    unsafe self.distribute(batch, places, order: serial.pointer, of: data.rows, &graph)
                 }
             } catch {
                 refusal.withLock { $0 = error }
@@ -77,7 +77,7 @@ internal import Platform
     }
 
     /// Distributes the rows of one batch among the workers. `places` are their positions in the serial order.
-    private func lay(
+    private func distribute(
         _ batch: Int, _ places: Range<Int>, order: UnsafePointer<UInt32>, of rows: CSRRows, _ graph: inout ConflictGraph
     ) {
         graph.beginBatch()
@@ -85,14 +85,12 @@ internal import Platform
         let owners = graph.owners(workers: workers)
         var counts = [Int](repeating: 0, count: workers)
         for owner in owners { counts[owner] += 1 }
-        var next = places.lowerBound
-        for worker in 0..<workers {
-            unsafe starts.pointer[batch * workers + worker] = next
-            (counts[worker], next) = (next, next + counts[worker])
-        }
+        let ranges = consecutiveRanges(counts)
+        var nextVisit = ranges.map { places.lowerBound + $0.lowerBound }
+        for worker in 0..<workers { unsafe starts.pointer[batch * workers + worker] = nextVisit[worker] }
         for (place, owner) in zip(places, owners) {
-            unsafe visits.pointer[counts[owner]] = Visit(row: order[place], place: UInt32(place))
-            counts[owner] += 1
+            unsafe visits.pointer[nextVisit[owner]] = Visit(row: order[place], place: UInt32(place))
+            nextVisit[owner] += 1
         }
     }
 
@@ -137,10 +135,11 @@ struct BatchLength {
         for place in 0..<min(count, Self.trialRows) {
             unsafe graph.add(Int(order[place]), of: data.rows)
             let rows = place + 1
-            guard rows >= Self.fewest && rows & (rows - 1) == 0 || rows == count else { continue }
-            let longest = max(graph.heaviest, (graph.total + workers - 1) / workers) + Self.barrierWeight
+            let isPowerOfTwo = rows & (rows - 1) == 0
+            guard (rows >= Self.fewest && isPowerOfTwo) || rows == count else { continue }
+            let parallelCost = max(graph.heaviest, (graph.total + workers - 1) / workers) + Self.barrierWeight
             let share = Double(graph.heaviest) / Double(graph.total)
-            let speedup = Double(graph.total) / Double(longest)
+            let speedup = Double(graph.total) / Double(parallelCost)
             if speedup > max(1.05, best.speedup) {
                 best = BatchLength(rows: rows, speedup: speedup, heaviestShare: share)
             } else if best.speedup == 1 {

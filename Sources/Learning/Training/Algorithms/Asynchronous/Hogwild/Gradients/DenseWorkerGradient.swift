@@ -15,7 +15,7 @@ final class DenseWorkerGradient: WorkerGradient {
     private let clipNorm: Double?
     /// A built-in optimizer, or else a user's own. Both are nil for plain SGD.
     private let optimizer: CoordinateOptimizer?
-    private var own: OwnOptimizer?
+    private var userOptimizer: OwnOptimizer?
     /// The size of the step that is written next.
     private var gamma: Float = 0
     /// A copy of the model, taken just before a sampled update is written. Empty unless the run measures the gradient
@@ -45,7 +45,7 @@ final class DenseWorkerGradient: WorkerGradient {
         clipNorm = run.plan.options.stepRule.clipNorm
         optimizer = run.optimizers.builtIn.dropFirst(worker.rank).first
         if !run.optimizers.own.isEmpty {
-            own = try OwnOptimizer(run.optimizers.own[worker.rank], count: run.model.count)
+            userOptimizer = try OwnOptimizer(run.optimizers.own[worker.rank], count: run.model.count)
         }
     }
 
@@ -72,8 +72,8 @@ final class DenseWorkerGradient: WorkerGradient {
         if let clipNorm { clip(to: clipNorm) }
         if let optimizer { convert(with: optimizer) }
         // A host program's optimizer must not be called after its run.
-        if let own, !worker.isCountingWrites {
-            unsafe own.convert(gradient.pointer, at: x.pointer, stepSize: stepSize)
+        if let userOptimizer, !worker.isCountingWrites {
+            unsafe userOptimizer.convert(gradient.pointer, at: x.pointer, stepSize: stepSize)
             gamma = 1
         }
         return true
@@ -115,7 +115,7 @@ final class DenseWorkerGradient: WorkerGradient {
         if isListed {
             let listed = unsafe hosted?.listedGradient(at: model.pointer, chosen: chosen, into: gradient.pointer)
             ranges = listed ?? []
-            // The run ends, but a twin goes on.
+            // After a failure the run ends, but a twin continues, and needs a gradient of zeros.
             if listed == nil { unsafe gradient.pointer.update(repeating: 0, count: gradient.count) }
             return listed != nil
         }
@@ -131,6 +131,7 @@ final class DenseWorkerGradient: WorkerGradient {
                 unsafe addWhereNonzero(gradient.pointer, amount: countedWrite, to: model.pointer, count: model.count))
             return
         }
+        // The number of coordinates before the one whose write is checked for a lost update; negative if none is left.
         var untilChecked = hosted != nil && worker.probe != nil ? randomPosition() : -1
         for range in ranges {
             if isAtomic {

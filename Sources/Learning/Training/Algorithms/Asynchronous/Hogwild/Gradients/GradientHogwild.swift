@@ -17,9 +17,8 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let layout: HogwildLayout = try settings.choice("layout")
         let merge = settings.take("merge").map { "merge=\($0)" }
-        if let found = layout == .auto || layout == .shared ? merge : "layout=\(layout.rawValue)",
-            found != "merge=adaptive"
-        {
+        let settingForReplicas = layout == .auto || layout == .shared ? merge : "layout=\(layout.rawValue)"
+        if let found = settingForReplicas, found != "merge=adaptive" {
             guard run.allowsReplicas else {
                 throw InputError(
                     at: settings.place, found: "\(found) with an optimizer or clipping",

@@ -41,9 +41,9 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         worker.log?.enter(.computing)
         defer { startBarrier?.end(rank: worker.rank) }
         func nextUpdate(stampedBy clock: StampClock? = nil) -> GradientLoop.Update? {
-            guard !segment.isOver, worker.updates < segment.steps ?? .max,
-                let update = loop.update(segment.stepSize, clock, interruption)
-            else { return nil }
+            if segment.isOver { return nil }
+            if let steps = segment.steps, worker.updates >= steps { return nil }
+            guard let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
             reportRows(update.rows)
             if worker.sawNonFinite { segment.halt.request() }
             return update

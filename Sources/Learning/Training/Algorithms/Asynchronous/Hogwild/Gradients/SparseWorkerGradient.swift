@@ -49,8 +49,8 @@ internal import Synchronization
 
     func readAgain() { unsafe copy(model, to: xAtWrite) }
 
-    private func copy(_ source: ParameterPointer, to own: Vector) {
-        unsafe gradients.forEachRun(0, copiedTo: own) { run, _, copy in
+    private func copy(_ source: ParameterPointer, to target: Vector) {
+        unsafe gradients.forEachRun(0, copiedTo: target) { run, _, copy in
             if run.count == 1 {
                 // Relaxed, like every access to the model.
                 unsafe copy.pointee = source[run.first].load(ordering: .relaxed)

@@ -14,7 +14,7 @@ internal import Platform
     private let model: ParameterPointer
     private let derivatives, dense: PageBuffer<Float>
     /// The dense parameters are stepped as a table with one feature, whose value is 1.
-    private let ofDense: OuterProduct
+    private let denseGradient: OuterProduct
     private let feature: PageBuffer<UInt32>
     private let value: PageBuffer<Float>
     private var gamma: Float = 0
@@ -36,7 +36,8 @@ internal import Platform
         let one = unsafe value.pointer
         unsafe one.pointee = 1
         let row = unsafe SparseRow(indices: feature.pointer, values: one, count: 1)
-        unsafe ofDense = OuterProduct(row: row, factors: dense.pointer, width: range.count, first: range.lowerBound)
+        unsafe denseGradient = OuterProduct(
+            row: row, factors: dense.pointer, width: range.count, first: range.lowerBound)
     }
 
     func read(rows: Int, upcoming: Int?) {
@@ -50,22 +51,22 @@ internal import Platform
 
     func write() {
         let row = unsafe worker.batchRows.pointer[0]
-        var ofTable = unsafe step.gradient(of: row, derivatives.pointer, dense: dense.pointer)
-        var ofDense = unsafe ofDense
+        var tableGradient = unsafe step.gradient(of: row, derivatives.pointer, dense: dense.pointer)
+        var denseGradient = unsafe denseGradient
         if let clipNorm {
-            let norm = unsafe (ofTable.normSquared + ofDense.normSquared).squareRoot()
-            unsafe ofTable.scale = norm > clipNorm ? Float(clipNorm / norm) : 1
-            unsafe ofDense.scale = ofTable.scale
+            let norm = unsafe (tableGradient.normSquared + denseGradient.normSquared).squareRoot()
+            unsafe tableGradient.scale = norm > clipNorm ? Float(clipNorm / norm) : 1
+            unsafe denseGradient.scale = tableGradient.scale
         }
-        guard let optimizer else { return unsafe writePlain(row, stepSize: gamma * ofTable.scale) }
+        guard let optimizer else { return unsafe writePlain(row, stepSize: gamma * tableGradient.scale) }
         var write = unsafe ModelWrite(model: model, factor: -gamma)
         if worker.isCountingWrites {
             unsafe write = ModelWrite(model: model, factor: 0, constant: countedWrite)
-            worker.countedWrites += unsafe UInt64(ofTable.row.count * ofTable.width + ofDense.width)
+            worker.countedWrites += unsafe UInt64(tableGradient.row.count * tableGradient.width + denseGradient.width)
         }
         optimizer.beginStep()
-        unsafe optimizer.descend(along: ofDense, write)
-        unsafe optimizer.descend(along: ofTable, write)
+        unsafe optimizer.descend(along: denseGradient, write)
+        unsafe optimizer.descend(along: tableGradient, write)
     }
 
     private func writePlain(_ row: Int, stepSize: Float) {

@@ -61,18 +61,20 @@ final class LayoutEstimate {
     init?(_ run: RunPlan, _ problem: any InPlaceProblem, _ distances: CoreDistances) {
         guard let features = problem.sparseFeatures, run.options.order != .withReplacement else { return nil }
         let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
-        let seen = run.options.attached.isCheck ? Self.checkSampleRows : FeatureSample.usualRows
-        sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow, mostRows: seen)
+        let sampleRows = run.options.attached.isCheck ? Self.checkSampleRows : FeatureSample.usualRows
+        sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow, mostRows: sampleRows)
         self.problem = problem
         self.distances = distances
         epochs = run.options.epochs
         hasDominantClass = problem.hasDominantClass
         allowsReplicas = run.allowsReplicas
-        let factor = run.options.stepSize.start.map {
+        let stepOverAuto = run.options.stepSize.start.map {
             $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize)
         }
-        stepShare = Self.usualStepShare * max(1, factor ?? 1) * 4 * (run.capabilities.linearRows?.curvature ?? 0.25)
-        let hasDiscount = run.capabilities.steepestRow == nil && factor ?? 1 > 1
+        // The curvature counts relative to that of the logistic loss, which is 1/4.
+        stepShare =
+            Self.usualStepShare * max(1, stepOverAuto ?? 1) * 4 * (run.capabilities.linearRows?.curvature ?? 0.25)
+        let hasDiscount = run.capabilities.steepestRow == nil && (stepOverAuto ?? 1) > 1
         undiscountedStep = hasDiscount ? problem.automaticInPlaceStepSize : .infinity
         let modelBytes = Double(MemoryLayout<Float>.stride) * Double(problem.parameterCount)
         uncachedShare = distances.cacheBytes.map { max(0, 1 - Double($0) / max(1, modelBytes)) } ?? 0
@@ -152,9 +154,9 @@ final class LayoutEstimate {
         let rows = Double(epochs) * Double(problem.rowCount)
         return counts.flatMap { candidates(workers: $0) }.map { candidate in
             let overhead = Double(candidate.workers - 1) * (Self.startSeconds + Double(epochs) * Self.epochSeconds)
-            var whole = candidate
-            whole.rowsPerSecond = rows / (rows / candidate.rowsPerSecond + overhead)
-            return whole
+            var withOverhead = candidate
+            withOverhead.rowsPerSecond = rows / (rows / candidate.rowsPerSecond + overhead)
+            return withOverhead
         }
     }
 
@@ -165,11 +167,12 @@ final class LayoutEstimate {
     private func stepSeconds(sharedFeatures: Double, workers: Int) -> Double {
         let lines = Double(sample.source.tables.lines)
         // The rarest features come from memory, whichever worker has changed them last.
-        let missed =
+        let fromMemory =
             min(sharedFeatures, sample.split(period: period(workers: 1).typicalRows).rarePerRow) * uncachedShare
-        let moved = (sharedFeatures - missed) * lines * (1 - 1 / Double(workers))
-        return Self.rowSeconds(problem) + Self.memorySeconds * missed * lines / Self.overlapInStep
-            + distances.lineTransferSeconds(workers: workers) * (min(1, moved) + moved / Self.overlapInStep)
+        let transferredLines = (sharedFeatures - fromMemory) * lines * (1 - 1 / Double(workers))
+        return Self.rowSeconds(problem) + Self.memorySeconds * fromMemory * lines / Self.overlapInStep
+            + distances.lineTransferSeconds(workers: workers)
+            * (min(1, transferredLines) + transferredLines / Self.overlapInStep)
     }
 
     /// The seconds to merge one float with a copy that another worker has changed.

@@ -40,6 +40,7 @@ struct Shortlist {
     /// Starts with one worker, and goes through the counts that fill a cache, a node and a socket, up to `most`.
     init(upTo most: Int, _ distances: CoreDistances) {
         var counts = [1]
+        // Skip a count that is more than two thirds of the one that it leads up to.
         for full in distances.boundaryCounts.filter({ 3 * $0 <= 2 * most }) + [most] {
             while case let next = Self.maxGrowthFactor * counts[counts.count - 1], 3 * next <= 2 * full {
                 counts.append(next)
@@ -80,8 +81,8 @@ struct Shortlist {
     /// The next larger and the next smaller count with the same layout. A single worker belongs to every layout.
     private func neighbours(of middle: WorkerCandidate) -> [WorkerCandidate] {
         let sameLayout = candidates.filter { $0.layout == middle.layout || $0.workers == 1 }
-        return [sameLayout.first { $0.workers > middle.workers }, sameLayout.last { $0.workers < middle.workers }]
-            .compactMap(
-                \.self)
+        let larger = sameLayout.first { $0.workers > middle.workers }
+        let smaller = sameLayout.last { $0.workers < middle.workers }
+        return [larger, smaller].compactMap(\.self)
     }
 }

@@ -26,17 +26,17 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         switch choice.copies {
         case .replicas(_, let plan): try MemoryCount.add(plan.memoryBytes(parameters: run.model.count))
         case .frequent(let features):
-            let isSkewed = run.problem.hasDominantClass
+            let hasDominantClass = run.problem.hasDominantClass
             let mayCollide =
                 run.team.count > min(Self.maxWorkersWithoutTurns, CoreDistances(run.team.placement).perCache)
             let setup = FrequentSetup(
                 frequent: features, model: run.model, workers: run.team.count,
                 period: FrequentPeriod(
                     rows: run.plan.trained(ofRows: run.problem.rowCount), workers: run.team.count,
-                    given: algorithm.mergeRows, startsShort: isSkewed),
+                    given: algorithm.mergeRows, startsShort: hasDominantClass),
                 // If one class is rare, an overwritten merge can lose several of that class's few examples. So workers
                 // merge one at a time.
-                takesTurns: isSkewed && mayCollide,
+                takesTurns: hasDominantClass && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
             if let linear = run.sparsity?.adagradProblem {
                 frequent = try SummedGradients(of: linear, setup)
