@@ -19,17 +19,19 @@ extension RunPlan {
     /// messages: several workers, `--partition`, dense rows, a modelled clock, or steps that need extra vectors, as
     /// momentum does.
     func executionMode(of algorithm: any TrainingAlgorithm) -> ExecutionMode {
-        let sender = algorithm as? any MessageAlgorithm
-        let inPlace = capabilities.inPlace ?? (sender == nil ? GradientProblem(problem) : nil)
+        let messageAlgorithm = algorithm as? any MessageAlgorithm
+        let inPlace = capabilities.inPlace ?? (messageAlgorithm == nil ? GradientProblem(problem) : nil)
         if let shared = algorithm as? any SharedAlgorithm, let problem = inPlace {
-            let dividesRows = workers > 1 || options.partitioning != nil && options.algorithm.facts.canUse(.partition)
+            let dividesRows = workers > 1 || (options.partitioning != nil && options.algorithm.facts.canUse(.partition))
             let needsMessages =
                 dividesRows || !problem.hasSparseSteps || options.clock.sendsMessages || !options.stepRule.isPlain
                 || !reducerSettings.isEmpty || options.settingInSteps != nil
-            if shared.sharesMemory ?? (!needsMessages || sender == nil) { return .inPlace(shared, problem) }
+            if shared.sharesMemory ?? (!needsMessages || messageAlgorithm == nil) { return .inPlace(shared, problem) }
         }
-        guard let sender else { preconditionFailure("\(options.algorithm) neither shares memory nor sends messages") }
-        return .byMessages(sender)
+        guard let messageAlgorithm else {
+            preconditionFailure("\(options.algorithm) neither shares memory nor sends messages")
+        }
+        return .byMessages(messageAlgorithm)
     }
 
     /// The number of threads that the ranks need. Nil if workers update in place, for replays and under the virtual

@@ -16,7 +16,7 @@ package struct RunNeeds: Sendable {
     package let collective: String?
     /// How messages are compressed; nil if they are not.
     package private(set) var coding: MessageCoding?
-    /// The defaults that follow from the modelled network or from the codec, as an identity spells them.
+    /// The defaults that follow from the modelled network or from the codec, in the spelling of `RunIdentity`.
     package private(set) var resolved: [Setting: String] = [:]
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
@@ -32,9 +32,9 @@ package struct RunNeeds: Sendable {
     package private(set) var hasDenseSteps = false
     /// Whether a `RunExplainer` can repeat this run.
     package let mayBeRepeated: Bool
-    /// Whether a twin can follow the run's updates.
+    /// Whether a twin, which repeats the run's updates without staleness, can follow this run.
     package let hasTwin: Bool
-    /// See `RunParts`.
+    /// This and the following properties are copies of those of `RunParts`, which describes them.
     package let comparesGradients: Bool
     package let isPlainSGDWithDelays: Bool
     package let orderBytesPerUpdate: Int
@@ -62,19 +62,19 @@ package struct RunNeeds: Sendable {
             rankThreads = nil
             collective = nil
             isInPlace = true
-        case .replay(let own, _):
-            ranks = own.rankCount
+        case .replay(let rankPlan, _):
+            ranks = rankPlan.rankCount
             rankThreads = nil
-            collective = own.exchange.name
-        case .ranks(let own):
-            ranks = own.algorithm.ranks(workers: plan.run.workers)
-            collective = own.exchange.name
-            coding = own.exchange.coding
+            collective = rankPlan.exchange.name
+        case .ranks(let rankPlan):
+            ranks = rankPlan.algorithm.ranks(workers: plan.run.workers)
+            collective = rankPlan.exchange.name
+            coding = rankPlan.exchange.coding
             hasDenseSteps = problem.hasSparseGradients && plan.passesPerStep > 0
-            resolved[.collective] = own.exchange.chosenCollective
-            resolved[.codecTime] = options.clock.canonical(plan.run.codecTime(of: own.exchange.coding?.codec))
+            resolved[.collective] = rankPlan.exchange.chosenCollective
+            resolved[.codecTime] = options.clock.canonical(plan.run.codecTime(of: rankPlan.exchange.coding?.codec))
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
-            updates = own.counting == nil ? own.steps.total : nil
+            updates = rankPlan.counting == nil ? rankPlan.steps.total : nil
         }
         let team = try WorkerTeam(placement: .unpinned(workers: evaluators))
         let before = MemoryCount.bytes

@@ -29,13 +29,13 @@ extension RunParts {
         mayBeTimed && run.workers > 1 && !run.hasStragglers ? algorithm as? any SharingOneModel : nil
     }
 
-    /// Whether the run has one worker that a straggler model may slow down, and a control can show its usual speed. A
-    /// trace leaves no usual speed.
+    /// Whether the run has one worker that a straggler model may slow down, and a control run can show its usual speed.
+    /// A straggler trace replaces all times, so there is no usual speed.
     var isDisturbedBaseline: Bool {
         mayBeTimed && run.workers == 1 && run.hasStragglers && !run.options.clock.straggler.isTrace
     }
 
-    /// Whether a twin can follow the run's updates. Their order is only known if tau is recorded.
+    /// Whether a twin can repeat the run's updates without staleness. Their order is only known if tau is recorded.
     var hasTwin: Bool {
         let knowsOrder = run.options.needsStaleness && (run.options.staleness != .off || run.workers == 1)
         return mayBeRepeated && knowsOrder && (algorithm as? any Twinned)?.hasTwin == true
@@ -63,8 +63,8 @@ extension RunParts {
     /// The bytes for each update that twins keep at the same time. There are four orders: those of the run and of a
     /// repeat, with room to grow, and two for one worker.
     var orderBytesPerUpdate: Int {
-        let entry = (algorithm as? any TwinnedByRanks)?.delayed.isConstant == false ? 6 : 2
-        return 5 * entry + 4
+        let bytesPerEntry = (algorithm as? any TwinnedByRanks)?.delayed.isConstant == false ? 6 : 2
+        return 5 * bytesPerEntry + 4
     }
 
     /// The bytes that a study's extra runs take in addition to those of one run: the finished run's model, and the

@@ -3,6 +3,7 @@
 internal import Measurement
 
 extension RunParts {
+    /// The properties of the algorithm and its exchange that the run's record lists.
     var traits: Set<RunTrait> {
         var traits: Set<RunTrait> = run.options.algorithm.facts.rowUse == .minibatches ? [] : [.usesAllRows]
         switch workers {
@@ -12,7 +13,8 @@ extension RunParts {
             if plan.algorithm.largestStaleness != nil { traits.insert(.boundsStaleness) }
             if exchange.hasServer { traits.insert(.hasServer) }
             if exchange.chosenCollective != nil { traits.insert(.choosesCollective) }
-            if exchange.coding?.omitsZeros ?? (exchange.sendsLists && run.hasPorts) { traits.insert(.omitsZeros) }
+            let omitsZeros = exchange.coding?.omitsZeros ?? (exchange.sendsLists && run.hasPorts)
+            if omitsZeros { traits.insert(.omitsZeros) }
             if exchange.coding != nil && run.options.lacksCodecTime { traits.insert(.lacksCodecTime) }
         }
         return traits

@@ -10,13 +10,16 @@ extension RunParts {
     var nominalSecondsPerRow: Double {
         let rowsPerStep = Double(run.options.rowsPerUpdate)
         let usesMatrixProducts = run.capabilities.sparseRows == nil && rowsPerStep >= 8
-        let ofRow = 20e-9 + run.problem.operationsPerRow * (usesMatrixProducts ? 0.05e-9 : 0.25e-9)
-        let ofPasses = passesPerStep * Double(run.problem.parameterCount) * 0.5e-9
-        return ofRow + (secondsOfCalls + ofPasses) / rowsPerStep
+        let rowOverheadSeconds = 20e-9
+        let secondsPerOperation = usesMatrixProducts ? 0.05e-9 : 0.25e-9
+        let secondsPerParameter = 0.5e-9
+        let rowSeconds = rowOverheadSeconds + run.problem.operationsPerRow * secondsPerOperation
+        let passSeconds = passesPerStep * Double(run.problem.parameterCount) * secondsPerParameter
+        return rowSeconds + (stepOverheadSeconds + passSeconds) / rowsPerStep
     }
 
     /// The fixed cost of a minibatch. Nothing is known about a host's gradient, so it counts as slow.
-    private var secondsOfCalls: Double {
+    private var stepOverheadSeconds: Double {
         if run.capabilities.isHosted { return 2e-3 }
         guard case .ranks = workers else { return 0 }
         return run.options.clock.kind.isVirtual ? 1e-6 : 0.1e-6

@@ -58,13 +58,13 @@ struct RunParts {
         if let places = team?.placement.workers, places.count == workers, !options.clock.sendsMessages {
             options.attached.places = places
         }
-        let asked = try RunPlan.checked(problem, workers: workers, options)
+        let unshuffled = try RunPlan.checked(problem, workers: workers, options)
         // Shuffling many rows is slow, so check first that the run can start.
-        if let team, asked.movedBytes >= 1 << 26 {
+        if let team, unshuffled.movedBytes >= 1 << 26 {
             _ = try check(problem, workers: workers, options).layOut(team: team, ranks: nil, stop: StopRequest())
         }
         let start = monotonicNanoseconds()
-        var run = try team.map(asked.movingRows) ?? asked
+        var run = try team.map(unshuffled.movingRows) ?? unshuffled
         let shuffleSeconds = run.options.order != run.order ? Double(monotonicNanoseconds() - start) / 1e9 : nil
 
         let (algorithm, bytes) = try run.makeAlgorithm()
@@ -79,9 +79,9 @@ struct RunParts {
         }
         if options.startParameters != nil { _ = try run.startParameters() }
         // The step size is computed from the rows in their original order, so that shuffling cannot change it.
-        var step = try asked.resolvedStepSize(of: algorithm)
+        var step = try unshuffled.resolvedStepSize(of: algorithm)
         if team != nil { (run, step.size) = try run.agreeing(on: step.size) }
-        if shuffleSeconds != nil && asked.releasesRows { asked.releaseRows(except: []) }
+        if shuffleSeconds != nil && unshuffled.releasesRows { unshuffled.releaseRows(except: []) }
         return RunParts(
             run: run, step: step, workers: try Self.workers(of: run, mode, step.size),
             shuffleSeconds: shuffleSeconds,

@@ -20,11 +20,11 @@ extension RunPlan {
         RunDefaults.complete(&options, for: problem)
         var problem = problem
         if let share = options.stepRule.denseShare {
-            guard let vary = problem.capabilities.withDenseShare else {
+            guard let withDenseShare = problem.capabilities.withDenseShare else {
                 throw InputError(
                     at: .denseShare, "needs \(Setting.hidden) and rows that stay sparse, as with \(Setting.sparse)")
             }
-            problem = vary(share)
+            problem = withDenseShare(share)
         }
         return try RunPlan(
             problem: problem, workers: options.algorithm.facts.isSerial ? 1 : workers, options: options
@@ -34,8 +34,8 @@ extension RunPlan {
     /// Throws if `--compute-trace` is given, but the steps are too short to be timed individually.
     func refuseComputeTrace(inSharedMemory: Bool) throws(InputError) {
         let isLinear = capabilities.linear != nil
-        guard options.keepsComputeTrace, inSharedMemory || isLinear && options.algorithm.facts.evaluates == .window
-        else { return }
+        let hasShortSteps = inSharedMemory || (isLinear && options.algorithm.facts.evaluates == .window)
+        guard options.keepsComputeTrace, hasShortSteps else { return }
         throw InputError(
             at: .computeTrace,
             found: "\(options.algorithm.name) on " + (inSharedMemory ? "a model in shared memory" : "sparse rows"),
@@ -91,11 +91,13 @@ extension RunPlan {
         if let steps = options.steps, options.algorithm.facts.ownSettings.contains(.steps) {
             return epochs(inPlaceFor: steps)
         }
-        guard options.steps != nil || options.rounds != nil && options.algorithm.facts.takesRounds,
+        let hasStepsOrRounds = options.steps != nil || (options.rounds != nil && options.algorithm.facts.takesRounds)
+        guard hasStepsOrRounds,
             case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made)
         else { return options.epochs }
         let steps = steps(of: algorithm)
         let epochs = Double(steps.total) * steps.rows / rowsPerEpoch
+        // Subtract a little, so that a rounding error does not add an epoch.
         return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
     }
 

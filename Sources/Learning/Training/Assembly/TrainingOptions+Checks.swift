@@ -4,15 +4,16 @@ internal import Messaging
 public import Platform
 
 extension TrainingOptions {
+    /// Throws if a setting in steps is out of range, or is combined with the setting that it replaces.
     private func checkSteps() throws(InputError) {
         let warmUp = stepRule.warmUpSteps == 0 ? nil : stepRule.warmUpSteps
-        let counts: [(setting: Setting, count: Int?, twin: Setting?)] = [
+        let counts: [(setting: Setting, count: Int?, conflicting: Setting?)] = [
             (.steps, steps, rounds == nil ? nil : .rounds),
             (.evaluateEvery, stepsPerEvaluation, evaluationsPerEpoch > 1 ? .evaluationsPerEpoch : nil),
             (.warmUpSteps, warmUp, stepRule.warmUpEpochs > 0 ? .warmUp : nil),
         ]
-        for case (let setting, let count?, let twin) in counts {
-            if let twin { throw InputError(at: setting, "cannot be combined with \(twin)") }
+        for case (let setting, let count?, let conflicting) in counts {
+            if let conflicting { throw InputError(at: setting, "cannot be combined with \(conflicting)") }
             guard (1...1_000_000_000).contains(count) else {
                 throw InputError(at: setting, found: "\(count)", expected: "1 to 1000000000")
             }
@@ -51,21 +52,22 @@ extension TrainingOptions {
         if let every = staleness.givenPeriod {
             try require((1...1_000_000_000).contains(every), .stalenessEvery, every, "1 to 1000000000")
         }
-        let own = stepRule
-        try require(abs(own.momentum) < 1, .momentum, own.momentum, "above -1 and below 1")
-        let optimizer = own.optimizer.facts
+        let rule = stepRule
+        try require(abs(rule.momentum) < 1, .momentum, rule.momentum, "above -1 and below 1")
+        let optimizer = rule.optimizer.facts
         try require(
-            own.momentum == 0 || optimizer.hasSetting("momentum"), .momentum, own.momentum, "0 with \(optimizer.name)")
-        let decay = own.weightDecay
+            rule.momentum == 0 || optimizer.hasSetting("momentum"), .momentum, rule.momentum, "0 with \(optimizer.name)"
+        )
+        let decay = rule.weightDecay
         try require(
             decay >= 0 && Float(decay).isFinite, .weightDecay, decay, "at least 0, finite as a float")
         try require(
-            own.denseShare.map { $0 > 0 && Float($0).isNormal } ?? true, .denseShare, own.denseShare ?? 0,
+            rule.denseShare.map { $0 > 0 && Float($0).isNormal } ?? true, .denseShare, rule.denseShare ?? 0,
             "a number above 0")
         try require(
-            own.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, own.clipNorm ?? 0,
+            rule.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, rule.clipNorm ?? 0,
             "above 0")
-        let warmUp = own.warmUpEpochs
+        let warmUp = rule.warmUpEpochs
         try require(warmUp >= 0 && warmUp.isFinite, .warmUp, warmUp, "at least 0 epochs")
         try require(startSpread.map { $0 > 0 && $0 <= 1e9 } ?? true, .start, startSpread ?? 0, "above 0, at most 1e9")
         try checkSteps()

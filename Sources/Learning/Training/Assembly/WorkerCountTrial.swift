@@ -95,6 +95,7 @@ package struct WorkerCountTrial {
         .init(workers: candidate.workers, layout: candidate.layout?.rawValue, rowsPerSecond: candidate.rowsPerSecond)
     }
 
+    /// For each worker count, the candidate with the best layout.
     private static func bestOfEachCount(_ candidates: [WorkerCandidate]) -> [RunRecord.WorkerChoice.Trial] {
         Set(candidates.map(\.workers)).sorted().compactMap { count in
             Shortlist.winner(candidates.filter { $0.workers == count }).map(entry)
@@ -128,23 +129,25 @@ package struct WorkerCountTrial {
         let trainer = runner.trainer
         let stepSize = trial.step.size
         let epochs = plan.options.epochs
-        var preparing = 0.0
-        var settling = Double.infinity
+        var preparingSeconds = 0.0
+        var settlingSeconds = Double.infinity
         var rowSeconds = Double.infinity
         for epoch in 0..<3 {
             let prepared = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))
-            if epoch == 0 { preparing = prepared }
+            if epoch == 0 { preparingSeconds = prepared }
             // With few replicas, large steps cause frequent merges. So this uses the step size from the middle of the
             // run, which is more typical than the first.
             let segment = Segment(
                 index: 0, count: 1, stepSize: (trainer.stepSizeOverride?.size ?? stepSize).during(epoch: epochs / 2),
                 deadline: monotonicNanoseconds(in: passSeconds), stop: stop)
             let before = trainer.rowsDone
-            let taken = try trainer.train(segment) {}.seconds - trainer.settlingSeconds
-            if trainer.rowsDone > before { rowSeconds = min(rowSeconds, taken / Double(trainer.rowsDone - before)) }
-            settling = min(settling, trainer.settlingSeconds)
+            let trainingSeconds = try trainer.train(segment) {}.seconds - trainer.settlingSeconds
+            if trainer.rowsDone > before {
+                rowSeconds = min(rowSeconds, trainingSeconds / Double(trainer.rowsDone - before))
+            }
+            settlingSeconds = min(settlingSeconds, trainer.settlingSeconds)
         }
         // Extrapolate to the whole run, which fills its copies once and merges them into the model after each epoch.
-        return rows / max(1e-9, preparing + Double(epochs) * settling + rows * rowSeconds)
+        return rows / max(1e-9, preparingSeconds + Double(epochs) * settlingSeconds + rows * rowSeconds)
     }
 }

@@ -11,6 +11,7 @@ struct RealDelays {
     /// In shorter computations, reading the clock takes too large a share to tell their usual time.
     private static let shortestTimedSeconds = 1e-6
 
+    /// What was measured on one worker.
     struct Worker {
         /// Nil if the worker has no `Slowdown`.
         var tally: Slowdown.Tally?
@@ -23,6 +24,7 @@ struct RealDelays {
         fileprivate var usualSeconds: Double? {
             tally.flatMap { $0.minibatches > 0 ? $0.usualSeconds / $0.minibatches : nil }
         }
+        /// The mean time of a minibatch, including its stall.
         fileprivate var stalledSeconds: Double? {
             tally.flatMap { $0.minibatches > 0 ? $0.seconds / $0.minibatches : nil }
         }
@@ -34,6 +36,7 @@ struct RealDelays {
 
     var figures: [AlgorithmFigure] { [padding, straggler].compactMap(\.self) }
 
+    /// The time that a padded gradient really took, with a remark if that differs from `--compute`.
     private var padding: AlgorithmFigure? {
         guard let paddedSeconds else { return nil }
         let times = workers.compactMap { worker in worker.stalledSeconds.map { $0 / worker.factor } }
@@ -46,7 +49,7 @@ struct RealDelays {
         return AlgorithmFigure("paddedGradientSeconds", real, text: text, isRemark: isOff)
     }
 
-    /// The real factor of the straggler for which it is furthest from the requested one.
+    /// The real slowdown factor of the straggler that deviates most from its requested factor.
     private var straggler: AlgorithmFigure? {
         let stragglers = workers.indices.filter { workers[$0].factor > 1 }
         if stragglers.isEmpty { return nil }

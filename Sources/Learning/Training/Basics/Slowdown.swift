@@ -86,9 +86,10 @@ final class Slowdown: @unchecked Sendable {
         settledSeconds += log.computingSeconds - begin
     }
 
-    /// Leaves all computation so far as it is.
+    /// Exempts all computation so far from the next stall.
     func settle() { settledSeconds = log.computingSeconds }
 
+    /// Measures and stores the cost of reading the clock, as the fastest of four rounds.
     private func measureReading() -> Double {
         let readings = 16
         let rounds = (0..<4).map { _ in

@@ -13,15 +13,16 @@ public import Platform
 
     private let schedule: RowSchedule
     /// The worker's own rows, if `--partition` assigns them; the schedule then orders positions in this list.
-    private let own: ArraySlice<UInt32>?
-    private var orders = 0
+    private let assignedRows: ArraySlice<UInt32>?
+    /// The number of orders that have begun. An order is one pass over the worker's rows.
+    private var ordersBegun = 0
     /// Whether `prepareFirstOrder` has been called.
     private var hasFirstOrder = false
     /// Rows left in the current order.
-    private var left = 0
+    private var rowsLeft = 0
     /// The current block, and its remaining rows.
     private var block = 0
-    private var rest = 0..<0
+    private var restOfBlock = 0..<0
     /// The B rows chosen by `advance`, as indices in 0 ..< M; empty before the first call.
     public private(set) var chosen: [Int] = []
     /// The minibatch in `chosen`. Its step is -1 before the first call.
@@ -63,7 +64,7 @@ public import Platform
                 at: name, found: "\(rowCount) rows, of which worker \(rank) of \(workers) gets none",
                 expected: "\(workers) rows or more, or fewer workers")
         }
-        own = nil
+        assignedRows = nil
         self.batchSize = batchSize
         minibatch = MinibatchName(seed: seed, worker: rank, step: -1)
         try MemoryCount.add(MemoryLayout<Int>.stride, times: batchSize)
@@ -75,10 +76,10 @@ public import Platform
         beginsAnywhere: Bool = true
     ) throws(InputError) {
         self.beginsAnywhere = beginsAnywhere
-        let own = partitions.rows(of: rank)
+        let assignedRows = partitions.rows(of: rank)
         schedule = try RowSchedule(
-            order, ownRows: own.count, weight: partitions.weight(of: rank), rank: rank, seed: seed)
-        self.own = own
+            order, ownRows: assignedRows.count, weight: partitions.weight(of: rank), rank: rank, seed: seed)
+        self.assignedRows = assignedRows
         self.batchSize = batchSize
         minibatch = MinibatchName(seed: seed, worker: rank, step: -1)
         try MemoryCount.add(MemoryLayout<Int>.stride, times: batchSize)
@@ -97,12 +98,12 @@ public import Platform
 
     /// The rows of this worker. The workers' rows are disjoint, and together they cover the data.
     var ownRows: [Int] {
-        guard let own else { return schedule.ownRows }
-        return own.map { Int($0) }
+        guard let assignedRows else { return schedule.ownRows }
+        return assignedRows.map { Int($0) }
     }
 
     /// Whether the worker also draws the rows of other workers.
-    var drawsFromAllRows: Bool { own == nil && schedule.order == .withReplacement }
+    var drawsFromAllRows: Bool { assignedRows == nil && schedule.order == .withReplacement }
 
     /// Applies the variant of the row order that `plan` asks for, and returns this sampler. Call it before the first
     /// row is chosen.
@@ -117,7 +118,7 @@ public import Platform
     /// Lists and shuffles the rows of the first order now, so that the first step does not have to. Call it before the
     /// first row is chosen.
     func prepareFirstOrder() {
-        guard orders == 0 else { return }
+        guard ordersBegun == 0 else { return }
         schedule.prepare(epoch: 0)
         chosen.reserveCapacity(batchSize)
         hasFirstOrder = true
@@ -126,24 +127,25 @@ public import Platform
     /// Chooses the next B rows.
     public func advance() {
         if chosen.isEmpty { chosen.append(contentsOf: repeatElement(0, count: batchSize)) }
-        if dropsLast && left < batchSize { left = 0 }
+        if dropsLast && rowsLeft < batchSize { rowsLeft = 0 }
         minibatch.step += 1
         if advanceByScatteredRows() { return }
         for i in chosen.indices { chosen[i] = nextRow() }
     }
 
-    /// Chooses B blocks of one row, unless the order ends soon. Prefetches the rows of a later minibatch, and the places
-    /// of still later ones, because the processor cannot predict them.
+    /// The fast path for blocks of one row. Returns false if it does not apply, as near the end of an order. Prefetches
+    /// the rows of a later minibatch, and the places of still later ones, because the processor cannot predict them.
     private func advanceByScatteredRows() -> Bool {
         let count = chosen.count
         let distance = max(8, count)
         let reach = count &+ 2 &* distance
-        guard schedule.blockLength == 1, own == nil, rest.isEmpty, left > reach, block &+ reach < schedule.blockCount
+        guard schedule.blockLength == 1, assignedRows == nil, restOfBlock.isEmpty, rowsLeft > reach,
+            block &+ reach < schedule.blockCount
         else { return false }
         let next = unsafe schedule.starts + (block &+ 1)
         for i in 0..<count { chosen[i] = unsafe Int(next[i]) }
         block &+= count
-        left &-= count
+        rowsLeft &-= count
         // Of a large minibatch, the first rows would leave the cache before their turn.
         guard count <= 128, let rows = unsafe prefetched else { return true }
         for i in 0..<count {
@@ -158,64 +160,65 @@ public import Platform
     func advance(rows: Int) {
         minibatch.step += 1
         chosen.removeAll(keepingCapacity: true)
-        if dropsLast && left < rows { left = 0 }
+        if dropsLast && rowsLeft < rows { rowsLeft = 0 }
         for _ in 0..<rows { chosen.append(nextRow()) }
     }
 
     /// The next row of the sequence. Does not change `chosen`.
     @inline(__always) func nextRow() -> Int {
-        if left == 0 || rest.isEmpty { beginBlock() }
-        left &-= 1
-        let position = rest.removeFirst()
-        guard let own else { return position }
-        return Int(own[own.startIndex + position])
+        if rowsLeft == 0 || restOfBlock.isEmpty { beginBlock() }
+        rowsLeft &-= 1
+        let position = restOfBlock.removeFirst()
+        guard let assignedRows else { return position }
+        return Int(assignedRows[assignedRows.startIndex + position])
     }
 
     /// The row that `nextRow` will return; nil at the end of a block.
     @inline(__always) var upcomingRow: Int? {
-        guard let position = rest.first else { return nil }
-        guard let own else { return position }
-        return Int(own[own.startIndex + position])
+        guard let position = restOfBlock.first else { return nil }
+        guard let assignedRows else { return position }
+        return Int(assignedRows[assignedRows.startIndex + position])
     }
 
     /// Writes the next rows, as far as they are known without a new order. Returns their number.
     func peek(into upcoming: UnsafeMutableBufferPointer<Int>) -> Int {
-        guard own == nil else { return 0 }
-        var (block, rest) = (block, rest)
-        for k in 0..<min(left, upcoming.count) {
-            if rest.isEmpty {
+        guard assignedRows == nil else { return 0 }
+        var (block, restOfBlock) = (block, restOfBlock)
+        for k in 0..<min(rowsLeft, upcoming.count) {
+            if restOfBlock.isEmpty {
                 block = block + 1 == schedule.blockCount ? 0 : block + 1
-                rest = rows(ofBlock: block)
+                restOfBlock = rows(ofBlock: block)
             }
-            unsafe upcoming[k] = rest.removeFirst()
+            unsafe upcoming[k] = restOfBlock.removeFirst()
         }
-        return min(left, upcoming.count)
+        return min(rowsLeft, upcoming.count)
     }
 
+    /// Moves to the next block, or to a new order if the current one is used up.
     @inline(never) private func beginBlock() {
-        if left > 0 {
+        if rowsLeft > 0 {
             block = block + 1 == schedule.blockCount ? 0 : block + 1
-            rest = rows(ofBlock: block)
+            restOfBlock = rows(ofBlock: block)
             return prefetchNextBlock()
         }
-        if orders > 0 || !hasFirstOrder { prepareNextOrder() }
-        orders += 1
-        left = schedule.partition.rowCount
+        if ordersBegun > 0 || !hasFirstOrder { prepareNextOrder() }
+        ordersBegun += 1
+        rowsLeft = schedule.partition.rowCount
         let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
         block = beginning.block
-        rest = rows(ofBlock: block).dropFirst(beginning.row)
+        restOfBlock = rows(ofBlock: block).dropFirst(beginning.row)
     }
 
     /// Prefetches the start of the next block, and the place of the one after it.
     private func prefetchNextBlock() {
-        guard let stored = unsafe prefetched, own == nil, block &+ 2 < schedule.blockCount else { return }
+        guard let stored = unsafe prefetched, assignedRows == nil, block &+ 2 < schedule.blockCount else { return }
         unsafe stored.prefetch(rows(ofBlock: block &+ 1))
         unsafe prefetchForReading(stored.rowOffsets + Int(schedule.starts[block &+ 2]))
     }
 
     private func prepareNextOrder() {
-        guard let slowdown else { return schedule.prepare(epoch: orders) }
-        slowdown.excuse { schedule.prepare(epoch: orders) }
+        guard let slowdown else { return schedule.prepare(epoch: ordersBegun) }
+        slowdown.excuse { schedule.prepare(epoch: ordersBegun) }
     }
 
     private func rows(ofBlock block: Int) -> Range<Int> {

@@ -3,7 +3,8 @@
 internal import Kernels
 internal import Platform
 
-/// Removes repeated runs with a small hash table. Marks in a vector as long as the model would miss the cache.
+/// Removes duplicates from a list of `ParameterRun`s. It uses a small hash table, because a vector with a mark for each
+/// parameter would miss the cache.
 @safe final class RunMerger {
     /// For each hash, the position at which a run first occurred, or `UInt32.max`.
     private let table: PageBuffer<UInt32>
@@ -31,11 +32,12 @@ internal import Platform
         let table = unsafe table.pointer
         let width = width
         unsafe table.update(repeating: .max, count: mask + 1)
-        var found = 0
+        var distinctCount = 0
         var place = 0
         for i in 0..<runs.count {
             let run = unsafe runs[i]
             if let model = unsafe model { unsafe run.prefetch(in: model) }
+            // Fibonacci hashing: the factor is 2^64 divided by the golden ratio.
             var hash = Int(bitPattern: (UInt(bitPattern: run.first) &* 0x9E37_79B9_7F4A_7C15) &>> (64 &- bits))
             // An empty cell gives i itself. So no branch depends on whether the run is new, which nothing can predict.
             var first = unsafe min(Int(table[hash]), i)
@@ -46,12 +48,12 @@ internal import Platform
             unsafe table[hash] = UInt32(truncatingIfNeeded: first)
             unsafe places[i] = UInt32(truncatingIfNeeded: place)
             unsafe places[i] = places[first]
-            unsafe distinct[found] = run
+            unsafe distinct[distinctCount] = run
             let added = first == i ? 1 : 0
-            found &+= added
+            distinctCount &+= added
             place &+= added
             if run.count != width && first == i { place &+= run.count / width &- 1 }
         }
-        return (found, place &* width)
+        return (distinctCount, place &* width)
     }
 }

@@ -8,6 +8,8 @@ internal import Platform
 /// Holds one worker's minibatches whose gradients have not been applied yet. Only the coordinates of their rows are
 /// read, computed and changed. Without a penalty and clipping, the results are bit-identical to computing with
 /// dense vectors.
+///
+/// Each minibatch has a numbered slot. A run is a range of adjacent parameters: see `ParameterRun`.
 @safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
     /// B, the batch size, or the number of rows that `choose` was last given.
@@ -20,7 +22,7 @@ internal import Platform
     private let values: PageBuffer<Float>
     private let counts: PageBuffer<Counts>
     /// The buffer capacity per minibatch.
-    private let most: Counts
+    private let capacity: Counts
     /// The most runs that the rows of a minibatch have together.
     private let mostUses: Int
     private let hasSingleParameters: Bool
@@ -42,7 +44,7 @@ internal import Platform
     private let optimizer: (any GradientConverter)?
     /// Whether the model and the optimizer's state exceed the cache.
     private let prefetches: Bool
-    /// The address serves only to prefetch.
+    /// The optimizer's state, and its floats per parameter. The address is only used to prefetch.
     private let state: (floats: UnsafeRawPointer, floatsEach: Int)?
 
     private struct Counts: BitwiseCopyable {
@@ -66,12 +68,12 @@ internal import Platform
         let merges = batch > 1 && (optimizer != nil || clipNorm != nil || problem.hasDensePart)
         let limit = merges ? d + 1 : .max
         mostUses = batch * row.runs
-        most = Counts(runs: min(mostUses, limit), parameters: min(batch * row.parameters, limit))
+        capacity = Counts(runs: min(mostUses, limit), parameters: min(batch * row.parameters, limit))
         hasSingleParameters = row.runs == row.parameters
         outputs = try PageBuffer(count: problem.gradientScratchCount)
         chosen = try PageBuffer(count: slots.multiplied(by: batch))
-        runs = try PageBuffer(count: slots.multiplied(by: most.runs))
-        values = try PageBuffer(count: slots.multiplied(by: most.parameters))
+        runs = try PageBuffer(count: slots.multiplied(by: capacity.runs))
+        values = try PageBuffer(count: slots.multiplied(by: capacity.parameters))
         counts = try PageBuffer(count: slots)
         // A probe needs the copy in a whole vector.
         let gathers = (batch == 1 || merges) && plan.options.attached.gradientProbe == nil
@@ -116,10 +118,10 @@ internal import Platform
 
     /// Returns the number of parameters, counted once for each row that uses them.
     private func findParameters(_ slot: Int, prefetching model: UnsafeRawPointer?) -> Int {
-        let own = unsafe runs.pointer + slot &* most.runs
-        let all = unsafe listRuns(slot, in: merger == nil ? own : unmerged.pointer)
+        let slotRuns = unsafe runs.pointer + slot &* capacity.runs
+        let all = unsafe listRuns(slot, in: merger == nil ? slotRuns : unmerged.pointer)
         let parameters = unsafe hasSingleParameters ? all.count : all.reduce(0) { $0 &+ $1.count }
-        let distinct = unsafe merger?.merge(all, into: own, places: places(of: slot), prefetching: model)
+        let distinct = unsafe merger?.merge(all, into: slotRuns, places: places(of: slot), prefetching: model)
         unsafe counts.pointer[slot] = Counts(
             runs: distinct?.runs ?? all.count, parameters: distinct?.parameters ?? parameters)
         if prefetches { unsafe penalty?.prefetch(runs(of: slot)) }
@@ -130,9 +132,9 @@ internal import Platform
         -> UnsafeBufferPointer<ParameterRun>
     {
         let rows = unsafe rows(of: slot)
-        var found = 0
-        for i in 0..<rows.count { unsafe found &+= problem.findParameters(of: rows[i], list + found) }
-        return unsafe UnsafeBufferPointer(start: list, count: found)
+        var runCount = 0
+        for i in 0..<rows.count { unsafe runCount &+= problem.findParameters(of: rows[i], list + runCount) }
+        return unsafe UnsafeBufferPointer(start: list, count: runCount)
     }
 
     /// The runs of each row of minibatch `slot`, one row after the other.
@@ -151,7 +153,7 @@ internal import Platform
 
     /// The parameters of the rows of minibatch `slot`.
     @inline(__always) func runs(of slot: Int) -> UnsafeBufferPointer<ParameterRun> {
-        unsafe UnsafeBufferPointer(start: runs.pointer + slot &* most.runs, count: counts.pointer[slot].runs)
+        unsafe UnsafeBufferPointer(start: runs.pointer + slot &* capacity.runs, count: counts.pointer[slot].runs)
     }
 
     /// Calls `body` for each run of minibatch `slot`, with the gradient's values for it. In plain steps, a run that
@@ -160,7 +162,7 @@ internal import Platform
         _ slot: Int, _ body: (_ run: ParameterRun, _ values: UnsafeMutablePointer<Float>) -> Void
     ) {
         let runs = unsafe runs(of: slot)
-        var place = unsafe values.pointer + slot &* most.parameters
+        var place = unsafe values.pointer + slot &* capacity.parameters
         if hasSingleParameters {
             for i in 0..<runs.count { unsafe body(ParameterRun(first: runs[i].first, count: 1), place + i) }
             return
@@ -177,7 +179,7 @@ internal import Platform
         }
     }
 
-    /// Asks for the parameters of minibatch `slot` in a vector that is laid out like the model.
+    /// Prefetches the parameters of minibatch `slot` in a vector that is laid out like the model.
     func prefetch(_ slot: Int, in floats: UnsafePointer<Float>) {
         let runs = unsafe runs(of: slot)
         for i in 0..<runs.count {
@@ -187,7 +189,7 @@ internal import Platform
         }
     }
 
-    /// Asks for the optimizer's state of the first runs of minibatch `slot`. `convert` asks for the rest.
+    /// Prefetches the optimizer's state of the first runs of minibatch `slot`. `convert` prefetches the rest.
     @inline(__always) func prefetchState(_ slot: Int) {
         guard prefetches, let state = unsafe state else { return }
         let runs = unsafe runs(of: slot)
@@ -225,7 +227,7 @@ internal import Platform
     /// Like `compute`, at the parameters that `copy` has read.
     func computeAtCopy(_ slot: Int = 0, in own: Vector, _ zeros: Vector) -> Bool {
         guard let gatheredWidth else { return compute(slot, at: own, zeros) }
-        let first = slot &* most.parameters
+        let first = slot &* capacity.parameters
         let gradient = unsafe values.pointer + first
         let x = unsafe gathered.pointer + first
         let count = unsafe counts.pointer[slot].parameters
@@ -262,7 +264,7 @@ internal import Platform
         return isFinite
     }
 
-    /// `place` says where a run of `uses(of:)` begins in `x` and in `gradient`.
+    /// Adds the penalty's gradient. `place` says where a run of `uses(of:)` begins in `x` and in `gradient`.
     @inline(__always) private func addPenalty(
         _ slot: Int, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         place: (_ use: Int, ParameterRun) -> Int
@@ -278,7 +280,7 @@ internal import Platform
 
     private func clip(_ slot: Int, to limit: Double) {
         let count = unsafe counts.pointer[slot].parameters
-        let gradient = unsafe values.pointer + slot &* most.parameters
+        let gradient = unsafe values.pointer + slot &* capacity.parameters
         let norm = unsafe sumOfSquares(gradient, count: count).squareRoot() / Double(weight)
         if norm > limit { unsafe scale(gradient, by: Float(limit / norm), count: count) }
     }
@@ -287,7 +289,7 @@ internal import Platform
     @inline(__always) func convert(_ slot: Int) {
         guard let optimizer else { return }
         var gradient = unsafe GradientRuns(
-            runs: runs(of: slot), values: values.pointer + slot &* most.parameters,
+            runs: runs(of: slot), values: values.pointer + slot &* capacity.parameters,
             hasSingleParameters: hasSingleParameters,
             later: UnsafeBufferPointer(start: unmerged.pointer, count: expectedRuns))
         if prefetches && expectedRuns == 0 { unsafe gradient.lookAhead() }

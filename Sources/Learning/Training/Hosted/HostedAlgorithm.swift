@@ -53,7 +53,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         draw = try ClientDraw(&given, for: run)
         let options = run.options
         let workers = run.workers
-        countsSteps = options.steps != nil || options.rounds != nil && program.facts.takesRounds
+        countsSteps = options.steps != nil || (options.rounds != nil && program.facts.takesRounds)
         progress =
             if location.hasWindow {
                 WindowProgress(count, workers: workers, gradientLimit: options.rounds.map { [period] in $0 * period })

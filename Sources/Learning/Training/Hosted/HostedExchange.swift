@@ -95,6 +95,7 @@ final class HostedExchange {
         }
     }
 
+    /// Sums the vector over all ranks. Throws if a worker is absent, or if a fault drops one of the messages.
     private func sum(_ vector: Vector) throws -> HostResult {
         let collective = try required(algorithm.collective, "sum", "no server")
         let membership = algorithm.membership
@@ -118,6 +119,7 @@ final class HostedExchange {
         return .vector(result.memory())
     }
 
+    /// Advances to the next round of the graph. Returns the mixing matrix, and the round's place in its period.
     private func nextRound(_ operation: String) throws(InputError) -> (Mixing, place: Int) {
         let mixing = try required(algorithm.graph, operation, "a topology").mixing
         _ = try required(shared.neighbourhood, operation, "a worker")
@@ -134,6 +136,7 @@ final class HostedExchange {
         return .message(sender: sender, content: content)
     }
 
+    /// Unwraps `part`. If it is nil, throws an error that says that `operation` needs `requirement`.
     func required<Part>(_ part: Part?, _ operation: String, _ requirement: String) throws(InputError) -> Part {
         if let part { return part }
         throw InputError(at: "the operation \(operation) of rank \(rank)", "needs \(requirement)")

@@ -14,6 +14,7 @@ struct MissedMessage: Error, CustomStringConvertible {
     }
 }
 
+/// The state of injected faults and of departures, which all ranks of a hosted algorithm share.
 final class HostedMembership: @unchecked Sendable {
     // Sendable: only one rank runs at a time.
 

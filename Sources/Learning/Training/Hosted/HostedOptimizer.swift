@@ -6,6 +6,7 @@ internal import Platform
 
 /// An optimizer whose rule and state belong to the host. Once the job is cancelled, a step changes nothing.
 final class HostedOptimizer: Optimizer {
+    /// Wraps a host's optimizer as an `OptimizerKind`. `bytesPerFloat` is the size of its state per parameter.
     static func kind(_ name: String, _ link: HostLink, stepSize: Double, isAdaptive: Bool, bytesPerFloat: Double)
         -> OptimizerKind
     {
@@ -23,6 +24,7 @@ final class HostedOptimizer: Optimizer {
     private let host: HostLink.Instance
     /// The optimizer may own only a slice of the model. This is the index of the slice's first parameter.
     private let first: Int
+    /// The number of calls of `reset`. Each step passes it to the host.
     private var resets = 0
 
     private init(_ host: HostLink.Instance, first: Int) {

@@ -4,6 +4,7 @@
 // Sendable: only one rank runs at a time. A loop that computes no gradients still makes progress, so that every run
 // ends.
 
+/// Converts the gradients that the ranks have computed into steps of the run's schedule.
 protocol HostedProgress: AnyObject, Sendable {
     /// Returns the schedule step for a rank that begins its local `step` and has computed `gradients` so far.
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64
@@ -25,6 +26,7 @@ extension HostedProgress {
 final class WindowProgress: HostedProgress, @unchecked Sendable {
     let gradientLimit: Int?
     private let count: WorkCount
+    /// For each worker, the number of gradients that it had computed at its latest push.
     private var pushed: [Int]
     private var steps: UInt64 = 0
 
@@ -38,11 +40,11 @@ final class WindowProgress: HostedProgress, @unchecked Sendable {
 
     func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64> {
         let before = steps
-        let new = gradients - pushed[rank]
+        let newGradients = gradients - pushed[rank]
         pushed[rank] = gradients
         guard apply(before) else { return before..<before }
-        count.evaluated += new
-        steps += UInt64(count.computed == 0 ? 1 : new)
+        count.evaluated += newGradients
+        steps += UInt64(count.computed == 0 ? 1 : newGradients)
         return before..<steps
     }
 }
@@ -85,7 +87,7 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     private var workers: [(step: UInt64, gradients: Int, work: Int)]
     /// The steps that only some workers have reached.
     private var pendingSteps: [UInt64: (progress: UInt64, arrived: Int, gradients: Int)] = [:]
-    private var latest: UInt64 = 0
+    private var latestEstimate: UInt64 = 0
 
     /// With `countsSteps`, the run's length is given in the algorithm's own steps. With `waitsForAll`, an evaluation
     /// sees all workers at the same step.
@@ -97,8 +99,8 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     }
 
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 {
-        let new = gradients - workers[rank].gradients
-        workers[rank] = (step, gradients, workers[rank].work + (step == 0 ? new : max(1, new)))
+        let newGradients = gradients - workers[rank].gradients
+        workers[rank] = (step, gradients, workers[rank].work + (step == 0 ? newGradients : max(1, newGradients)))
         var entry = pendingSteps[step] ?? (countsSteps ? step : estimate(at: step), 0, 0)
         entry.arrived += 1
         entry.gradients += gradients
@@ -111,13 +113,14 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
         return entry.progress
     }
 
+    /// The schedule step for the local `step`, extrapolated from the workers' mean work per step. It never falls.
     private func estimate(at step: UInt64) -> UInt64 {
         let rates = workers.filter { $0.step > 0 }.map { Double($0.work) / Double($0.step) }
         if !rates.isEmpty {
             let sum: Double = rates.reduce(0, +)
             let work = Double(step) * sum / Double(rates.count)
-            latest = max(latest, UInt64(work.rounded()))
+            latestEstimate = max(latestEstimate, UInt64(work.rounded()))
         }
-        return latest
+        return latestEstimate
     }
 }

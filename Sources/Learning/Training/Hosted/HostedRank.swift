@@ -97,7 +97,8 @@ final class HostedRank {
             if mayEvaluate { try checkModel() }
             let next = try worker.nextStep(at: progress)
             if next == nil && !mayEvaluate { try checkModel() }
-            guard let next, gradients < algorithm.progress.gradientLimit ?? .max else { break }
+            guard let next else { break }
+            if let limit = algorithm.progress.gradientLimit, gradients >= limit { break }
             exchange.step = stepsBegun
             step = algorithm.location.hasWindow ? communicator.newestVersion : stepsBegun
             stepsBegun += 1

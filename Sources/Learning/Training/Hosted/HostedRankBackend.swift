@@ -16,6 +16,7 @@ enum HostedPush {
     }
 }
 
+/// What became of a push: the server applied it, the host dropped it, or a fault lost it.
 enum PushOutcome {
     /// `t` counts the window's updates before this one.
     case applied(t: UInt64)
@@ -28,6 +29,7 @@ protocol HostedRankBackend: AnyObject {
     var link: any RankLink { get }
 
     func run(_ program: () throws -> Void) throws
+    /// Call this after each gradient.
     func note(gradients: Int)
     /// Returns the step of the run's schedule at which this rank begins its local `step`.
     func progress(at step: UInt64, gradients: Int) throws -> UInt64
@@ -37,7 +39,9 @@ protocol HostedRankBackend: AnyObject {
     func leave(_ exchange: HostedExchange) throws
     /// Starts a background task of this rank, and returns the task's number.
     func startTask(beside exchange: HostedExchange) throws -> Int
+    /// Sends a message to the server's window. `read` is the version of the window that this rank pulled last.
     func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
         -> PushOutcome
+    /// Called on the server, to record the staleness of a client's message.
     func record(staleness: Int, of client: Int)
 }

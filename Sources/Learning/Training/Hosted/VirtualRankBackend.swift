@@ -2,6 +2,7 @@
 
 internal import Messaging
 
+/// The backend for the virtual clock. The ranks share memory, so they use the algorithm's counts directly.
 final class VirtualRankBackend: HostedRankBackend {
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker

@@ -158,6 +158,7 @@ final class InPlaceRunner: Runner {
     func segmentCount(perEpoch: Int, epochs: Int) -> Int { perEpoch * epochs + halvings }
     func isProbe(_ segment: Int) -> Bool { segment < halvings }
 
+    /// How often the first segment is halved for extra evaluations; 0 if it is too short to be divided.
     private var halvings: Int {
         let wanted = run.plan.halvingsOfFirstSegment
         return wanted > 0 && trainer.mostSegments >> wanted >= run.plan.options.evaluationsPerEpoch ? wanted : 0
@@ -166,9 +167,9 @@ final class InPlaceRunner: Runner {
     /// Locates a segment as part `index` of `count` equal parts of its epoch. The first segment may be split for extra
     /// evaluations. Each of these pieces after the first doubles the rows trained so far.
     private func place(of segment: Int, perEpoch: Int) -> (epoch: Int, index: Int, count: Int) {
-        let usual = segment - halvings
-        if usual > 0 { return (usual / perEpoch, usual % perEpoch, perEpoch) }
-        return (0, min(1, segment), perEpoch << min(halvings, 1 - usual))
+        let regularSegment = segment - halvings
+        if regularSegment > 0 { return (regularSegment / perEpoch, regularSegment % perEpoch, perEpoch) }
+        return (0, min(1, segment), perEpoch << min(halvings, 1 - regularSegment))
     }
 
     func train(
@@ -197,12 +198,13 @@ final class InPlaceRunner: Runner {
             progress(state.progress)
         }
         note(seconds)
-        // The trainer does not count the time in which threads wake up, but the deadline does. A segment that it has cut
-        // short must end the run. Otherwise the next one would begin, and the rest of this one would be skipped.
+        // The trainer does not count the time in which threads wake up, but the deadline does. A segment that it has
+        // cut short must end the run. Otherwise the next one would begin, and the rest of this one would be skipped.
         if segment.expiry.isRequested, let limit { state.seconds = max(state.seconds, limit) }
         if !isFinite { return .notFinite }
-        let hasAllSteps = trainer.updates >= segment.steps.map { $0 * UInt64(run.team.count) } ?? .max
-        return hasAllSteps || run.stop.isRequested || state.seconds >= limit ?? .infinity ? .over : .goesOn
+        let hasAllSteps = segment.steps.map { trainer.updates >= $0 * UInt64(run.team.count) } ?? false
+        let isOutOfTime = state.seconds >= (limit ?? .infinity)
+        return hasAllSteps || run.stop.isRequested || isOutOfTime ? .over : .goesOn
     }
 
     func keep() { run.kept.copyChanges(from: run.model, team: run.team) }
@@ -241,12 +243,12 @@ extension ProblemEvaluator {
             var wanted = wanted
             if norm != nil { wanted.remove(.gradient) }
             var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)
-            let found = try evaluate(x, wanted, gradient: &gradient)
+            let evaluation = try evaluate(x, wanted, gradient: &gradient)
             if wanted.contains(.gradient) {
                 norm = Blocks.sum(of: gradient.count) { [gradient] in gradient[$0].reduce(0) { $0 + $1 * $1 } }
             }
             return ModelFigures(
-                train: found.train, test: found.test, penalty: found.penalty, gradientNormSquared: norm)
+                train: evaluation.train, test: evaluation.test, penalty: evaluation.penalty, gradientNormSquared: norm)
         }
     }
 }

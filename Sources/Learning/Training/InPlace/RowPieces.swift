@@ -2,34 +2,36 @@
 
 internal import DataRows
 
-/// Some blocks of a worker's order. A piece has whole blocks, unless fewer rows are asked for than a block has.
+/// An iterator that cuts a range of a worker's blocks into pieces. A piece has whole blocks, unless fewer rows are
+/// asked for than a block has.
 struct RowPieces {
     typealias Piece = (blocks: Range<Int>, partOfBlock: Range<Int>?, rows: Int)
 
     private let schedule: RowSchedule
-    private var left: Range<Int>
-    /// The rows of the first of these blocks that earlier pieces have had.
+    private var remainingBlocks: Range<Int>
+    /// The number of rows that earlier pieces have taken from the first remaining block.
     private var offset = 0
 
     init(of blocks: Range<Int>, _ schedule: RowSchedule) {
         self.schedule = schedule
-        left = blocks
+        remainingBlocks = blocks
     }
 
-    var isAtEpochEnd: Bool { left.lowerBound == schedule.blockCount }
+    var isAtEpochEnd: Bool { remainingBlocks.lowerBound == schedule.blockCount }
 
+    /// The next piece; nil if no block is left, or if `rows` is not positive.
     mutating func next(atMost rows: Int) -> Piece? {
-        guard !left.isEmpty, rows > 0 else { return nil }
+        guard !remainingBlocks.isEmpty, rows > 0 else { return nil }
         if offset == 0 && rows >= schedule.blockLength {
-            let blocks = left.prefix(rows / schedule.blockLength)
-            left.removeFirst(blocks.count)
+            let blocks = remainingBlocks.prefix(rows / schedule.blockLength)
+            remainingBlocks.removeFirst(blocks.count)
             return (blocks, nil, schedule.rowCount(inBlocks: blocks))
         }
-        let block = left.prefix(1)
+        let block = remainingBlocks.prefix(1)
         let length = schedule.rowCount(inBlocks: block)
         let part = offset..<min(length, offset + rows)
         offset = part.upperBound % length
-        if offset == 0 { left.removeFirst() }
+        if offset == 0 { remainingBlocks.removeFirst() }
         return (block, part, part.count)
     }
 }

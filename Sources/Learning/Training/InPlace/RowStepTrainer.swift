@@ -319,6 +319,8 @@ extension RowStepTrainer {
     private static var secondsPerPass: Double { 0.02 }
     private static var minPairs: Int { 9 }
     private static var maxSeconds: Double { 4 }
+    /// The standard error at which the cost is known well enough.
+    private static var targetError: Double { 0.005 }
 
     /// Measures the cost of recording staleness after a run: compares training with and without recording, in pairs of
     /// passes that overwrite the model. This does not count as training time.
@@ -359,23 +361,24 @@ extension RowStepTrainer {
         }
         let end = monotonicNanoseconds() + UInt64(budget * 1e9)
         _ = (pass(off), pass(on))
-        var with = [Double]()
-        var without = [Double]()
+        var secondsWith = [Double]()
+        var secondsWithout = [Double]()
         while !stop.isRequested && monotonicNanoseconds() < end {
-            let isFirst = with.count % 2 == 0
-            let first = pass(isFirst ? on : off)
-            let second = pass(isFirst ? off : on)
+            // Alternate the order within a pair, so that neither trainer always goes first.
+            let recordsFirst = secondsWith.count % 2 == 0
+            let first = pass(recordsFirst ? on : off)
+            let second = pass(recordsFirst ? off : on)
             // A pass that a signal cut short is not comparable.
             guard !stop.isRequested && first > 0 && second > 0 else { break }
-            with.append(isFirst ? first : second)
-            without.append(isFirst ? second : first)
-            if with.count >= Self.minPairs {
-                let cost = MeasurementCost(secondsWith: with, secondsWithout: without)
-                if cost.standardError <= 0.005 { return cost }
+            secondsWith.append(recordsFirst ? first : second)
+            secondsWithout.append(recordsFirst ? second : first)
+            if secondsWith.count >= Self.minPairs {
+                let cost = MeasurementCost(secondsWith: secondsWith, secondsWithout: secondsWithout)
+                if cost.standardError <= Self.targetError { return cost }
             }
         }
-        guard !stop.isRequested, with.count >= Self.minPairs else { return nil }
-        let cost = MeasurementCost(secondsWith: with, secondsWithout: without)
+        guard !stop.isRequested, secondsWith.count >= Self.minPairs else { return nil }
+        let cost = MeasurementCost(secondsWith: secondsWith, secondsWithout: secondsWithout)
         return cost.isTelling || options.recordingCost == .always ? cost : nil
     }
 }

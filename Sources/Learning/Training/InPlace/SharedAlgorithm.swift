@@ -14,7 +14,7 @@ protocol SharedAlgorithm: TrainingAlgorithm {
     /// The algorithm to run instead if the problem has no `RowStep`. Default: none.
     static var withoutRowSteps: (any SharedAlgorithm.Type)? { get }
     /// For an algorithm that can also exchange messages: whether this run shares memory. Nil (the default) leaves the
-    /// choice to `RunPlan.inSharedMemory`.
+    /// choice to `RunPlan.executionMode`.
     var sharesMemory: Bool? { get }
     /// Whether a trial may choose the number of workers, because more of them can be slower. Default: false.
     var triesWorkerCounts: Bool { get }

@@ -13,7 +13,7 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
 /// Logs the workers' activities for the timeline. A worker computes while it has rows, and then waits for the slowest
 /// worker. Merges are logged as transfers.
 @safe final class TeamActivities {
-    /// A time limit lets padded gradients go on for this long. A gradient that is cut short would count as
+    /// Padded gradients may continue for this long after the time limit. A gradient that is cut short would count as
     /// a faster one.
     private static let graceNanoseconds: UInt64 = 1_000_000_000
 
@@ -61,11 +61,11 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
 
     /// Lets the clock of the logs run. Call this before the team starts on `segment`.
     func resume(_ segment: Segment) {
-        var ofStalls = segment
+        var stallSegment = segment
         if paddedSeconds != nil {
-            ofStalls.deadline = segment.deadline.map { $0 + min(Self.graceNanoseconds, .max - $0) }
+            stallSegment.deadline = segment.deadline.map { $0 + min(Self.graceNanoseconds, .max - $0) }
         }
-        for slowdown in slowdowns { slowdown.mustEnd = { [ofStalls] in ofStalls.isOver } }
+        for slowdown in slowdowns { slowdown.mustEnd = { [stallSegment] in stallSegment.isOver } }
         resume()
     }
 

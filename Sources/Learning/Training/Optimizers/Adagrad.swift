@@ -20,7 +20,8 @@ struct Adagrad: CoordinateRule {
         }
     }()
 
-    /// The state leaves this out, so that it starts as zeros, which take no memory.
+    /// The sum of squares before the first step. It is not stored in the state, so that the state starts as zeros,
+    /// which take no memory.
     private let initialSum: Float
     private let epsilon: Float
 

@@ -105,10 +105,10 @@ final class AdamMoments: SavableOptimizer {
         let beta1 = settings.beta1
         let beta2 = settings.beta2
         let epsilon = settings.epsilon
-        let (l2, kept): (Float, Float) = settings.decouplesWeightDecay ? (0, 1 - stepSize * decay) : (decay, 1)
-        let (size, correction): (Float, Float) =
-            settings.correctsBias
-            ? (stepSize / Self.reached(beta1, steps: count), 1 / Self.reached(beta2, steps: count)) : (stepSize, 1)
+        let l2: Float = settings.decouplesWeightDecay ? 0 : decay
+        let shrinkFactor: Float = settings.decouplesWeightDecay ? 1 - stepSize * decay : 1
+        let size: Float = settings.correctsBias ? stepSize / Self.reached(beta1, steps: count) : stepSize
+        let correction: Float = settings.correctsBias ? 1 / Self.reached(beta2, steps: count) : 1
         let x = unsafe x.floats.baseAddress!
         let g = unsafe gradient.floats.baseAddress!
         let m = unsafe mean.floats.baseAddress!
@@ -118,12 +118,12 @@ final class AdamMoments: SavableOptimizer {
         }
         for j in range {
             let slope: Float = unsafe share * g[j] + l2 * x[j]
-            let first: Float = unsafe beta1 * m[j] + (1 - beta1) * slope
-            let second: Float = unsafe beta2 * v[j] + (1 - beta2) * slope * slope
-            unsafe m[j] = flushed(first)
-            unsafe v[j] = flushed(second)
-            let root: Float = (correction * second).squareRoot()
-            unsafe x[j] = flushed(kept * x[j] - size * first / (root + epsilon))
+            let firstMoment: Float = unsafe beta1 * m[j] + (1 - beta1) * slope
+            let secondMoment: Float = unsafe beta2 * v[j] + (1 - beta2) * slope * slope
+            unsafe m[j] = flushed(firstMoment)
+            unsafe v[j] = flushed(secondMoment)
+            let root: Float = (correction * secondMoment).squareRoot()
+            unsafe x[j] = flushed(shrinkFactor * x[j] - size * firstMoment / (root + epsilon))
         }
     }
 }

@@ -43,7 +43,8 @@ struct AdamRule: CoordinateRule {
         if !isLazy { epsilon = settings.epsilon * reached.squareRoot() }
     }
 
-    /// Saves the power once it is below e^-20, because it takes as long as a short row.
+    /// The bias correction 1 - beta^steps. Returns 1 once beta^steps is below e^-20, because computing the power takes
+    /// as long as a step along a short row.
     private static func reached(_ beta: Float, steps: Int) -> Float {
         Float(steps) * (1 - beta) > 20 ? 1 : AdamMoments.reached(beta, steps: steps)
     }

@@ -124,10 +124,11 @@ internal import Platform
             for first in stride(from: range.lowerBound, to: range.upperBound, by: Self.blockLength) {
                 let count = min(Self.blockLength, range.upperBound - first)
                 let g = unsafe gradient.floats.baseAddress! + first
-                let own = unsafe x.floats.baseAddress! + first
+                let parameters = unsafe x.floats.baseAddress! + first
                 for k in 0..<count { unsafe direction[k] = share * g[k] }
-                unsafe convert(direction, of: ParameterRun(first: first, count: count), at: own)
-                unsafe Kernels.descend(own, along: direction, scale: 1, decay: 0, stepSize: stepSize, count: count)
+                unsafe convert(direction, of: ParameterRun(first: first, count: count), at: parameters)
+                unsafe Kernels.descend(
+                    parameters, along: direction, scale: 1, decay: 0, stepSize: stepSize, count: count)
             }
         }
     }

@@ -10,10 +10,12 @@ protocol CoordinateRule: Sendable {
     /// The floats of state for each coordinate, which start as zeros: 1, or 2 in a `PairedState`.
     var stateCount: Int { get }
     var family: OptimizerState.Family { get }
+    /// How the rule treats a 0 in a dense gradient.
     var zeros: ZeroGradient { get }
 
     /// Prepares step number `step`, from 1. Default: does nothing.
     mutating func begin(step: Int)
+    /// Returns the direction for the gradient `g` at the coordinates `place`, and updates their state.
     func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats
     /// Replaces the gradient by the direction. Implement it with `convertEach`, and mark it `@inline(never)`:
     /// within a protocol witness, the compiler makes a call for every root and every vector access.
@@ -22,7 +24,7 @@ protocol CoordinateRule: Sendable {
     func descend(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer)
 }
 
-/// model += `factor` direction + `constant`. The constant serves to count lost writes at the pace of training.
+/// The write model += `factor` direction + `constant`. The constant is only used by the pass that counts lost writes.
 @unsafe struct ModelWrite {
     let model: ParameterPointer
     let factor: Float
@@ -38,13 +40,14 @@ protocol CoordinateRule: Sendable {
 enum ZeroGradient {
     case makesStep
     case changesNothing
-    /// A lazy rule takes it for a coordinate that no row has touched.
+    /// A lazy rule skips the coordinate, because a 0 means that no row has touched it.
     case isSkipped
 }
 
 extension CoordinateRule {
     mutating func begin(step: Int) {}
 
+    /// The loop of `convert`. It takes runs of a single parameter four at a time.
     @inline(__always) func convertEach(_ gradient: GradientRuns, _ state: ParameterPointer) {
         // Local copies, which can stay in registers across the atomic stores.
         let rule = self
@@ -73,6 +76,7 @@ extension CoordinateRule {
         }
     }
 
+    /// The loop of `descend`, over the nonzeros of the row.
     @inline(__always) func descendEach(along gradient: OuterProduct, _ write: ModelWrite, _ state: ParameterPointer) {
         let rule = self
         let row = unsafe gradient.row

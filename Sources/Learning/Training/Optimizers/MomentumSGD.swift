@@ -53,7 +53,7 @@ final class MomentumSGD: SavableOptimizer {
     }
 
     var family: OptimizerState.Family? { momentum != 0 ? .momentum : nil }
-    /// The steps do not depend on their number.
+    /// Always 0, because a momentum step does not depend on the number of earlier steps.
     var stepCount: Int { 0 }
     var vectors: [[Float]] { [velocity.elements] }
     func restore(_ vectors: [ArraySlice<Float>], steps: Int) { velocity.load(vectors[0]) }

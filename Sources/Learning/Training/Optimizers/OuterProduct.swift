@@ -18,7 +18,7 @@ internal import Kernels
     var first = 0
     /// A factor on the whole product.
     var scale: Float = 1
-    /// As many features to prefetch as the row has nonzeros.
+    /// The features whose state is prefetched, one for each nonzero of the row; nil for no prefetching.
     var later: UnsafePointer<UInt32>?
 }
 
@@ -30,8 +30,8 @@ extension OuterProduct {
     init(_ row: Int, of rows: CSRRows, times factors: UnsafePointer<Float>, width: Int, _ prefetch: WeightPrefetch) {
         let start = unsafe rows.rowOffsets[row]
         let end = unsafe rows.rowOffsets[row &+ 1]
-        let own = unsafe SparseRow(indices: rows.indices + start, values: rows.values + start, count: end &- start)
-        unsafe self.init(row: own, factors: factors, width: width)
-        if end < prefetch.end { unsafe later = own.indices + prefetch.distance }
+        let nonzeros = unsafe SparseRow(indices: rows.indices + start, values: rows.values + start, count: end &- start)
+        unsafe self.init(row: nonzeros, factors: factors, width: width)
+        if end < prefetch.end { unsafe later = nonzeros.indices + prefetch.distance }
     }
 }

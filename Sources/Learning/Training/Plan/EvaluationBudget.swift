@@ -36,16 +36,21 @@ struct EvaluationBudget {
             return
         }
         let epochRows = Double(rows)
-        let visits = 2 * Double(epochs) * epochRows / 5
-        let start = startsAtZero ? 0.0 : 1
+        let budgetRows = 2 * Double(epochs) * epochRows / 5
+        let initialEvaluations = startsAtZero ? 0.0 : 1
         let samples = heldOutRows == nil && epochs < Self.fewEpochs && rows >= Self.fewRows
-        let each = heldOutRows.map(Double.init) ?? (samples ? epochRows / Double(SampledRows.of) : epochRows)
+        let rowsPerEvaluation =
+            heldOutRows.map(Double.init) ?? (samples ? epochRows / Double(SampledRows.of) : epochRows)
         // The last evaluation is always made.
-        let affordable = max(1, min(Double(epochs), visits / each - start).rounded(.down))
-        let period = (Double(epochs) / affordable).rounded(.up)
-        let left = visits - each * ((Double(epochs) / period).rounded(.up) + start)
+        let affordableEvaluations = max(
+            1, min(Double(epochs), budgetRows / rowsPerEvaluation - initialEvaluations).rounded(.down))
+        let period = (Double(epochs) / affordableEvaluations).rounded(.up)
+        let spareRows = budgetRows - rowsPerEvaluation * ((Double(epochs) / period).rounded(.up) + initialEvaluations)
         epochsPerEvaluation = Int(period)
         samplesTrainingRows = samples
-        trainLoss = if left >= epochRows * (1 + start) { .ends } else if left >= epochRows { .end } else { .never }
+        // Spend the spare rows on the training loss: of the initial and the final model, or only of the final one.
+        trainLoss =
+            if spareRows >= epochRows * (1 + initialEvaluations) { .ends } else if spareRows >= epochRows { .end } else
+            { .never }
     }
 }

@@ -70,8 +70,8 @@ extension GradientComparing {
     private static func period(updates: Int, workers: Int, mostSamples: Int) -> Int {
         let affordable = (updates - 1) / max(fewestSamples, mostSamples) + 1
         if workers == 1 { return max(1, affordable) }
-        let dense = max(1, min(4, updates / workers))
-        return max(dense, affordable, min(2 * workers, updates / fewestSamples))
+        let leastPeriod = max(1, min(4, updates / workers))
+        return max(leastPeriod, affordable, min(2 * workers, updates / fewestSamples))
     }
 
     /// Whether update `t` is sampled. Multiples of the golden ratio spread the samples evenly, and do not always hit
@@ -100,7 +100,8 @@ extension GradientComparing {
         var best: (changesOfThread: Int, error: RunRecord.GradientError?) = (0, nil)
         for _ in 0..<3 {
             guard let probe = try pass() else { return nil }
-            if !needsOverlap || 4 * probe.changesOfThread >= probe.samples { return probe.gradientError }
+            let threadsOverlapped = 4 * probe.changesOfThread >= probe.samples
+            if !needsOverlap || threadsOverlapped { return probe.gradientError }
             if probe.changesOfThread >= best.changesOfThread { best = (probe.changesOfThread, probe.gradientError) }
         }
         return best.error.flatMap { $0.value > 0 ? $0 : nil }

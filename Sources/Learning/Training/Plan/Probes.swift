@@ -32,7 +32,7 @@ struct Probes: Sendable {
             // A regular segment may end without an evaluation. So a probe that falls on its end is moved one step
             // earlier.
             guard let step = [wanted, wanted - 1].first(where: { end(segment(of: $0)) != $0 }),
-                step > all.last?.step ?? 0
+                step > (all.last?.step ?? 0)
             else { continue }
             all.append((segment(of: step) + all.count, step))
         }
@@ -64,7 +64,7 @@ extension RunPlan {
 
     private var probing: Probing {
         // Probes would change the segments that a recorded order stores, and the points that early stopping counts.
-        let isFixed = options.recordsOrder || options.replay != nil || showsProbes && options.patience != nil
+        let isFixed = options.recordsOrder || options.replay != nil || (showsProbes && options.patience != nil)
         if isFixed || options.evaluationsPerEpoch == 0 { return .off }
         if options.attached.probing == .off || options.attached.probing == .forTrial { return options.attached.probing }
         if options.hasTarget { return .forTarget }

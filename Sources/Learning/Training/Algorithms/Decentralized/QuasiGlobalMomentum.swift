@@ -32,8 +32,9 @@ package struct QuasiGlobalMomentum: StatefulAlgorithm {
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
-        beta = try settings.positiveNumber("beta", upTo: 1 - 0x1p-24) ?? 0.9
-        mu = try settings.positiveNumber("mu", upTo: 1 - 0x1p-24) ?? beta
+        let largestFloatBelowOne = 1 - 0x1p-24
+        beta = try settings.positiveNumber("beta", upTo: largestFloatBelowOne) ?? 0.9
+        mu = try settings.positiveNumber("mu", upTo: largestFloatBelowOne) ?? beta
         plan = run
     }
 
@@ -41,6 +42,7 @@ package struct QuasiGlobalMomentum: StatefulAlgorithm {
     package var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
 
     package struct State {
+        /// The velocity v_n, the model before the current step, and a buffer for the mixed model.
         let velocity, before, mixed: Vector
     }
 

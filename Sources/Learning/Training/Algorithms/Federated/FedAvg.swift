@@ -17,6 +17,7 @@ package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
     ).with(rule: "drawn clients: y_n = local steps from x; x += eta (mean of y_n - x, by rows)")
 
     private let rounds: Rounds
+    /// The faster rounds for a large sparse model; nil if the run cannot use them.
     private let lists: ListRounds?
     var listedRows: (any ListsGradients)? { lists?.rows }
     package var federation: Federation { rounds.federation }

@@ -93,12 +93,12 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         let buffered = server.serverState
         // The version of the model that the client downloaded during its last upload. In shared memory, a client does
         // both under one lock.
-        var downloaded: UInt64?
+        var downloadedVersion: UInt64?
         let readsAhead = plan.hasLockedWindows
         while try worker.nextStep() != nil {
-            let read = try downloaded.take() ?? server.pull(into: y)
-            worker.beginRound(read)
-            try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: read))
+            let readVersion = try downloadedVersion.take() ?? server.pull(into: y)
+            worker.beginRound(readVersion)
+            try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: readVersion))
             if worker.schedule.stop.isRequested { continue }
             let bytes = try federation.uplink.encode(
                 y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
@@ -106,21 +106,21 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             var part = 0
             if communicator.spansProcesses {
                 (t, part, _) = try unsafe server.submit(
-                    federation.uplink.message(for: y, seat: seat), byteCount: bytes, read: read)
+                    federation.uplink.message(for: y, seat: seat), byteCount: bytes, read: readVersion)
             } else {
                 try federation.uplink.decodeOwn(y, seat: seat, over: communicator)
                 t = try server.post(byteCount: bytes) { x, t in
-                    y.withSpan { add($0, of: seat, rows: worker.rowCount, tau: t - read) }
+                    y.withSpan { add($0, of: seat, rows: worker.rowCount, tau: t - readVersion) }
                     let outcome = stepIfFull(x, buffered, round: t, by: worker)
                     if readsAhead {
                         y.copy(from: x)
-                        downloaded = outcome.isUpdate ? t + 1 : t
+                        downloadedVersion = outcome.isUpdate ? t + 1 : t
                     }
                     part = outcome.part
                     return outcome.isUpdate
                 }.t
             }
-            worker.recordUpdate(read: read, t: t, part: part)
+            worker.recordUpdate(read: readVersion, t: t, part: part)
             state.uploads += 1
         }
     }
@@ -129,6 +129,7 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         federation.add(change, of: client, rows: rows, weight: 1, factor: 1 / Float(1 + tau).squareRoot())
     }
 
+    /// Counts one more change in `buffered`, and makes the server's step if that is the K-th.
     private func stepIfFull(_ x: Vector, _ buffered: Vector, round: UInt64, by worker: RankWorker) -> Submission.Outcome
     {
         var outcome = Submission.Outcome()

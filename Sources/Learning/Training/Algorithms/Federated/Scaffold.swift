@@ -61,7 +61,7 @@ package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomatic
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         if worker.isServer { return try serve(worker, state, over: communicator) }
-        let own = state.control
+        let ownControl = state.control
         let uplink = federation.uplink
         try rounds.answer(worker, over: communicator) { turn in
             let c = turn.vectors[1]
@@ -70,26 +70,26 @@ package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomatic
             sum.fill(with: 0)
             try rounds.train(worker, turn) { g in
                 sum.add(times: g)
-                g.add(1, times: c, minus: own)
+                g.add(1, times: c, minus: ownControl)
             }
             // Overwrite c with the change of c_n, which the client uploads.
             c.copy(from: sum)
             c.scale(by: 1 / Float(federation.local.steps(of: worker.rowCount)))
-            c.add(-1, times: own)
+            c.add(-1, times: ownControl)
             if uplink.shrink != 1 { c.scale(by: uplink.shrink) }
             try rounds.encode(turn, residual: state.residual, over: communicator)
             try rounds.encode(turn, part: 1, residual: nil, over: communicator)
             try uplink.decodeOwn(c, seat: seat, part: 1, over: communicator)
-            own.add(times: c)
+            ownControl.add(times: c)
         }
     }
 
     private func serve(_ server: RankWorker, _ state: State, over communicator: Communicator) throws {
         let c = state.control
         let rows = server.schedule.workerRows
-        let all = Float(federation.plan.rowCount)
+        let totalRows = Float(federation.plan.rowCount)
         try rounds.serve(server, sending: [c], over: communicator) { client, change in
-            guard let inspected = state.inspected else { return c.add(Float(rows[client]) / all, times: change) }
+            guard let inspected = state.inspected else { return c.add(Float(rows[client]) / totalRows, times: change) }
             inspected.controls[client].add(times: change)
         } finish: { round in
             guard let (controls, mean) = state.inspected else { return }

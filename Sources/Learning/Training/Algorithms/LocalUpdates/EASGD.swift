@@ -55,12 +55,12 @@ package struct EASGD: ServerAlgorithm, StatefulAlgorithm {
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let centre = communicator.window(.parameters, on: worker.server)
         let elastic = state.elastic
-        var alone = 0
+        var stepsSinceExchange = 0
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            alone += 1
-            if alone == period {
-                alone = 0
+            stepsSinceExchange += 1
+            if stepsSinceExchange == period {
+                stepsSinceExchange = 0
                 let (read, t) = try centre.readAndPush(elastic, inOneHold: plan.hasLockedWindows) {
                     elastic.scale(by: -alpha)
                     elastic.add(alpha, times: worker.x)
@@ -75,7 +75,7 @@ package struct EASGD: ServerAlgorithm, StatefulAlgorithm {
 
 extension Window {
     /// Reads the window into `vector`, lets `change` turn that into a difference, and adds it to the window. Returns
-    /// the versions of the read and of the update.
+    /// the versions of the read and of the update. With `inOneHold`, all of this happens under one lock.
     fileprivate func readAndPush(
         _ vector: Vector, inOneHold: Bool, _ change: () -> Void
     ) throws(FabricError) -> (read: UInt64, t: UInt64) {

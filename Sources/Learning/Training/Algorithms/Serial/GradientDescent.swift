@@ -40,7 +40,7 @@ private final class Descent: SharedTrainer {
     private var gradient: [Double] = []
     /// The rounding error of each parameter, which is added in the next step. Otherwise, small steps would be rounded
     /// away each time.
-    private var lost: [Float] = []
+    private var roundingErrors: [Float] = []
     private(set) var updates: UInt64 = 0
 
     init(_ run: InPlaceSetup, searches: Bool) throws(InputError) {
@@ -52,7 +52,7 @@ private final class Descent: SharedTrainer {
 
     func fill() {
         gradient = [Double](repeating: 0, count: run.model.count)
-        lost = [Float](repeating: 0, count: run.model.count)
+        roundingErrors = [Float](repeating: 0, count: run.model.count)
     }
 
     var mostSegments: Int { 1 }
@@ -81,24 +81,26 @@ private final class Descent: SharedTrainer {
             try run.evaluator.evaluate(x, .gradient, gradient: &gradient)
         }
         guard gradient.allSatisfy(\.isFinite) else { return false }
-        let (x, rest) = searches ? (model.values, lost) : ([], [])
+        // A line search returns to this state after each step that it rejects.
+        let savedModel = searches ? model.values : []
+        let savedErrors = searches ? roundingErrors : []
         let value = searches ? try objective : 0
         guard value.isFinite else { return false }
         let normSquared = gradient.reduce(0) { $0 + $1 * $1 }
         var gamma = Double(stepSize)
         while true {
             for j in 0..<model.count {
-                let exact = Double(model[j]) + Double(lost[j]) - gamma * gradient[j]
+                let exact = Double(model[j]) + Double(roundingErrors[j]) - gamma * gradient[j]
                 model[j] = Float(exact)
-                lost[j] = Float(exact - Double(model[j]))
+                roundingErrors[j] = Float(exact - Double(model[j]))
             }
             // The line search always ends: once gamma is at most 1 / L, the loss decreases enough (see the lemma for
             // theorem 1.1.1 of the book).
             if !searches { return true }
-            let fall = value - (try objective)
-            if fall >= gamma / 2 * normSquared - Self.rounding * abs(value) { return true }
-            for j in 0..<model.count { model[j] = x[j] }
-            lost = rest
+            let decrease = value - (try objective)
+            if decrease >= gamma / 2 * normSquared - Self.rounding * abs(value) { return true }
+            for j in 0..<model.count { model[j] = savedModel[j] }
+            roundingErrors = savedErrors
             gamma /= 2
         }
     }
@@ -106,8 +108,8 @@ private final class Descent: SharedTrainer {
     /// The objective f(x), penalty included.
     private var objective: Double {
         get throws(InputError) {
-            let found = try run.evaluator.figures(.training, at: run.model)
-            return (found.train?.loss ?? .nan) + found.penalty
+            let evaluation = try run.evaluator.figures(.training, at: run.model)
+            return (evaluation.train?.loss ?? .nan) + evaluation.penalty
         }
     }
 }

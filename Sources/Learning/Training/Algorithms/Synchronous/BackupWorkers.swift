@@ -24,8 +24,8 @@ package struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     let listedRows: (any ListsGradients)?
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let standard = max(1, run.workers - max(1, run.workers / 10))
-        take = try settings.integer("take", default: standard, in: 1...run.workers)
+        let defaultTake = max(1, run.workers - max(1, run.workers / 10))
+        take = try settings.integer("take", default: defaultTake, in: 1...run.workers)
         fastest = FastestWorkers(run)
         listedRows = run.listedRows(listing: take)
     }
@@ -44,15 +44,15 @@ package struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        var count = 0
+        var received = 0
         try unsafe fastest.run(worker, state.traffic, over: communicator) { _, gradient in
-            unsafe state.traffic.add(gradient, isFirst: count == 0, to: worker)
-            count += 1
-            return count == take
+            unsafe state.traffic.add(gradient, isFirst: received == 0, to: worker)
+            received += 1
+            return received == take
         } step: { step in
             worker.descend(step.size, share: 1 / Float(take))
             for _ in take..<worker.workers { worker.recordDropped() }
-            count = 0
+            received = 0
         }
     }
 }

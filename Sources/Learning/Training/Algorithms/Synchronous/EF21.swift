@@ -56,12 +56,12 @@ package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
     package struct State {
         let average: CompressedAverage
         /// This worker's moving average m_n of its gradients, its estimate e_n, and the mean of all workers' estimates.
-        let momentum, own, mean: Vector
+        let momentum, estimate, mean: Vector
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try State(
-            average: compressed.makeAverage(for: worker), momentum: worker.makeVector(), own: worker.makeVector(),
+            average: compressed.makeAverage(for: worker), momentum: worker.makeVector(), estimate: worker.makeVector(),
             mean: worker.makeVector())
     }
 
@@ -69,17 +69,17 @@ package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         let average = state.average
         let g = worker.gradient
         let momentum = state.momentum
-        let own = state.own
+        let estimate = state.estimate
         let mean = state.mean
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             momentum.decay(by: beta)
             momentum.add(1 - beta, times: g)
             g.copy(from: momentum)
-            g.add(-1, times: own)
+            g.add(-1, times: estimate)
             if shrink != 1 { g.scale(by: shrink) }
             try unsafe average.average(g.floats, step: step.t, over: communicator)
-            try unsafe average.addOwnMessage(to: own.floats)
+            try unsafe average.addOwnMessage(to: estimate.floats)
             mean.add(times: g)
             g.copy(from: mean)
             worker.descend(step.size)

@@ -53,7 +53,7 @@ package struct GlobalReplica: StatefulAlgorithm {
         let hasOneServer = hasOneServer
         let serverShare = serverShare
         let share = reducer.share
-        let own = hasOneServer ? nil : worker.x.chunk(worker.rank, of: worker.workers)
+        let ownChunk = hasOneServer ? nil : worker.x.chunk(worker.rank, of: worker.workers)
         let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {
             try stages.computeGradient(of: worker)
@@ -62,7 +62,7 @@ package struct GlobalReplica: StatefulAlgorithm {
             }
             // Only the ranks that own a part of the model keep its velocity.
             if !hasOneServer || worker.isServer {
-                try stages.updateGlobal(share: serverShare) { worker.descend(step.size, share: share, in: own) }
+                try stages.updateGlobal(share: serverShare) { worker.descend(step.size, share: share, in: ownChunk) }
             }
             try stages.communicate("pull model") {
                 if hasOneServer {

@@ -74,13 +74,13 @@ package struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
         let x = worker.x
         let g = worker.gradient
         for layer in layers {
-            let size = norm(of: x, in: layer)
-            let slope = norm(of: g, in: layer) + decay * size
-            if slope < 1e-20 { continue }
+            let layerNorm = norm(of: x, in: layer)
+            let gradientNorm = norm(of: g, in: layer) + decay * layerNorm
+            if gradientNorm < 1e-20 { continue }
             if decay > 0 { g.add(Float(decay), times: x, in: layer) }
             // A layer that starts at zero would never move without a lower bound on its norm.
-            let length = Double(stepSize) * trust * max(size, 1)
-            velocity.add(Float(length / slope), times: g, in: layer)
+            let length = Double(stepSize) * trust * max(layerNorm, 1)
+            velocity.add(Float(length / gradientNorm), times: g, in: layer)
         }
     }
 

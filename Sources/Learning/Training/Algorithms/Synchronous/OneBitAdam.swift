@@ -67,14 +67,15 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
         let x = worker.x
         let g = worker.gradient
         let adam = state.adam
-        let plain: AllReduceAlgorithm = compressed.collective == .multiServer ? .multiServer : .parameterServer
-        let all = Double(worker.schedule.stepCount)
-        let warmUp = UInt64(max(1, (warmUpShare * all).rounded()))
+        let warmUpCollective: AllReduceAlgorithm =
+            compressed.collective == .multiServer ? .multiServer : .parameterServer
+        let stepCount = Double(worker.schedule.stepCount)
+        let warmUp = UInt64(max(1, (warmUpShare * stepCount).rounded()))
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             let before = communicator.sent.bytes
             if step.t < warmUp {
-                try communicator.allReduce(g, by: plain)
+                try communicator.allReduce(g, by: warmUpCollective)
                 adam.descend(x, along: g, step.size, share: 1 / Float(worker.workers), in: 0..<x.count)
                 state.sent.steps.warmUp += 1
                 state.sent.bytes.warmUp += communicator.sent.bytes - before
@@ -94,10 +95,10 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
     /// Ends the warm-up. Replaces v by sqrt(v) + epsilon, with bias correction and a lower limit. All later steps
     /// divide by these values.
     private func freeze(_ v: Vector, after steps: Int) {
-        let reached = AdamMoments.reached(settings.beta2, steps: steps)
+        let biasCorrection = AdamMoments.reached(settings.beta2, steps: steps)
         var sum = 0.0
         for j in 0..<v.count {
-            v[j] = (v[j] / reached).squareRoot()
+            v[j] = (v[j] / biasCorrection).squareRoot()
             sum += Double(v[j])
         }
         let least = Float(Self.floor * sum / Double(v.count))

@@ -47,7 +47,7 @@ package struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
             // Flush a subnormal momentum to 0. Rounding would stop its decay, and its parameter would then move
             // indefinitely.
             let kept: Float = abs(next) < Float.leastNormalMagnitude ? 0 : next
-            let sign: Float = kept > 0 ? 1 : kept < 0 ? -1 : 0
+            let sign: Float = kept > 0 ? 1 : (kept < 0 ? -1 : 0)
             // Taking the sign would hide an overflow. Write NaN instead, so that the run ends as diverged.
             let change: Float = kept.isFinite ? stepSize * sign : Float.nan
             unsafe m[j] = kept

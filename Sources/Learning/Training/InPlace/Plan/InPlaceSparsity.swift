@@ -3,7 +3,7 @@
 internal import Measurement
 internal import Platform
 
-/// The coordinates that a step of `hogwild` or `sgd` touches, if it has an optimizer or is clipped.
+/// Decides which coordinates a step of `hogwild` or `sgd` touches, if it has an optimizer or is clipped.
 struct InPlaceSparsity {
     /// Up to this many features in the rows of a minibatch, sparse gradients may take more memory than dense ones.
     private static let fewFeatures = 1 << 22

@@ -33,8 +33,8 @@ extension RunPlan {
         if let given = options.algorithm.tree[OptimizerStateSharing.setting.key] {
             return OptimizerStateSharing(rawValue: given.text)
         }
-        // A lazy velocity moves a coordinate only when a row touches it. Own velocities would each get few such rows,
-        // and so never deliver the last gradients of a rare feature.
+        // A lazy velocity moves a coordinate only when a row touches it. If each worker had its own velocity, each
+        // would see few such rows, and would never apply the last gradients of a rare feature.
         let gainsBySharing = rule.optimizer.facts.isAdaptive || rule.optimizer.isLazy
         return gainsBySharing && rule.optimizer.facts.hasCoordinateRule ? .shared : .own
     }

@@ -40,11 +40,12 @@ extension RunRecord.CacheLines {
 
         // Count pairs of different rows. This gives an unbiased estimate, however small the sample is.
         let pairs = lines.values.reduce(0) { $0 + $1.rows * ($1.rows - 1) }
-        // If several cache lines are written equally often, rank the line of the intercept first.
+        // Rank the most written cache lines first. In a tie, the line of the intercept wins.
+        func sortKey(of line: (key: Int, value: Use)) -> (Int, Int, Int) {
+            (-line.value.rows, line.value.hasIntercept ? 0 : 1, line.key)
+        }
         let ranked = lines.filter { $0.value.rows > 1 }.sorted {
-            ($1.value.rows, $1.value.hasIntercept ? 1 : 0, $0.key) < (
-                $0.value.rows, $0.value.hasIntercept ? 1 : 0, $1.key
-            )
+            sortKey(of: $0) < sortKey(of: $1)
         }
         var hottest: [Line] = []
         for (_, use) in ranked where hottest.count < Self.hottestKept {

@@ -54,6 +54,7 @@ final class StalenessSampler {
         updatesPerEpoch = (rows + batch - 1) / batch
         rowsPerUpdate = batch
         let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
+        // A rough time for one update: 20 ns for each row, and 3 ns for each parameter of the row.
         let seconds = max(Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow), options.clock.paddedSeconds ?? 0)
         let share = min(1, Double(workers.count) / Double(options.attached.maxComparedWorkers))
         let updates = options.steps.map(Double.init) ?? Double(updatesPerEpoch) * Double(options.epochs)
@@ -179,8 +180,8 @@ final class StalenessSampler {
         let results = workers.map(\.logResult)
         if period > 1 { return estimate.parts(results, logPeriod: thresholds.logPeriod) }
         let total = workers.reduce((count: UInt64(0), sum: UInt64(0))) {
-            let own = $1.staleness.total
-            return ($0.count + own.count, $0.sum + own.sum)
+            let ofWorker = $1.staleness.total
+            return ($0.count + ofWorker.count, $0.sum + ofWorker.sum)
         }
         let interrupted = results.reduce((count: UInt64(0), sum: UInt64(0))) {
             ($0.count + $1.interrupted.count, $0.sum + $1.interrupted.sum)

@@ -9,16 +9,18 @@ internal import Platform
 final class ReplicaWorker: WorkerCopy {
     /// The share of a worker's time that merging may take, unless drift requires more. Refilling the caches afterwards
     /// costs about as much again.
-    private static let mostTime = 0.0125
+    private static let mergeTimeShare = 0.0125
     /// If merging takes more than this share of the time, replicas are merged less often.
-    private static let mostTimeForLearning = 0.05
+    private static let maxMergeTimeShare = 0.05
     /// The share of a worker's time allowed for the separate merges of the common coordinates.
-    private static let mostTimeForCommon = 0.04
+    private static let commonMergeTimeShare = 0.04
 
     /// The largest share of the time for which a parent copy may be busy with merges.
-    private static let mostBusy = 0.5
+    private static let maxBusyShare = 0.5
     /// The number of rows after which a worker tries to merge again if the parent copy was busy.
     private static let rowsUntilRetry = 32
+    /// Each new sample lets a shortest duration grow by this factor, so that old samples lose their effect.
+    private static var ageing: Double { 1.05 }
 
     let replicas: Replicas
     let copy: ReplicaCopy
@@ -28,7 +30,7 @@ final class ReplicaWorker: WorkerCopy {
     /// replicas.
     private let fixedRows: Int?
     /// After this many updates without a merge, the worker merges even if it has to wait for the parent copy.
-    private let latestUpdates: Int
+    private let maxUpdatesUnmerged: Int
     private let period: MergePeriod
     /// The chunk with which a merge begins, different for each replica.
     private let firstChunk: Int
@@ -46,6 +48,7 @@ final class ReplicaWorker: WorkerCopy {
     private let meter: CurvatureMeter?
     /// The mean curvature over the updates since the last merge of the whole replica.
     private var unmerged = MeasuredCurvature()
+    /// The common coordinates, which nearly all rows have, grouped by chunk. They are merged more often.
     private let common: [(chunk: Int, places: [Int])]
     /// When the current measurement of `rowTicks` began, and the updates since then.
     private var begin: UInt64 = 0
@@ -73,7 +76,7 @@ final class ReplicaWorker: WorkerCopy {
         self.rowsPerUpdate = rowsPerUpdate
         copy = replicas.copy(of: rank)
         fixedRows = rows
-        latestUpdates = max(1, (rows ?? replicas.latestRows) / rowsPerUpdate)
+        maxUpdatesUnmerged = max(1, (rows ?? replicas.latestRows) / rowsPerUpdate)
         period = replicas.period
         common =
             rows != nil
@@ -83,8 +86,9 @@ final class ReplicaWorker: WorkerCopy {
         place = copy.plan.members.firstIndex(of: rank)!
         let leaves = replicas.plan.copies.indices.filter { !replicas.plan.copies[$0].members.isEmpty }
         firstChunk = leaves.firstIndex(of: replicas.plan.copyOfRank[rank])! * replicas.chunks / leaves.count
-        let rivals = Double(replicas.plan.copies[copy.plan.parent].children * copy.plan.members.count)
-        mergesPerTurn = period.isStableAtAnyPeriod ? rivals / (Self.mostBusy * Double(replicas.mostMergers)) : 0
+        let workersOfParent = Double(replicas.plan.copies[copy.plan.parent].children * copy.plan.members.count)
+        mergesPerTurn =
+            period.isStableAtAnyPeriod ? workersOfParent / (Self.maxBusyShare * Double(replicas.mostMergers)) : 0
         // `begin` sets the first merge, at a different time for each rank.
         updatesUntilMerge = 0
     }
@@ -95,10 +99,10 @@ final class ReplicaWorker: WorkerCopy {
         // All copies are equal when a segment begins.
         updatesUnmerged = 0
         let isFirst = updatesBetween == 0
-        updatesBetween = updates(stepSize)
+        updatesBetween = mergePeriodUpdates(stepSize)
         let ranks = replicas.plan.copyOfRank.count
-        let left = isFirst ? max(1, updatesBetween * (rank + 1) / ranks) : updatesUntilWhole
-        plan(whole: max(1, min(left, updatesBetween)), stepSize)
+        let updatesLeft = isFirst ? max(1, updatesBetween * (rank + 1) / ranks) : updatesUntilWhole
+        plan(whole: max(1, min(updatesLeft, updatesBetween)), stepSize)
     }
 
     /// Schedules the next merge of the whole replica after `updates` updates, and merges of the common coordinates
@@ -110,7 +114,7 @@ final class ReplicaWorker: WorkerCopy {
         if !common.isEmpty {
             var rows = period.commonRows(stepSize: stepSize)
             if commonTicks.isFinite && rowTicks.isFinite {
-                rows = max(rows, Int(min(1e9, commonTicks / (Self.mostTimeForCommon * rowTicks))))
+                rows = max(rows, Int(min(1e9, commonTicks / (Self.commonMergeTimeShare * rowTicks))))
             }
             updatesUntilMerge = min(updates, max(1, rows / rowsPerUpdate))
         }
@@ -145,29 +149,29 @@ final class ReplicaWorker: WorkerCopy {
             replicas.merge(rank: rank, coordinates: common, steps: steps(updatesTimed), measured: latest)
         }
         let middle = clock.now()
-        if !common.isEmpty { commonTicks = min(1.05 * commonTicks, Double(middle &- start)) }
+        if !common.isEmpty { commonTicks = min(Self.ageing * commonTicks, Double(middle &- start)) }
         if updatesTimed > 0 {
-            rowTicks = min(1.05 * rowTicks, Double(start &- begin) / Double(updatesTimed * rowsPerUpdate))
+            rowTicks = min(Self.ageing * rowTicks, Double(start &- begin) / Double(updatesTimed * rowsPerUpdate))
         }
         let isDue = updatesUntilWhole <= 0
         let isWhole =
             isDue
             && replicas.merge(
                 rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged), measured: unmerged,
-                isUrgent: updatesUnmerged >= latestUpdates)
+                isUrgent: updatesUnmerged >= maxUpdatesUnmerged)
         let end = clock.now()
         tally.ticks.merging &+= end &- start
         tally.ticks.training &+= start &- begin
         begin = end
         updatesTimed = 0
         guard isWhole else {
-            let retry = max(1, min(Self.rowsUntilRetry / rowsPerUpdate, latestUpdates - updatesUnmerged))
+            let retry = max(1, min(Self.rowsUntilRetry / rowsPerUpdate, maxUpdatesUnmerged - updatesUnmerged))
             return plan(whole: isDue ? retry : updatesUntilWhole, stepSize)
         }
         tally.merges += 1
         updatesUnmerged = 0
-        mergeTicks = min(1.05 * mergeTicks, Double(end &- middle))
-        updatesBetween = self.updates(stepSize)
+        mergeTicks = min(Self.ageing * mergeTicks, Double(end &- middle))
+        updatesBetween = mergePeriodUpdates(stepSize)
         plan(whole: updatesBetween, stepSize)
     }
 
@@ -181,14 +185,18 @@ final class ReplicaWorker: WorkerCopy {
         tally.ticks.training &+= clock.now() &- begin
     }
 
-    private func updates(_ stepSize: Double) -> Int {
+    /// The number of updates between two merges of the whole replica.
+    private func mergePeriodUpdates(_ stepSize: Double) -> Int {
         if let fixedRows { return max(1, fixedRows / rowsPerUpdate) }
         // Before the first merge, its time is unknown.
         let rowsOfMerge = mergeTicks.isFinite && rowTicks > 0 ? mergeTicks / rowTicks : nil
-        let most = period.rows(
-            stepSize: stepSize, costlyRows: rowsOfMerge.map { $0 / Self.mostTimeForLearning } ?? 0)
-        let cheap = rowsOfMerge.map { $0 / Self.mostTime } ?? .infinity
-        let rows = cheap < Double(most) ? min(most, max(MergePeriod.fewestRows, Int(cheap))) : most
-        return min(latestUpdates, max(1, max(rows, Int(min(1e9, (rowsOfMerge ?? 0) * mergesPerTurn))) / rowsPerUpdate))
+        let mostRows = period.rows(
+            stepSize: stepSize, costlyRows: rowsOfMerge.map { $0 / Self.maxMergeTimeShare } ?? 0)
+        let rowsForCheapMerges = rowsOfMerge.map { $0 / Self.mergeTimeShare } ?? .infinity
+        let rows =
+            rowsForCheapMerges < Double(mostRows)
+            ? min(mostRows, max(MergePeriod.fewestRows, Int(rowsForCheapMerges))) : mostRows
+        let rowsPerTurn = Int(min(1e9, (rowsOfMerge ?? 0) * mergesPerTurn))
+        return min(maxUpdatesUnmerged, max(1, max(rows, rowsPerTurn) / rowsPerUpdate))
     }
 }

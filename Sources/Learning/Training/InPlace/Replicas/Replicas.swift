@@ -61,6 +61,7 @@ final class ReplicaCopy: @unchecked Sendable {
     /// The curvature measured on the unmerged rows at the end of a segment. Only the first worker of a replica sets it.
     var lastCurvature = MeasuredCurvature(ratio: 0)
 
+    /// The lengths of a copy's buffers.
     private struct Shape {
         let chunks: Int
         let base: Int
@@ -145,8 +146,8 @@ final class ReplicaCopy: @unchecked Sendable {
     private let fixedRows: Int?
     private let recordsStaleness: Bool
     /// For each rank, how many updates it has published, and how many of them have been merged from its replica.
-    private let made: WorkerCounters
-    private let merged: WorkerCounters
+    private let publishedUpdates: WorkerCounters
+    private let mergedUpdates: WorkerCounters
 
     /// Creates the copies of `model`, still empty: `join` fills them.
     init(
@@ -170,8 +171,8 @@ final class ReplicaCopy: @unchecked Sendable {
         unsafe uncounted = copies.map { unsafe .passUnretained($0) }
         chunks = (model.count + ReplicaCopy.chunkFloats - 1) / ReplicaCopy.chunkFloats
         mostMergers = period.isStableAtAnyPeriod ? max(1, chunks / 8) : .max
-        made = WorkerCounters(workers: ranks)
-        merged = WorkerCounters(workers: ranks)
+        publishedUpdates = WorkerCounters(workers: ranks)
+        mergedUpdates = WorkerCounters(workers: ranks)
     }
 
     /// The copy that a rank updates.
@@ -219,7 +220,7 @@ final class ReplicaCopy: @unchecked Sendable {
     func merge(rank: Int, updates: UInt64, from first: Int, steps: Float, measured: MeasuredCurvature, isUrgent: Bool)
         -> Bool
     {
-        made.publish(updates, rank: rank)
+        publishedUpdates.publish(updates, rank: rank)
         return merge(plan.copyOfRank[rank], from: first, steps: steps, measured, isUrgent: isUrgent)
     }
 
@@ -227,8 +228,8 @@ final class ReplicaCopy: @unchecked Sendable {
         -> Bool
     {
         let copy = copies[index]
-        let above = copies[index].plan.parent
-        let parent = copies[above]
+        let parentIndex = copies[index].plan.parent
+        let parent = copies[parentIndex]
         guard isUrgent || enter(parent) else { return false }
         defer { if !isUrgent { leave(parent) } }
         let shares = shares(index, steps: steps, measured)
@@ -243,13 +244,13 @@ final class ReplicaCopy: @unchecked Sendable {
             parent.claims.leave(chunk)
             copy.claims.leave(chunk)
         }
-        guard above != 0, parent.pending.add(1, ordering: .relaxed).newValue >= parent.plan.children else {
+        guard parentIndex != 0, parent.pending.add(1, ordering: .relaxed).newValue >= parent.plan.children else {
             return true
         }
         // Merge the parent upwards. If its own parent is busy, restore the count, so that the next worker tries again.
         let pending = parent.pending.exchange(0, ordering: .relaxed)
         if pending >= parent.plan.children,
-            merge(above, from: first, steps: parent.stepsUnmerged, measured, isUrgent: isUrgent)
+            merge(parentIndex, from: first, steps: parent.stepsUnmerged, measured, isUrgent: isUrgent)
         {
             return true
         }
@@ -312,7 +313,7 @@ final class ReplicaCopy: @unchecked Sendable {
     }
 
     /// Publishes how many updates a rank has made.
-    func publish(_ updates: UInt64, rank: Int) { made.publish(updates, rank: rank) }
+    func publish(_ updates: UInt64, rank: Int) { publishedUpdates.publish(updates, rank: rank) }
 
     /// Makes all copies equal while no worker trains. Returns the seconds that this took.
     func settle(team: WorkerTeam) -> Double {
@@ -400,6 +401,7 @@ final class ReplicaCopy: @unchecked Sendable {
         if chunk == 0 && floats.lowerBound == 0 { self.count(copy, into: parent) }
     }
 
+    /// Merges only those cache lines of a chunk that have changed in the copy or in its parent.
     private func mergeLines(
         _ copy: ReplicaCopy, _ parent: ReplicaCopy, _ chunk: Int, _ marks: LineMarks, _ isShared: Bool,
         _ shares: MergeShares
@@ -439,27 +441,27 @@ final class ReplicaCopy: @unchecked Sendable {
     /// they were merged.
     private func count(_ copy: ReplicaCopy, into parent: ReplicaCopy) {
         let ranks = plan.copyOfRank.count
-        let known = unsafe copy.counts.pointer
-        let above = unsafe parent.counts.pointer
+        let copyCounts = unsafe copy.counts.pointer
+        let parentCounts = unsafe parent.counts.pointer
         for (place, member) in copy.plan.members.enumerated() {
-            let updates = made[member]
-            let batch = unsafe updates &- known[member]
+            let updates = publishedUpdates[member]
+            let batch = unsafe updates &- copyCounts[member]
             if recordsStaleness && batch > 0 {
                 var unseen: UInt64 = 0
                 for rank in 0..<ranks where plan.copyOfRank[rank] != plan.copyOfRank[member] {
-                    let more = unsafe merged[rank] &- known[rank]
-                    unseen &+= more
-                    copy.delayedBy[place][rank] &+= more &* batch
+                    let missed = unsafe mergedUpdates[rank] &- copyCounts[rank]
+                    unseen &+= missed
+                    copy.delayedBy[place][rank] &+= missed &* batch
                 }
                 copy.staleness[place].record(unseen, count: batch)
             }
-            unsafe known[member] = updates
+            unsafe copyCounts[member] = updates
         }
-        for member in copy.plan.members { merged.publish(unsafe known[member], rank: member) }
+        for member in copy.plan.members { mergedUpdates.publish(unsafe copyCounts[member], rank: member) }
         for rank in 0..<ranks {
-            let newest = unsafe max(known[rank], above[rank])
-            unsafe known[rank] = newest
-            unsafe above[rank] = newest
+            let newest = unsafe max(copyCounts[rank], parentCounts[rank])
+            unsafe copyCounts[rank] = newest
+            unsafe parentCounts[rank] = newest
         }
     }
 }

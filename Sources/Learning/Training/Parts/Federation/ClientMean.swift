@@ -51,6 +51,7 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     /// The robust rule; nil for the weighted mean.
     private let rule: (any RobustRule)?
     private let attack: ByzantineAttack?
+    /// The clients from this rank on are Byzantine.
     private let firstLiar: Int
     private let seed: UInt64
     private let vectors: [Vector]
@@ -64,10 +65,10 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         let d = run.problem.parameterCount
         try exchange.attack?.check(workers: run.workers)
         let liars = exchange.attack?.liars ?? 0
-        let asked = exchange.aggregate ?? .mean
+        let aggregation = exchange.aggregate ?? .mean
         do {
-            let made = try asked.make(workers: clients, liars: (liars * clients + run.workers - 1) / run.workers)
-            rule = asked == .mean ? nil : made
+            let made = try aggregation.make(workers: clients, liars: (liars * clients + run.workers - 1) / run.workers)
+            rule = aggregation == .mean ? nil : made
         } catch {
             throw InputError(at: error.place, found: error.found + " in a round", expected: error.expected)
         }
@@ -80,10 +81,10 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     }
 
     func add(_ vector: Span<Float>, of client: Int, weight: Float, factor: Float) {
-        let own = vectors[entries.count]
-        own.fill(with: 0)
-        own.add(times: vector)
-        entries.append(Entry(vector: own, client: client, weight: weight, factor: factor))
+        let copy = vectors[entries.count]
+        copy.fill(with: 0)
+        copy.add(times: vector)
+        entries.append(Entry(vector: copy, client: client, weight: weight, factor: factor))
     }
 
     func finish(round: UInt64, by worker: RankWorker) -> Vector {

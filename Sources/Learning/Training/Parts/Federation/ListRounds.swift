@@ -6,8 +6,9 @@ internal import Kernels
 internal import Messaging
 internal import Platform
 
-/// `Rounds` without passes over the model. A client uploads the list of its changes, and undoes them. The server sends
-/// the list of its last step instead of x, and the model of each seat follows by that step.
+/// `Rounds` without passes over the model. A client uploads the list of its changes, and undoes them in its seat, the
+/// buffers that it has borrowed. The server sends the list of its last step instead of x, and each seat applies that
+/// step to its model.
 ///
 /// With a penalty, the model is `scale` times x, as in `SparseDescent`.
 ///
@@ -29,7 +30,8 @@ final class ListRounds: @unchecked Sendable {
     private let rounds: Rounds
     private let seats: [Seat]
     private let width: Int
-    /// The server's x, the factor that it lacks, and whether the seats must copy it instead of following its last step.
+    /// The server's x, the factor by which x must be multiplied to get the model, and whether the seats must copy it
+    /// instead of following its last step.
     private var start: (x: Vector?, scale: Double, isCopied: Bool) = (nil, 1, true)
     /// The server multiplies `scale` into x before it falls below this. The clients then seldom have to.
     private static let leastScale = 0x1p-10
@@ -41,7 +43,8 @@ final class ListRounds: @unchecked Sendable {
         // Dense rounds pass over the model in each local step, and each seat follows the lists of all. The last term
         // keeps the lists of a round within a few times the size of the model.
         let minibatches = max(federation.clientsPerRound, Int(federation.minibatchesPerRound) / 64)
-        let hasPenalty = run.capabilities.listedRows?.listShape.penalty ?? 0 > 0 && !options.exchange.sendsZeros
+        let penalty = run.capabilities.listedRows?.listShape.penalty ?? 0
+        let hasPenalty = penalty > 0 && !options.exchange.sendsZeros
         guard run.hasLargeModel, run.omitsZeros || hasPenalty, run.reducerSettings.isEmpty, !run.timesNonzeros,
             options.clock.processes == nil, options.stepRule.weightDecay == 0, federation.hasPlainSteps,
             let rows = run.listedRows(listing: minibatches)
@@ -69,20 +72,20 @@ final class ListRounds: @unchecked Sendable {
         start.x = x
         while let step = try server.nextStep() {
             let clients = rounds.seatClients(for: step)
-            let last = unsafe update.entries.bytes
+            let lastStep = unsafe update.entries.bytes
             for client in clients {
-                try unsafe communicator.send(byteCount: last.count, pricedAs: 4 * x.count, to: client) {
-                    unsafe $0.copyMemory(from: last)
+                try unsafe communicator.send(byteCount: lastStep.count, pricedAs: 4 * x.count, to: client) {
+                    unsafe $0.copyMemory(from: lastStep)
                 }
             }
             update.removeAll()
-            let total = Float(clients.reduce(0) { $0 + rows[$1] })
+            let totalRows = Float(clients.reduce(0) { $0 + rows[$1] })
             var scale = start.scale
             for (client, seat) in zip(clients, seats) {
                 change.removeAll()
                 try unsafe communicator.receive(from: client) { unsafe change.append(SparseEntries($0, width: width)) }
                 unsafe communicator.countReceived(change.entries.bytes.count, as: federation.uplink.price(of: change))
-                let weight = federation.outer.size * Float(rows[client]) / total
+                let weight = federation.outer.size * Float(rows[client]) / totalRows
                 scale += Double(weight) * (seat.steps.scale * seat.steps.foldedScale - start.scale)
                 change.scale(by: weight * Float(seat.steps.scale))
                 unsafe update.append(change.entries)

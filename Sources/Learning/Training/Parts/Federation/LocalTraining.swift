@@ -47,10 +47,12 @@ struct LocalTraining: Sendable {
     private let prox: Float
     private let plan: RunPlan
     private let workspaces: [Workspace]
+    /// The clients from this rank on are Byzantine.
     private let firstLiar: Int
 
     /// Prepares for `seats` clients that train at the same time. With `takesProx`, reads the setting `prox`.
     init(_ settings: inout NamedSettings, for run: RunPlan, seats: Int, takesProx: Bool) throws(InputError) {
+        // The default 0 is out of range, and means that the setting was not given.
         let period = try settings.integer("period", default: 0, in: 1...1_000_000)
         let passes = try settings.integer("local-epochs", default: 0, in: 1...1_000_000)
         if period > 0 && passes > 0 {
@@ -113,17 +115,17 @@ struct LocalTraining: Sendable {
     func train(
         _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
     ) throws {
-        let space = workspaces[seat % workspaces.count]
+        let workspace = workspaces[seat % workspaces.count]
         let rows = client.rowCount
-        let g = space.gradient
+        let g = workspace.gradient
         let count = steps(of: rows)
         let stop = client.schedule.stop
-        let source = client.rank >= firstLiar ? space.poisoned ?? space.honest : space.honest
+        let source = client.rank >= firstLiar ? workspace.poisoned ?? workspace.honest : workspace.honest
         try client.compute(steps: count) {
             Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
         } body: {
-            space.start.copy(from: y)
-            space.optimizer.reset()
+            workspace.start.copy(from: y)
+            workspace.optimizer.reset()
             for step in 0..<count where !stop.isRequested {
                 guard client.minibatches.nextGradient(rows: batchSize(ofStep: step, rows), by: source, at: y, into: g)
                 else {
@@ -131,10 +133,10 @@ struct LocalTraining: Sendable {
                     return false
                 }
                 correct(g)
-                if prox > 0 { g.add(prox, times: y, minus: space.start) }
-                space.optimizer.descend(y, along: g, stepSize, share: 1, in: 0..<y.count)
+                if prox > 0 { g.add(prox, times: y, minus: workspace.start) }
+                workspace.optimizer.descend(y, along: g, stepSize, share: 1, in: 0..<y.count)
             }
-            y.add(-1, times: space.start)
+            y.add(-1, times: workspace.start)
             return true
         }
     }

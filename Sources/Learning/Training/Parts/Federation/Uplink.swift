@@ -12,16 +12,17 @@ internal import Platform
 ///
 /// It uses the run's codec. Without a codec, changes of a model on sparse rows are sent without their zeros.
 final class Uplink: @unchecked Sendable {
-    // Sendable: one client at a time has a seat, and only the server uses `serverEnd` and `received`.
+    // Sendable: one client at a time has a seat, and only the server uses `decoder` and `received`.
 
     private let codec: CodecConfiguration?
     /// Whether clients use error feedback, which they do if the codec is biased.
     private let hasFeedback: Bool
-    /// The factor for a change that later changes correct: see `Distortion.shrink`. With error feedback it is 1, because
-    /// the encoder applies it.
+    /// The factor for a change that later changes correct: see `Distortion.shrink`. With error feedback it is 1,
+    /// because the encoder applies it.
     let shrink: Float
-    private let seatEnds: [CompressedUpload]
-    private let serverEnd: CompressedUpload?
+    /// The encoder of each seat, and the server's decoder. There are none without a codec.
+    private let encoders: [CompressedUpload]
+    private let decoder: CompressedUpload?
     private let received: Vector
     private let elements: Int
     private let parts: Int
@@ -45,14 +46,15 @@ final class Uplink: @unchecked Sendable {
         elements = d
         readsInPlace = run.ranksTakeTurns
         ranksPerProcess = options.clock.processes?.ranksPerProcess
-        func end(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {
+        func makeCoder(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {
             guard let codec else { return nil }
             return try CompressedUpload(
                 codec: codec, hasFeedback: hasFeedback, elements: d, slots: slots, number: number, seed: options.seed,
                 codecTime: run.codecTime(of: codec))
         }
-        seatEnds = try (0..<seats).map { seat throws(InputError) in try end(seat, slots: parts) }.compactMap(\.self)
-        serverEnd = try end(seats, slots: 0)
+        encoders = try (0..<seats).map { seat throws(InputError) in try makeCoder(seat, slots: parts) }.compactMap(
+            \.self)
+        decoder = try makeCoder(seats, slots: 0)
         received = try Vector(count: codec == nil ? 0 : d)
     }
 
@@ -67,10 +69,10 @@ final class Uplink: @unchecked Sendable {
     /// needs none.
     func join(_ worker: RankWorker) throws(InputError) -> Vector? {
         worker.coded =
-            if worker.isServer { serverEnd } else if worker.rank < seatEnds.count { seatEnds[worker.rank] } else { nil }
+            if worker.isServer { decoder } else if worker.rank < encoders.count { encoders[worker.rank] } else { nil }
         if let ranksPerProcess, !worker.isServer {
             // Each process has its own encoders for all seats. Its first client reports their statistics.
-            worker.earlierCoded = worker.rank.isMultiple(of: ranksPerProcess) ? seatEnds : []
+            worker.earlierCoded = worker.rank.isMultiple(of: ranksPerProcess) ? encoders : []
             worker.coded = worker.earlierCoded.popLast()
         }
         return hasFeedback && !worker.isServer ? try Vector(count: elements) : nil
@@ -84,19 +86,19 @@ final class Uplink: @unchecked Sendable {
     ) throws -> Int {
         guard codec != nil else { return 4 * elements }
         let draw = round * UInt64(parts) + UInt64(part)
-        try seatEnds[seat].encode(vector, residual: residual, into: part, draw: draw, over: communicator)
-        return seatEnds[seat].byteCount(of: part)
+        try encoders[seat].encode(vector, residual: residual, into: part, draw: draw, over: communicator)
+        return encoders[seat].byteCount(of: part)
     }
 
     /// Replaces `vector`, which was just encoded, by the values that the server will decode.
     func decodeOwn(_ vector: Vector, seat: Int, part: Int = 0, over communicator: Communicator) throws {
-        if codec != nil { try seatEnds[seat].decode(part, into: vector, over: communicator) }
+        if codec != nil { try encoders[seat].decode(part, into: vector, over: communicator) }
     }
 
     /// Posts the message that `encode` made for `vector`. Neither the message nor the vector may change until the
     /// server has read it.
     func post(_ vector: Vector, seat: Int, part: Int, to server: Int, over communicator: Communicator) throws {
-        if codec != nil { return try seatEnds[seat].post(part, to: server, over: communicator) }
+        if codec != nil { return try encoders[seat].post(part, to: server, over: communicator) }
         try communicator.post(vector, to: server, isReadInPlace: readsInPlace)
     }
 
@@ -110,7 +112,7 @@ final class Uplink: @unchecked Sendable {
     func send(_ list: SparseVector, seat: Int, to server: Int, over communicator: Communicator) throws {
         let bytes = unsafe list.entries.bytes
         let price = price(of: list)
-        if codec != nil { seatEnds[seat].countUpload(encodedBytes: price) }
+        if codec != nil { encoders[seat].countUpload(encodedBytes: price) }
         try unsafe communicator.send(byteCount: bytes.count, pricedAs: price, to: server) {
             unsafe $0.copyMemory(from: bytes)
         }
@@ -120,27 +122,27 @@ final class Uplink: @unchecked Sendable {
     /// which may be read in place.
     func receive(_ own: Vector, from client: Int, over communicator: Communicator, _ body: (Span<Float>) -> Void) throws
     {
-        guard let serverEnd else {
+        guard let decoder else {
             return try unsafe communicator.receive(byteCount: 4 * elements, from: client) { bytes in
                 if readsInPlace { return own.withSpan(body) }
                 unsafe body(Span(_unsafeElements: bytes.assumingMemoryBound(to: Float.self)))
             }
         }
-        try serverEnd.receive(into: received, from: client, over: communicator)
+        try decoder.receive(into: received, from: client, over: communicator)
         communicator.unpriced { received.withSpan(body) }
     }
 
     /// The bytes of the message that `encode` made for `vector`.
     func message(for vector: Vector, seat: Int) -> UnsafeRawBufferPointer {
-        unsafe codec == nil ? UnsafeRawBufferPointer(vector.floats) : seatEnds[seat].message(of: 0)
+        unsafe codec == nil ? UnsafeRawBufferPointer(vector.floats) : encoders[seat].message(of: 0)
     }
 
     /// Decodes an uploaded message, and passes its vector to `body`.
     func open(_ message: UnsafeRawBufferPointer, _ body: (Span<Float>) -> Void) throws {
-        guard let serverEnd else {
+        guard let decoder else {
             return unsafe body(Span(_unsafeElements: message.assumingMemoryBound(to: Float.self)))
         }
-        try unsafe serverEnd.decode(message, into: received)
+        try unsafe decoder.decode(message, into: received)
         received.withSpan(body)
     }
 }

@@ -14,7 +14,7 @@ package struct CompressedNeighbours: Sendable {
     let codec: CodecConfiguration
     private let plan: RunPlan
     private let hasFeedback: Bool
-    /// An algorithm needs an unbiased codec because the errors stay in its models.
+    /// Whether the codec's errors stay in the models. Such an algorithm needs an unbiased codec.
     private let keepsErrors: Bool
 
     /// Takes the settings of the graph, and the codec from the run's options. Default codec: `standard`.
@@ -33,8 +33,8 @@ package struct CompressedNeighbours: Sendable {
         plan = run
         self.hasFeedback = hasFeedback
         keepsErrors = algorithm != nil
-        let made = try codec.makeCodec(count: run.problem.parameterCount)
-        if let algorithm, !made.isUnbiased, !run.options.exchange.allowsBias {
+        let instance = try codec.makeCodec(count: run.problem.parameterCount)
+        if let algorithm, !instance.isUnbiased, !run.options.exchange.allowsBias {
             throw InputError(
                 at: .codec, found: "\(codec), which is biased, for \(algorithm)",
                 expected: "an unbiased one, choco-sgd, deep-squeeze or \(Setting.allowBias)")

@@ -18,10 +18,10 @@ struct MixingMonitor {
 
     /// How far mixing has moved the models, divided by how far gradient steps have moved them. Mixing only has to undo
     /// the differences that steps create, so a ratio far above 1 means that it overshoots.
-    static func figures(from watches: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
-        let steps = watches.reduce(0) { $0 + $1.bySteps }
+    static func figures(from distances: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
+        let steps = distances.reduce(0) { $0 + $1.bySteps }
         guard steps > 0 else { return [] }
-        let ratio = watches.reduce(0) { $0 + $1.byMixing } / steps
+        let ratio = distances.reduce(0) { $0 + $1.byMixing } / steps
         guard ratio > 2 else { return [AlgorithmFigure("mixingToSteps", ratio, in: .exchange)] }
         return [
             AlgorithmFigure(
@@ -39,6 +39,7 @@ struct MixingMonitor {
         bySteps += try Self.distance(t, x, scratch, body)
     }
 
+    /// Like `step`, for the mixing of step `t`. Adds to `byMixing`.
     mutating func mixing(_ t: UInt64, _ x: Vector, scratch: Vector, _ body: () throws -> Void) rethrows {
         byMixing += try Self.distance(t, x, scratch, body)
     }

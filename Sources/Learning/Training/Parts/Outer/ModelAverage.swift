@@ -34,6 +34,7 @@ extension ModelAverage {
 }
 
 extension Reducer {
+    /// Averages the models themselves if the reducer is exact, and otherwise their changes.
     func makeModelAverage(for worker: RankWorker) throws(InputError) -> any ModelAverage {
         let mean = try makeReduction(for: worker)
         if isExact { return MeanOfModels(mean: mean) }

@@ -48,15 +48,16 @@ public struct OuterStep: Sendable {
     {
         optimizer = try Self.optimizer(&settings, defaults, of: run.options.optimizerKinds)
         let momentum = optimizer.value(of: "momentum").flatMap { Float($0) } ?? 0
-        var usual: Float =
+        var defaultSize: Float =
             if optimizer.facts.isAdaptive { 0.01 } else if optimizer.facts.isPlainStep { 1 } else { defaults.size }
-        if let damping { usual = usual * (1 - momentum) * damping }
-        if let own = optimizer.facts.ownStepSize { usual = Float(own) }
+        if let damping { defaultSize = defaultSize * (1 - momentum) * damping }
+        if let own = optimizer.facts.ownStepSize { defaultSize = Float(own) }
         let key = try settings.name(of: "outer-step", or: defaults.names.size)
-        size = try settings.positiveFloat(key) ?? usual
-        enlargedBy = size > usual ? key : nil
+        size = try settings.positiveFloat(key) ?? defaultSize
+        enlargedBy = size > defaultSize ? key : nil
     }
 
+    /// Reads the outer optimizer, and moves the algorithm's aliases and defaults into its settings.
     private static func optimizer(_ settings: inout NamedSettings, _ defaults: Defaults, of kinds: [OptimizerKind])
         throws(InputError) -> OptimizerConfiguration
     {
@@ -64,26 +65,27 @@ public struct OuterStep: Sendable {
         let tree = settings.value(key)?.tree ?? SettingTree(defaults.optimizer)
         var optimizer = try OptimizerConfiguration(tree, option: settings.place, of: kinds)
         let facts = optimizer.facts
-        var names: [(given: String, own: String)] = []
+        var names: [(alias: String, optimizerKey: String)] = []
         if let name = defaults.names.momentum { names.append((name, facts.hasSetting("beta1") ? "beta1" : "momentum")) }
         names += defaults.forwarded.map { ($0, $0) }
-        for (given, own) in names {
-            if given != own {
+        for (alias, optimizerKey) in names {
+            if alias != optimizerKey {
                 // Check the value under its alias first, so that an error shows the name that the user typed.
                 var copy = settings
-                _ = own == "momentum" ? try copy.momentum(given) : try copy.share(given)
+                _ = optimizerKey == "momentum" ? try copy.momentum(alias) : try copy.share(alias)
             }
-            guard let value = settings.take(given) else { continue }
+            guard let value = settings.take(alias) else { continue }
             // A bare `sgd` means the plain step, so it accepts no further settings.
-            guard facts.hasSetting(own), !(facts.isPlainStep && tree.entries.isEmpty) else {
+            guard facts.hasSetting(optimizerKey), !(facts.isPlainStep && tree.entries.isEmpty) else {
                 let others = kinds.map(\.facts).filter {
-                    !$0.isPlainStep && ($0.hasSetting(own) || own == "momentum" && $0.hasSetting("beta1"))
+                    !$0.isPlainStep
+                        && ($0.hasSetting(optimizerKey) || (optimizerKey == "momentum" && $0.hasSetting("beta1")))
                 }
                 throw InputError(
-                    at: settings.place, found: "\(given) with \(key)=\(facts.name)",
+                    at: settings.place, found: "\(alias) with \(key)=\(facts.name)",
                     expected: others.map { "\(key)=\($0.name)" }.joined(separator: " or "))
             }
-            optimizer = try optimizer.adding(own, value)
+            optimizer = try optimizer.adding(optimizerKey, value)
         }
         if facts.hasSetting(AdamMoments.biasCorrection.key) {
             for (key, value) in defaults.adam { optimizer = optimizer.withDefault(key, value) }

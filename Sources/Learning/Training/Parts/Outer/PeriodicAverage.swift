@@ -85,25 +85,26 @@ public struct PeriodicAverage: Sendable {
         serverSitsOut: Bool = false, adapted: (RankWorker.Step) -> Int? = { _ in nil },
         changing change: (_ gamma: Float) -> Void = { _ in }
     ) throws {
-        let last = mean.closingStep(of: worker)
-        var alone = 0
+        let closingStep = mean.closingStep(of: worker)
+        var stepsSinceAverage = 0
         mean.beginRound(at: worker.x)
         while let step = try worker.nextStep() {
-            if let computing = try mean.beginStep(worker, step, over: communicator) {
+            if let activeWorkers = try mean.beginStep(worker, step, over: communicator) {
                 if !worker.isServer {
                     try mean.localStep(worker, step)
-                    worker.recordStaleness(UInt64((computing - 1) * alone))
+                    worker.recordStaleness(UInt64((activeWorkers - 1) * stepsSinceAverage))
                 } else if !serverSitsOut {
                     try worker.computeGradient()
                 }
             }
-            alone += 1
-            guard alone == adapted(step) ?? period || step.t == last else { continue }
+            stepsSinceAverage += 1
+            let currentPeriod = adapted(step) ?? period
+            guard stepsSinceAverage == currentPeriod || step.t == closingStep else { continue }
             try mean.average(worker, step, over: communicator)
             change(step.size)
             mean.beginRound(at: worker.x)
             worker.beginRound(step.t + 1)
-            alone = 0
+            stepsSinceAverage = 0
         }
     }
 }

@@ -20,11 +20,12 @@ final class SharedOuterAverage: ModelAverage {
             isShared = run.ranksTakeTurns && run.options.startSpread == nil
         }
 
+        /// Adds the outer step to `mean`. A server, or a worker that cannot share, gets a plain `OuterAverage`.
         func average(_ mean: any ModelAverage, for worker: RankWorker) throws(InputError) -> any ModelAverage {
             if worker.rank > 0, !worker.isServer, let shared { return SharedOuterAverage(mean, shared) }
-            let own = try OuterAverage(mean, outer, dividesByStepSize: dividesByStepSize, for: worker)
-            guard isShared, !worker.isServer else { return own }
-            let first = Shared(own, gradient: worker.gradient)
+            let outerAverage = try OuterAverage(mean, outer, dividesByStepSize: dividesByStepSize, for: worker)
+            guard isShared, !worker.isServer else { return outerAverage }
+            let first = Shared(outerAverage, gradient: worker.gradient)
             shared = first
             return SharedOuterAverage(mean, first)
         }

@@ -19,15 +19,15 @@ extension RunPlan {
         /// Shrinks a step size for two reasons. Weight decay adds to the curvature, and workers with many rows multiply
         /// their steps by a weight above 1.
         func scaled(_ size: Double) -> Double { decay > 0 ? 1 / (1 / (size / weight) + decay) : size / weight }
-        let own = steps.ownSize ?? options.stepRule.optimizer.facts.stepSize
-        let base = own ?? usualStepSize(rowsInMean: steps.rowsInMean)
+        let fixedSize = steps.ownSize ?? options.stepRule.optimizer.facts.stepSize
+        let base = fixedSize ?? usualStepSize(rowsInMean: steps.rowsInMean)
         var size = scaled(base)
         var reason = RunRecord.StepLimit?.none
 
         /// The limit for the squared loss: a step size above 2 / curvature overshoots, and each overshoot enlarges the
         /// next.
         func overshoot() throws(InputError) -> (Double, RunRecord.StepLimit)? {
-            guard own == nil else { return nil }
+            guard fixedSize == nil else { return nil }
             let curvature =
                 if let network { self.curvature(of: steps, network) } else {
                     try curvatureOfSteepestMinibatch(steps.rowsInMean)
@@ -41,14 +41,14 @@ extension RunPlan {
             if options.stepRule.optimizer.facts.sumsSquares && steps.ownSize == nil { return nil }
             let tau = staleness ?? steps.staleness ?? 0
             // The problem's automatic step size is at most 1 / L, so small delays are safe without an estimate of L.
-            var safe = problem.automaticStepSize
+            var safeSize = problem.automaticStepSize
             // In a neural network, the step can overshoot because of rows with a large norm as well as because of the
             // delay. So both effects are added.
             if let network {
-                safe = 1 / (max(1 / safe, network.ofAllRows) + self.curvature(of: steps, network) / max(1, tau))
+                safeSize = 1 / (max(1 / safeSize, network.ofAllRows) + self.curvature(of: steps, network) / max(1, tau))
             }
-            guard size * tau > safe else { return nil }
-            let curvature = try capabilities.inPlace?.largestCurvature() ?? 1 / safe
+            guard size * tau > safeSize else { return nil }
+            let curvature = try capabilities.inPlace?.largestCurvature() ?? 1 / safeSize
             guard size * curvature * tau > 1 else { return nil }
             return (
                 1 / (curvature * tau),
@@ -62,7 +62,7 @@ extension RunPlan {
                 reason = lower.1
             }
         }
-        size *= try codecStepFactor(of: algorithm, isNormalised: own != nil)
+        size *= try codecStepFactor(of: algorithm, isNormalised: fixedSize != nil)
         return ResolvedStepSize(
             size: try options.stepSize.resolved(automatic: size, for: problem.summary.train.name), limit: reason)
     }
@@ -83,7 +83,7 @@ extension RunPlan {
     private func curvature(of steps: StepFacts, _ curvature: NetworkCurvature) -> Double {
         let facts = options.algorithm.facts
         let sharesModel =
-            steps.staleness != nil || facts.evaluates == .rank0 && !options.algorithm.kind.isFederated
+            steps.staleness != nil || (facts.evaluates == .rank0 && !options.algorithm.kind.isFederated)
         let usesAllRows = facts.automaticStep == .forGradients && !facts.options.contains(.batchSize)
         let batch = usesAllRows ? problem.rowCount : options.batchSize
         return (steps.curvatureFactor ?? (facts.isRacing ? 2 : 1))
@@ -98,7 +98,8 @@ extension RunPlan {
         func averaging(_ ofRow: Double) -> Double { max(ofRow, min(ofRow * rows, problem.automaticStepSize)) }
         // A neural network's step size assumes the usual batch size. With smaller batches, asynchronously averaged
         // models would diverge.
-        if facts.evaluates == .windows, capabilities.layers?.parameters.count ?? 1 > 1 {
+        let layerCount = capabilities.layers?.parameters.count ?? 1
+        if facts.evaluates == .windows, layerCount > 1 {
             return problem.automaticStepSize * options.derived.shareOfUsualBatch
         }
         if facts.automaticStep != .forRows { return problem.automaticStepSize }

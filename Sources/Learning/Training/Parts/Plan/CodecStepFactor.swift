@@ -56,13 +56,14 @@ extension RunPlan {
             // A codec that picks the largest elements corrects an overshoot first, and spends nothing on zeros.
             kept = try codec.distortion(count: coding.length).kept / (GradientNonzeros(of: self)?.density ?? 1)
         }
-        // Normal numbers say nothing about a codec that keeps none of them, such as one with a fixed threshold.
+        // The distortion is measured on normally distributed numbers. It says nothing about a codec that keeps none of
+        // them, such as one with a fixed threshold.
         return kept > 0 ? max(0, 1 / kept - 1) : 0
     }
 
     private func hasUnboundedGradients() throws(InputError) -> Bool {
         if capabilities.networkCurvature != nil { return true }
-        let steepest = try capabilities.steepestRow?()
-        return steepest ?? 0 > 0
+        guard let steepest = try capabilities.steepestRow?() else { return false }
+        return steepest > 0
     }
 }

@@ -9,9 +9,11 @@ enum ServerLock: String, CaseIterable {
 }
 
 extension RunPlan {
-    /// With fewer workers, the lock's own cache line travels as fast as a request.
+    /// Delegation is chosen from this many workers on. With fewer, passing the lock between cores is as fast as sending
+    /// a request.
     private static let fewestDelegating = 3
-    /// Beyond this mean length of a row, the sweeps of one server are no longer short.
+    /// Delegation is chosen up to this mean length of a row. With longer rows, one worker takes too long to serve all
+    /// requests.
     private static let mostDelegatedNonzeros = 128
 
     /// Whether each update is a plain step along one sparse row of a linear model, in one window in shared memory.
@@ -43,9 +45,11 @@ extension RunPlan {
         }
         if needsLogs { throw refusal("a run without a timeline, \(Setting.straggler) or \(Setting.compute)") }
         // A server that shares its core would mostly answer its own requests.
-        return workers == 1 || workersHaveOwnCores && updatesByRows(servers, store) ? .delegate : .fifo
+        let canDelegate = workers == 1 || (workersHaveOwnCores && updatesByRows(servers, store))
+        return canDelegate ? .delegate : .fifo
     }
 
+    /// Whether the run may choose its lock, and `delegate` is expected to be the fastest.
     private func gainsByDelegating(_ servers: ModelServers, _ store: GradientStore) -> Bool {
         guard options.attached.takesFastestLock, workers >= Self.fewestDelegating, workersHaveOwnCores,
             updatesByRows(servers, store), case .derivatives(let problem) = store

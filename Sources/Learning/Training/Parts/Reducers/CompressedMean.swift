@@ -10,10 +10,10 @@ internal import SwitchModel
 
 /// A codec, and the collective that averages compressed vectors.
 struct CompressedMean: Reducer {
-    private let way: CompressedExchange
-    var collective: CompressedCollective { way.route.collective }
-    var codec: CodecConfiguration { way.codec }
-    private var hasFeedback: Bool { way.hasFeedback }
+    private let scheme: CompressedExchange
+    var collective: CompressedCollective { scheme.route.collective }
+    var codec: CodecConfiguration { scheme.codec }
+    private var hasFeedback: Bool { scheme.hasFeedback }
     /// See `PlainSum.isChosen`.
     private let isChosen: Bool
     private let plan: RunPlan
@@ -24,7 +24,8 @@ struct CompressedMean: Reducer {
         _ codec: CodecConfiguration, by route: ExchangeRoute, in hierarchy: Hierarchy? = nil, hasFeedback: Bool,
         isChosen: Bool = false, for plan: RunPlan
     ) throws(InputError) {
-        way = CompressedExchange(try plan.layered(codec) ?? codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
+        scheme = CompressedExchange(
+            try plan.layered(codec) ?? codec, by: route, in: hierarchy, hasFeedback: hasFeedback)
         elements = plan.problem.parameterCount
         self.isChosen = isChosen
         self.plan = plan
@@ -33,7 +34,7 @@ struct CompressedMean: Reducer {
 
     var terms: Int { 1 }
     var isExact: Bool { false }
-    func ranks(workers: Int) -> Int { way.route.ranks(workers: workers) }
+    func ranks(workers: Int) -> Int { scheme.route.ranks(workers: workers) }
 
     func resized(to elements: Int) -> any Reducer {
         var resized = self
@@ -43,7 +44,7 @@ struct CompressedMean: Reducer {
 
     private func average(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
-            way, elements: elements, rank: rank,
+            scheme, elements: elements, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
     }
 
@@ -81,21 +82,21 @@ struct CompressedMean: Reducer {
 
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { shape(isPush: true, then: [pull]) }
 
-    private func shape(isPush: Bool, then rest: [any RankPrograms]) -> ExchangeShape {
-        var shape = ExchangeShape(name: way.route.name, pattern: way.route.pattern)
-        shape.chosenCollective = isChosen ? way.route.name : nil
-        if case .hierarchical = way.route { shape.pairs = 2 * plan.workers }
+    private func shape(isPush: Bool, then laterPrograms: [any RankPrograms]) -> ExchangeShape {
+        var shape = ExchangeShape(name: scheme.route.name, pattern: scheme.route.pattern)
+        shape.chosenCollective = isChosen ? scheme.route.name : nil
+        if case .hierarchical = scheme.route { shape.pairs = 2 * plan.workers }
         shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
         let chunks = collective.pattern?.chunks(workers: plan.workers) ?? 1
         shape.coding = MessageCoding(codec: codec, length: (elements + chunks - 1) / chunks, hasFeedback: hasFeedback)
         shape.coding?.hasTwoStages = collective != .natural
         shape.programs = { worker, coding in
-            guard let average = worker?.average ?? (try? average(rank: 0)) else { return rest }
+            guard let average = worker?.average ?? (try? average(rank: 0)) else { return laterPrograms }
             let programs = average.programs(
                 isPush: isPush, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors,
                 isTypical: worker == nil)
-            return [programs] + rest
+            return [programs] + laterPrograms
         }
         return shape
     }

@@ -66,6 +66,7 @@ struct ListSum: Reducer {
         return Member(steps: steps, sum: sum, plain: plain, mayRoundDifferently: isBetweenThreads)
     }
 
+    /// One rank's side of the sum.
     private struct Member: Reduction {
         let steps: SparseDescent
         let sum: SparseSum

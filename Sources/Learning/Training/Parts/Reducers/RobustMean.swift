@@ -97,9 +97,9 @@ struct RobustReduction: Reduction {
         convert: (Vector) -> Void
     ) throws {
         guard worker.isServer else { return try unsafe communicator.parameterServerReduce(vector.floats) }
-        for (rank, own) in received.enumerated() { try communicator.receive(into: own, from: rank) }
+        for (rank, workerVector) in received.enumerated() { try communicator.receive(into: workerVector, from: rank) }
         communicator.unpriced {
-            for own in received { convert(own) }
+            for workerVector in received { convert(workerVector) }
             attack?.forge(received, step: t, seed: seed)
             if !rule.apply(to: received, updating: result, scratch: scratch) { worker.unconvergedSteps += 1 }
         }

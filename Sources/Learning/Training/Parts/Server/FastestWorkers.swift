@@ -49,7 +49,7 @@ struct FastestWorkers {
 
     private func serve(
         _ server: RankWorker, _ traffic: any RoundTraffic, over communicator: Communicator,
-        _ accept: (_ worker: Int, _ gradient: UnsafeRawBufferPointer) -> Bool, _ take: (RankWorker.Step) -> Void
+        _ accept: (_ worker: Int, _ gradient: UnsafeRawBufferPointer) -> Bool, _ update: (RankWorker.Step) -> Void
     ) throws {
         let workers = Array(0..<server.workers)
         while let step = try server.nextStep() {
@@ -59,7 +59,7 @@ struct FastestWorkers {
                     unsafe t == step.t && accept(n, gradient)
                 }
             }
-            take(step)
+            update(step)
             // Discard late gradients before sending the new model. Each worker then has few unread messages at the
             // server, so its sends do not block.
             try communicator.discard(from: workers)

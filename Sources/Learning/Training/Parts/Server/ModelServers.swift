@@ -88,23 +88,24 @@ struct ModelServers: Sendable {
     /// The number of windows: one for each piece.
     var windowCount: Int { servers * pieces }
 
+    /// The range of parameters of each window, server by server.
     func chunks(parameters: Int) -> [ModelChunk] {
-        let whole = split.reduce(0, +)
+        let totalShares = split.reduce(0, +)
         var chunks: [ModelChunk] = []
-        var sum = 0
+        var sharesSoFar = 0
         var begin = 0
         for (server, share) in split.enumerated() {
-            sum += share
-            let end = parameters.multipliedFullWidth(by: sum)
-            let last = whole.dividingFullWidth(end).quotient
-            let count = last - begin
+            sharesSoFar += share
+            // parameters * sharesSoFar / totalShares, without overflow.
+            let end = totalShares.dividingFullWidth(parameters.multipliedFullWidth(by: sharesSoFar)).quotient
+            let count = end - begin
             for piece in 0..<pieces {
                 chunks.append(
                     ModelChunk(
                         server: server,
                         range: begin + count * piece / pieces..<begin + count * (piece + 1) / pieces))
             }
-            begin = last
+            begin = end
         }
         return chunks
     }

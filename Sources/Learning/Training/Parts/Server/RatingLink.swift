@@ -19,6 +19,7 @@ internal import Messaging
     private var current: Rating
     /// The rating whose parameters that push reads.
     private var next: Rating
+    /// The prediction for `current` minus its rating.
     private var error: Float = 0
 
     /// `problem` and `copy` must outlive the link.
@@ -38,6 +39,7 @@ internal import Messaging
         super.init(algorithm, worker, OutgoingGradients(), over: communicator)
     }
 
+    /// The number of parameters that a rating touches.
     private var floats: Int { 2 &* shape.factors &+ 2 }
 
     override func read(beforePorts: Bool) throws {
@@ -78,6 +80,7 @@ internal import Messaging
         hasReadModel = readsNow
     }
 
+    /// Copies the parameters of the rating `next` from the server's model.
     @inline(__always) private func readNext(from x: UnsafeMutablePointer<Float>) {
         let user = Int(next.user)
         let item = Int(next.item)
@@ -88,8 +91,8 @@ internal import Messaging
         // Copy by hand, because two calls of memmove would take a tenth of an update's time.
         var k = 0
         while k &+ 8 <= count {
-            unsafe store(eight(users + k), at: copy + k)
-            unsafe store(eight(items + k), at: copy + count + k)
+            unsafe store(loadEightFloats(users + k), at: copy + k)
+            unsafe store(loadEightFloats(items + k), at: copy + count + k)
             k &+= 8
         }
         for k in k..<count {
@@ -123,9 +126,9 @@ internal import Messaging
         let count = shape.factors
         var k = 0
         while k &+ 8 <= count {
-            let a = unsafe eight(own + k)
-            let b = unsafe eight(other + k)
-            let old = unsafe eight(x + k)
+            let a = unsafe loadEightFloats(own + k)
+            let b = unsafe loadEightFloats(other + k)
+            let old = unsafe loadEightFloats(x + k)
             let gradient: SIMD8<Float> = error * b + penalty * a
             unsafe store(old.addingProduct(-size, weight * gradient), at: x + k)
             k &+= 8
@@ -134,7 +137,7 @@ internal import Messaging
     }
 }
 
-@inline(__always) private func eight(_ floats: UnsafePointer<Float>) -> SIMD8<Float> {
+@inline(__always) private func loadEightFloats(_ floats: UnsafePointer<Float>) -> SIMD8<Float> {
     unsafe UnsafeRawPointer(floats).loadUnaligned(as: SIMD8<Float>.self)
 }
 

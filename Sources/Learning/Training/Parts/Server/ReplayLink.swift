@@ -11,7 +11,7 @@ final class ReplayLink: ServerLink {
     private let communicator: Communicator
     private let updates: [RecordedOrder.Update]
     /// The positions of this worker's gradients in the recorded order.
-    private let places: [Int]
+    private let positions: [Int]
     private let pipelined: Int
     private let gradients: OutgoingGradients
     /// Three counts for this worker: the minibatches that it has chosen, the gradients that it has computed, and the
@@ -28,7 +28,7 @@ final class ReplayLink: ServerLink {
         self.communicator = communicator
         self.gradients = gradients
         updates = order.updates
-        places = order.places[worker.rank]
+        positions = order.places[worker.rank]
         pipelined = algorithm.layout.pipelined
         super.init(algorithm, worker, gradients, over: communicator)
     }
@@ -36,9 +36,9 @@ final class ReplayLink: ServerLink {
     override func read(beforePorts: Bool) throws {
         // The recorded order already satisfies the read condition, so do not wait for it.
         readCondition = nil
-        guard computed < places.count else { throw FabricError.windowClosed }
+        guard computed < positions.count else { throw FabricError.windowClosed }
         try wait(until: nextReadSecond)
-        let minibatch = updates[places[computed]].minibatch
+        let minibatch = updates[positions[computed]].minibatch
         guard let steps = gradients.steps else {
             for _ in chosen..<minibatch { worker.skipGradient() }
             chosen = minibatch + 1
@@ -65,15 +65,16 @@ final class ReplayLink: ServerLink {
     /// Applies the oldest gradient if the pipeline is full. Also applies every gradient that the recorded order places
     /// before this worker's next read.
     override func push(below bound: UInt64) throws {
-        let until = computed < places.count ? nextReadSecond : .max
-        while computed - applied == pipelined || applied < computed && 2 * places[applied] < until {
-            try apply(at: places[applied])
+        let nextRead = computed < positions.count ? nextReadSecond : .max
+        while computed - applied == pipelined || (applied < computed && 2 * positions[applied] < nextRead) {
+            try apply(at: positions[applied])
             applied += 1
         }
     }
 
+    /// The time in the timetable at which this worker reads the model for its next gradient.
     private var nextReadSecond: Int {
-        2 * gradientsPerUpdate * (places[computed] / gradientsPerUpdate - Int(updates[places[computed]].tau))
+        2 * gradientsPerUpdate * (positions[computed] / gradientsPerUpdate - Int(updates[positions[computed]].tau))
     }
 
     private func apply(at place: Int) throws {

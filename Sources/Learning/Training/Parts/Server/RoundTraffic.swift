@@ -21,11 +21,12 @@ protocol RoundTraffic {
 final class DenseTraffic: RoundTraffic {
     /// The server's copies of the model: those that workers may still be reading, and the next one.
     private let models: [Vector]
-    private var lent: [[Communicator.Posted]]
+    /// For each copy, the posted messages that must complete before it is overwritten.
+    private var postedMessages: [[Communicator.Posted]]
 
     init(for worker: RankWorker, _ plan: RunPlan) throws(InputError) {
         models = try worker.makeVectors(worker.isServer ? Communicator.messagesUnderWay + 1 : 0)
-        lent = models.map { _ in [] }
+        postedMessages = models.map { _ in [] }
         // Count the memory for the copies of gradients that wait in mailboxes.
         if plan.hasMailboxes && !worker.isServer {
             try MemoryCount.add(Communicator.numberedBytes(of: worker.x.count), times: Communicator.messagesUnderWay)
@@ -43,10 +44,10 @@ final class DenseTraffic: RoundTraffic {
 
     func publish(_ server: RankWorker, step t: UInt64, over communicator: Communicator) throws {
         let slot = Int(t % UInt64(models.count))
-        for message in lent[slot] { try communicator.complete(message) }
+        for message in postedMessages[slot] { try communicator.complete(message) }
         models[slot].copy(from: server.x)
-        lent[slot].removeAll(keepingCapacity: true)
-        for n in 0..<server.workers { lent[slot].append(try communicator.post(models[slot], to: n)) }
+        postedMessages[slot].removeAll(keepingCapacity: true)
+        for n in 0..<server.workers { postedMessages[slot].append(try communicator.post(models[slot], to: n)) }
     }
 
     func follow(_ message: UnsafeRawBufferPointer, _ step: RankWorker.Step, on worker: RankWorker) {

@@ -28,13 +28,14 @@ internal import Platform
     final let gradientProbe: GradientProbe?
     /// The gradients of sparse rows, for which only some coordinates are sent; nil if whole vectors are sent.
     private let sparse: SparseGradients?
-    /// The worker's x and gradient, and the server's state. Fetching them in each step would count references.
-    private let own, gradient, serverState: Vector
+    /// The worker's x and gradient, and the server's state. Fetching them in each step would change reference counts.
+    private let ownModel, gradient, serverState: Vector
     /// The version D(t) of the model at which the current gradient is computed.
     final var readVersion: UInt64 = 0
     /// Whether the last push has read the model.
     final var hasReadModel = false
-    /// Whether a message counts as a whole vector, even if only some coordinates are read. A modelled clock charges so.
+    /// Whether a message counts as a whole vector, even if only some coordinates are read. That is how a modelled clock
+    /// charges it.
     private let pricesWholeVectors: Bool
     /// The number of floats of a message.
     private var messageFloats: Int
@@ -64,7 +65,7 @@ internal import Platform
         readsFollowUpdates = readsAhead && algorithm.layout.isSingleWindow && !algorithm.exchange.mayDrop
         gradientProbe = algorithm.plan.options.attached.gradientProbe
         sparse = gradients.rows
-        own = worker.x
+        ownModel = worker.x
         gradient = worker.gradient
         serverState = server.serverState
         pricesWholeVectors = !algorithm.plan.hasLockedWindows
@@ -124,7 +125,7 @@ internal import Platform
             if let model = unsafe prefetched.model { unsafe sparse.prefetch(1 - slot, in: model) }
             if let sum = unsafe prefetched.sum { unsafe sparse.prefetch(slot, in: sum) }
         }
-        try worker.computeTimed { sparse.computeAtCopy(slot, in: own, gradient) }
+        try worker.computeTimed { sparse.computeAtCopy(slot, in: ownModel, gradient) }
         if readsAhead { sparse.prefetchState(1 - slot) }
     }
 
@@ -145,9 +146,9 @@ internal import Platform
             }
             readsNow = pushMayRead
             if readsNow, let sparse {
-                sparse.copy(nextSlot, from: x, to: own)
+                sparse.copy(nextSlot, from: x, to: ownModel)
             } else if readsNow {
-                own.copy(from: x)
+                ownModel.copy(from: x)
             }
             return isAccepted && part == gradientsPerUpdate - 1
         }
@@ -180,9 +181,9 @@ internal import Platform
     /// The server's part of an update. The caller holds the window's lock.
     @inline(__always) final func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, tau: UInt64) {
         if let sparse {
-            algorithm.apply(sparse, slot, of: own, to: x, serverState: serverState, stepSize, tau: tau)
+            algorithm.apply(sparse, slot, of: ownModel, to: x, serverState: serverState, stepSize, tau: tau)
         } else {
-            algorithm.apply(gradient, of: own, to: x, serverState: serverState, stepSize, tau: tau)
+            algorithm.apply(gradient, of: ownModel, to: x, serverState: serverState, stepSize, tau: tau)
         }
     }
 

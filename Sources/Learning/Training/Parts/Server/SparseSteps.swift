@@ -61,8 +61,8 @@ internal import Synchronization
         self.problem = problem
         self.chunks = chunks
         slots = pipelined + 1
-        let marks = chunks.count > 1 ? slots.multiplied(by: plan.options.batchSize) : 0
-        cuts = try PageBuffer(count: marks.multiplied(by: chunks.count + 1))
+        let rowsWithCuts = chunks.count > 1 ? slots.multiplied(by: plan.options.batchSize) : 0
+        cuts = try PageBuffer(count: rowsWithCuts.multiplied(by: chunks.count + 1))
         count = plan.options.batchSize
         isShared = plan.workers > 1
         prefetchesWeights = chunks.count == 1 && CoreCache.isExceeded(byParameters: problem.parameterCount)
@@ -136,8 +136,8 @@ internal import Synchronization
             unsafe step.claim(row)
             unsafe step.claim(following)
         }
-        let share = divisor == 1 ? stepSize : stepSize / divisor
-        unsafe step.apply(row, derivative: derivatives.pointer[next ^ 1], stepSize: share)
+        let rowStepSize = divisor == 1 ? stepSize : stepSize / divisor
+        unsafe step.apply(row, derivative: derivatives.pointer[next ^ 1], stepSize: rowStepSize)
         if isShared {
             _ = unsafe step.read(following, into: coordinates.pointer) as Int
         } else {
@@ -240,8 +240,8 @@ internal import Synchronization
         var place = unsafe coordinates.pointer
         for i in 0..<count {
             let row = unsafe rows[i]
-            if let own = nonzeros(i, next, chunk) {
-                unsafe step.read(row, nonzeros: own, intercept: hasIntercept(chunk), into: place)
+            if let range = nonzeros(i, next, chunk) {
+                unsafe step.read(row, nonzeros: range, intercept: hasIntercept(chunk), into: place)
                 unsafe place += step.coordinateCount(row)
             } else {
                 unsafe place += step.read(row, into: place)
@@ -267,19 +267,20 @@ internal import Synchronization
         let rows = unsafe rows.pointer + oldest &* count
         let derivatives = unsafe derivatives.pointer + oldest &* count
         // Avoid the division if possible, because other workers are waiting for the lock.
-        let share = divisor == 1 ? stepSize : stepSize / divisor
+        let rowStepSize = divisor == 1 ? stepSize : stepSize / divisor
         for i in 0..<count {
             let row = unsafe rows[i]
-            let own = nonzeros(i, oldest, chunk)
+            let range = nonzeros(i, oldest, chunk)
             if isShared {
-                unsafe step.claim(row, nonzeros: own)
+                unsafe step.claim(row, nonzeros: range)
                 unsafe step.claim(next[i], nonzeros: nonzeros(i, self.next, chunk))
             }
-            if let own {
+            if let range {
                 unsafe step.apply(
-                    row, nonzeros: own, intercept: hasIntercept(chunk), derivative: derivatives[i], stepSize: share)
+                    row, nonzeros: range, intercept: hasIntercept(chunk), derivative: derivatives[i],
+                    stepSize: rowStepSize)
             } else {
-                unsafe step.apply(row, derivative: derivatives[i], stepSize: share)
+                unsafe step.apply(row, derivative: derivatives[i], stepSize: rowStepSize)
             }
         }
     }

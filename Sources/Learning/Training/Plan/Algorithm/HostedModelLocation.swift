@@ -23,9 +23,9 @@ package enum HostedModelLocation: Sendable, CaseIterable {
 
     /// The options that such an algorithm supports.
     var options: Set<AlgorithmOption> {
-        let own: Set<AlgorithmOption> =
+        let specific: Set<AlgorithmOption> =
             if hasWindow { [.updateLog] } else if hasServerProgram { [] } else { [.collective] }
         let common = Set<AlgorithmOption>.steps.union([.clock, .faults, .stalenessOut])
-        return own.union(common).subtracting([.computeTrace])
+        return specific.union(common).subtracting([.computeTrace])
     }
 }

@@ -12,9 +12,9 @@ extension IterationPrograms {
     /// At most 64 iterations are simulated, and fewer if they would have more than 4 million operations. Later
     /// iterations are assumed to take as long as those in the second half of the simulation.
     func seconds(iterations: Int, over cost: NetworkCost) -> Double {
-        let most = most(64)
-        if iterations <= most { return timeline(iterations, cost).programsEnd }
-        return SteadyPace(of: most) { timeline($0, cost).programsEnd }.seconds(of: iterations)
+        let simulated = simulatedCount(64)
+        if iterations <= simulated { return timeline(iterations, cost).programsEnd }
+        return SteadyPace(of: simulated) { timeline($0, cost).programsEnd }.seconds(of: iterations)
     }
 
     /// The seconds per iteration in a long run, and the megabytes (10^6 bytes) sent per iteration.
@@ -33,7 +33,7 @@ extension IterationPrograms {
             }
         }
         var megabytes = 0.0
-        let pace = SteadyPace(of: most(iterations)) { count in
+        let pace = SteadyPace(of: simulatedCount(iterations)) { count in
             let timeline = timeline(count, cost)
             megabytes = timeline.megabytes / Double(count)
             return timeline.programsEnd
@@ -49,18 +49,20 @@ extension IterationPrograms {
     func steady(
         over cost: NetworkCost, iterations: Int, slowest: (_ iteration: Int) -> Double
     ) -> (seconds: Double, megabytes: Double) {
-        if most(iterations) == iterations { return steady(over: cost, iterations: iterations, areAlike: false) }
+        if simulatedCount(iterations) == iterations {
+            return steady(over: cost, iterations: iterations, areAlike: false)
+        }
         func mean(_ count: Int) -> Double {
             (count / 2..<count).reduce(0) { $0 + slowest($1) } / Double(count - count / 2)
         }
-        let few = max(2, most(iterations) / 8)
+        let few = max(2, simulatedCount(iterations) / 8)
         let short = steady(over: cost, iterations: few, areAlike: false)
         return (short.seconds - mean(few) + mean(iterations), short.megabytes)
     }
 
     /// The number of iterations to simulate. This is `iterations`, reduced if they would have more than 4 million
     /// operations in total. It is at least 2.
-    private func most(_ iterations: Int) -> Int {
+    private func simulatedCount(_ iterations: Int) -> Int {
         max(2, min(iterations, 4_000_000 / operationCount))
     }
 

@@ -23,13 +23,13 @@ struct NonzeroSample: Sendable {
         self.batchSize = batchSize
         let perRow = 1 + problem.summary.train.nonzeros / max(1, rowCount)
         let count = min(rowCount, workers.multiplied(by: batchSize), max(16, Self.mostNonzeros / perRow))
-        let ofRow = UnsafeMutablePointer<ParameterRun>.allocate(capacity: problem.largestRow.runs)
-        defer { unsafe ofRow.deallocate() }
+        let rowRuns = UnsafeMutablePointer<ParameterRun>.allocate(capacity: problem.largestRow.runs)
+        defer { unsafe rowRuns.deallocate() }
         var seen: Set<Int> = []
         for k in 0..<count {
-            let found = unsafe problem.findParameters(of: k * rowCount / count, ofRow)
-            for index in 0..<found {
-                let run = unsafe ofRow[index]
+            let runCount = unsafe problem.findParameters(of: k * rowCount / count, rowRuns)
+            for index in 0..<runCount {
+                let run = unsafe rowRuns[index]
                 if seen.insert(run.first).inserted { runs.append(run) }
             }
             runCounts.append(runs.count)
@@ -42,22 +42,24 @@ struct NonzeroSample: Sendable {
     /// The bytes of the lists, as a share of those of dense messages. A list grows with the gradients that it holds.
     private func meanShare(in sum: SumCollective) -> Double {
         let doublings = Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < max(2, workers) })
-        func there(terms: Int, andBackIn parts: Int) -> Double {
+        /// The mean share of two messages: a sum of `terms` gradients on its way out, and the whole sum on its way
+        /// back.
+        func roundTrip(terms: Int, andBackIn parts: Int) -> Double {
             (share(terms: terms, parts: parts) + share(terms: workers, parts: parts)) / 2
         }
         switch sum {
-        case .flat(.multiServer): return there(terms: 1, andBackIn: workers)
-        case .flat(.ring), .hierarchical: return there(terms: (workers + 1) / 2, andBackIn: workers)
+        case .flat(.multiServer): return roundTrip(terms: 1, andBackIn: workers)
+        case .flat(.ring), .hierarchical: return roundTrip(terms: (workers + 1) / 2, andBackIn: workers)
         case .flat(.halvingDoubling):
             // Each round sends half as many elements as the one before.
-            let total = doublings.reduce(0.0) { $0 + there(terms: $1, andBackIn: 2 * $1) / Double($1) }
+            let total = doublings.reduce(0.0) { $0 + roundTrip(terms: $1, andBackIn: 2 * $1) / Double($1) }
             return total / doublings.reduce(0.0) { $0 + 1 / Double($1) }
         case .flat(.recursiveDoubling):
             // Ranks beyond a power of two take no part in the rounds, and get the whole sum afterwards.
             let rounds = doublings + (workers.nonzeroBitCount == 1 ? [] : [workers])
             return rounds.reduce(0.0) { $0 + share(terms: $1, parts: 1) } / Double(rounds.count)
         case .flat:
-            return doublings.reduce(0.0) { $0 + there(terms: $1, andBackIn: 1) } / Double(doublings.count)
+            return doublings.reduce(0.0) { $0 + roundTrip(terms: $1, andBackIn: 1) } / Double(doublings.count)
         }
     }
 

@@ -15,7 +15,7 @@ package struct PlainExchange {
     /// Times within this factor differ only by rounding.
     private static let rounding = 1 + 1e-6
 
-    /// All that suit N `workers` on the network. Of equally fast ones, the first is preferred.
+    /// All exchanges that suit N `workers` on the network. Of equally fast ones, the first is preferred.
     package static func all(workers: Int, over cost: NetworkCost) -> [PlainExchange] {
         let usual: [AllReduceAlgorithm] = [.ring, .halvingDoubling, .recursiveDoubling]
         let flat = (usual + AllReduceAlgorithm.allCases.filter { !usual.contains($0) }).filter { $0 != .direct }.map {
@@ -24,10 +24,10 @@ package struct PlainExchange {
         // On equal links, about sqrt(N) groups need the fewest steps.
         let root = (1...workers).prefix { $0 * $0 <= workers }.last(where: workers.isMultiple) ?? 1
         let grouped = [Hierarchy.name, "\(Hierarchy.name):groups=\(root)"].compactMap { name -> PlainExchange? in
-            guard let found = try? Hierarchy(parsing: name, workers: workers, links: cost.links, at: name),
-                found.groups.count > 1, found.groups.count < workers
+            guard let hierarchy = try? Hierarchy(parsing: name, workers: workers, links: cost.links, at: name),
+                hierarchy.groups.count > 1, hierarchy.groups.count < workers
             else { return nil }
-            return PlainExchange(name: name, workers: workers, sum: .hierarchical(found))
+            return PlainExchange(name: name, workers: workers, sum: .hierarchical(hierarchy))
         }
         return flat + grouped
     }
@@ -47,11 +47,11 @@ package struct PlainExchange {
     static func fastest(
         among all: [PlainExchange], computing: Double?, seconds: (PlainExchange, _ computing: Double?) -> Double
     ) -> PlainExchange {
-        let alone = all.map { seconds($0, nil) }
-        guard let computing, let least = alone.min() else { return all[indexOfFastest(alone)] }
+        let isolatedSeconds = all.map { seconds($0, nil) }
+        guard let computing, let least = isolatedSeconds.min() else { return all[indexOfFastest(isolatedSeconds)] }
         // No exchange ends before all workers have begun it, so overlap saves at most half of the time.
-        let close = zip(all, alone).filter { $1 <= 2 * least }.map(\.0)
-        return close[indexOfFastest(close.map { seconds($0, computing) })]
+        let contenders = zip(all, isolatedSeconds).filter { $1 <= 2 * least }.map(\.0)
+        return contenders[indexOfFastest(contenders.map { seconds($0, computing) })]
     }
 
     /// The fastest plain AllReduce for what a codec makes of `floats` elements. The codec must be summable.
@@ -72,6 +72,7 @@ package struct PlainExchange {
         return seconds.firstIndex { $0 <= rounding * least } ?? 0
     }
 
+    /// The predicted time of one exchange. With `computing`, it is the time that the exchange adds to a training step.
     func seconds(floats: Int, over cost: NetworkCost, computing: Double?) -> Double {
         let megabytes = Double(floats) * 4e-6
         if let pattern = sum.pattern, cost.links == nil, computing == nil || pattern.isEven(workers: workers) {

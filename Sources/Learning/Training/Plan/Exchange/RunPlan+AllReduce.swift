@@ -29,7 +29,7 @@ extension RunPlan {
         // Steps overlap only on unequal links.
         let computing = cost.links == nil ? nil : clock.givenComputeSeconds ?? 0
         let sample = nonzeroSample
-        // The lists of an own problem have unknown lengths, and may be far shorter than any dense message.
+        // The lists of a user-defined problem have unknown lengths, and may be far shorter than any dense message.
         if sendsPlainLists && sample == nil { return .flat(.ring) }
         let sumsLists = listedRows(listing: workers) != nil
         return PlainExchange.fastest(among: candidates, computing: computing) { exchange, computing in

@@ -5,14 +5,15 @@ internal import Compression
 internal import Messaging
 
 extension RunPlan {
-    /// The time that the clock charges for `codec`, which is never `declared`.
+    /// The time that the clock charges for `codec`. The result is never `.declared`: that case is resolved here.
     func codecTime(of codec: CodecConfiguration?) -> CodecTime {
         let clock = options.clock
         guard clock.codecTime == .declared else { return clock.codecTime }
         guard clock.kind.isVirtual, let codec, let seconds = codec.declaredSecondsPerMegabyte else {
             return .none
         }
-        // These two only carry the plain vectors of a run without a codec, which knows its nonzeros without a pass.
+        // A run without a codec uses `nonzeros` and `identity` only to carry its plain vectors. That is free, because
+        // the run knows its nonzeros without a pass.
         let isCarrier = codec.omitsZeros || codec.description == IdentityCodec.facts.name
         if isCarrier && options.exchange.codec == nil { return .none }
         return .perMegabyte(seconds: seconds * clock.messageScale)
@@ -30,7 +31,7 @@ extension TrainingOptions {
         return codec.declaredSecondsPerMegabyte == nil
     }
 
-    /// Makes coding free, as it is for a rival's codec that declares no time. A time that the user gave stays.
+    /// Makes coding free, as it is for an alternative's codec that declares no time. A time that the user gave stays.
     package mutating func waiveDeclaredCodecTime() {
         if clock.codecTime == .declared && !lacksCodecTime { clock.codecTime = .none }
     }

@@ -36,7 +36,8 @@ extension RunPlan {
         let text = options.exchange.collective ?? ""
         let links = options.clock.kind.cost?.links
         let place = "\(Setting.collective)"
-        guard text == Hierarchy.name, links?.groups.isEmpty ?? true else {
+        let networkHasGroups = links?.groups.isEmpty == false
+        guard text == Hierarchy.name, !networkHasGroups else {
             return try Hierarchy(parsing: text, workers: workers, links: links, at: place)
         }
         let places = options.attached.places ?? Placement.unpinned(workers: workers).workers
@@ -63,18 +64,18 @@ extension RunPlan {
 
     /// The AllReduce algorithm that `--collective` names.
     ///
-    /// Default: `direct` in shared memory, the fastest one on a modelled clock, and the ring across processes. Throws if
-    /// the name is unknown, or if `direct` is requested on a modelled clock.
+    /// Default: `direct` in shared memory, the fastest one on a modelled clock, and the ring across processes. Throws
+    /// if the name is unknown, or if `direct` is requested on a modelled clock.
     public func allReduce() throws(InputError) -> AllReduceAlgorithm {
         if let cost = networkOfChoice, case .flat(let fastest) = fastestSum(over: cost, isFlat: true) { return fastest }
         let isModel = options.clock.kind.isModel
         let sharesMemory = !isModel && options.clock.processes == nil
-        let found = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
-        if found == .direct && isModel {
+        let algorithm = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
+        if algorithm == .direct && isModel {
             throw InputError(
                 at: .collective, found: "direct, which sends no messages, on a modelled clock",
                 expected: "another collective, such as ring-allreduce")
         }
-        return found
+        return algorithm
     }
 }

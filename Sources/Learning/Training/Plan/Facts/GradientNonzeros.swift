@@ -1,4 +1,5 @@
-// Counts the nonzeros of sparse gradients, and chooses default codecs for them. The coordinator's thread uses this code.
+// Counts the nonzeros of sparse gradients, and chooses default codecs for them. The coordinator's thread uses this
+// code.
 
 internal import Compression
 internal import Measurement
@@ -38,10 +39,12 @@ struct GradientNonzeros {
     /// The share of the parameters that the sum of all gradients touches.
     var density: Double { Double(max(1, ofAll)) / Double(parameters) }
 
+    /// The length of a chunk, if the vector is divided among the workers.
     private var chunk: Int { (parameters + workers - 1) / workers }
 
     private func inChunk(_ nonzeros: Int) -> Int { (nonzeros + workers - 1) / workers }
 
+    /// The bytes of one chunk's list, if the whole vector has this many nonzeros.
     private func listBytes(_ nonzeros: Int) -> Int {
         NonzerosCodec.encodedBytes(count: chunk, nonzeros: inChunk(nonzeros))
     }
@@ -52,13 +55,14 @@ struct GradientNonzeros {
     /// second half, they hold the rows of all.
     var bytesOfRing: Double { Double(workers * (workers - 1)) * Double(listBytes(ofHalf) + listBytes(ofAll)) }
 
-    /// A codec that sends fewer bytes than lists do; nil if `usual` is one, or if the gradients are too dense for lists.
+    /// A codec that sends fewer bytes than lists do; nil if `usual` is one, or if the gradients are too dense for
+    /// lists.
     ///
     /// The measure is a chunk's way to its server and back, because no AllReduce sends less.
     func codec(insteadOf usual: CodecConfiguration, hasFeedback: Bool) throws(InputError) -> CodecConfiguration? {
-        let plain = listBytes(ofOne) + listBytes(ofAll)
+        let bytesOfLists = listBytes(ofOne) + listBytes(ofAll)
         guard listBytes(ofAll) < listBytes(parameters),
-            try 2 * usual.makeCodec(count: chunk).maximumEncodedBytes > plain
+            try 2 * usual.makeCodec(count: chunk).maximumEncodedBytes > bytesOfLists
         else { return nil }
         // With fewer elements in a message, the headers would outweigh what a codec saves.
         guard inChunk(ofOne) + inChunk(ofAll) >= 24 else { return try CodecConfiguration(parsing: "nonzeros") }
@@ -94,8 +98,8 @@ extension SparseRowProblem {
         var firsts: Set<Int> = []
         var parameters = 0
         for k in 0..<count {
-            let found = unsafe findParameters(of: k * rowCount / count, runs)
-            for index in 0..<found {
+            let runCount = unsafe findParameters(of: k * rowCount / count, runs)
+            for index in 0..<runCount {
                 let run = unsafe runs[index]
                 if firsts.insert(run.first).inserted { parameters += run.count }
             }

@@ -162,13 +162,13 @@ public struct RecordedOrder: Sendable, Equatable {
         guard let underWay = number(Self.underWayKey, 1...1_024) else { return "no valid count in flight" }
         guard updates.count.isMultiple(of: group) else { return "\(updates.count) gradients with \(group) per update" }
         // Evaluations are in order, and none comes after the last update.
-        guard evaluations == evaluations.sorted(), evaluations.last ?? 0 <= UInt64(updates.count / group) else {
+        guard evaluations == evaluations.sorted(), (evaluations.last ?? 0) <= UInt64(updates.count / group) else {
             return "evaluations out of order"
         }
         var minibatches = [UInt64](repeating: 0, count: workers)
         /// For each worker, the versions that its latest updates produced, one per gradient that can be in flight. The
         /// worker cannot have read a version older than the first entry.
-        var made = [Int: [Int]]()
+        var producedVersions = [Int: [Int]]()
         for (place, update) in updates.enumerated() {
             let worker = Int(update.worker)
             let t = place / group
@@ -178,15 +178,15 @@ public struct RecordedOrder: Sendable, Equatable {
             }
             minibatches[worker] = update.minibatch + 1
             let read = t - Int(update.tau)
-            var own = made[worker] ?? []
-            let least = own.count == underWay ? own.removeFirst() : 0
+            var versions = producedVersions[worker] ?? []
+            let oldestReadable = versions.count == underWay ? versions.removeFirst() : 0
             // All gradients of an update are computed at the same version.
-            if read < least || group > 1 && update.tau != 0 {
+            if read < oldestReadable || (group > 1 && update.tau != 0) {
                 return "update \(t) with a version that worker \(worker) cannot have read"
             }
             if !update.stepSize.isFinite { return "update \(t) with step size \(update.stepSize)" }
-            own.append(group > 1 ? t : t + 1)
-            made[worker] = own
+            versions.append(group > 1 ? t : t + 1)
+            producedVersions[worker] = versions
         }
         return nil
     }

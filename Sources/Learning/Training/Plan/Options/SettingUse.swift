@@ -24,7 +24,7 @@ package struct SettingUse: Sendable {
         let ofOptions = AlgorithmOption.allCases.map {
             SettingUse($0.setting, with: [$0], isForAll: !forSome.contains($0))
         }
-        // It changes no result, so it is not among the declared settings.
+        // `--measure-cost` changes no result, so it is not among the declared settings.
         let measureCost = SettingUse(.measureCost, with: [.stalenessEvery], isForAll: false)
         return ofOptions + DeclaredSetting.all.compactMap(\.use) + [measureCost]
     }()
@@ -81,6 +81,8 @@ extension AlgorithmFacts {
         compared.allSatisfy { $0.facts.need(for: setting) <= need(for: setting) }
     }
 
+    /// How much the algorithm depends on `setting`, from 0 (it cannot use it) to 3. A setting that only comes with a
+    /// reducer has 1. One that the algorithm lists has 2 for plain SGD, and otherwise 3.
     private func need(for setting: Setting) -> Int {
         if averaged?.settings.contains(setting) == true { return 1 }
         if !canUse(setting) { return 0 }

@@ -50,8 +50,8 @@ public struct StepRule: Sendable {
 
     /// The momentum that the optimizer applies, or 0.
     var appliedMomentum: (mu: Double, isNesterov: Bool) {
-        let own = (momentum != 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer).value(of: "momentum")
-        return (own.flatMap { Double($0) } ?? 0, isNesterov || optimizer.facts.isNesterov)
+        let text = (momentum != 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer).value(of: "momentum")
+        return (text.flatMap { Double($0) } ?? 0, isNesterov || optimizer.facts.isNesterov)
     }
 
     /// Sets the optimizer and the momentum that a user has asked for. Nil stands for the default.
@@ -70,6 +70,7 @@ public struct StepRule: Sendable {
         throws(InputError)
         -> any Optimizer
     {
+        // Rounding to a float must not make the momentum 1 or -1.
         let mu = min(max(Float(momentum), Float(-1).nextUp), Float(1).nextDown)
         return try (momentum != 0 ? optimizer.withDefault("momentum", "\(mu)") : optimizer).makeOptimizer(
             OptimizerSetup(

@@ -28,7 +28,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     public struct Annealing: Sendable, Equatable, CustomStringConvertible {
         fileprivate enum Curve: String { case cosine, linear }
 
-        /// The part that each step evaluates. It holds no reference, so reading it counts none.
+        /// The part that each step evaluates. It holds no object, so reading it changes no reference count.
         struct Shape: Equatable {
             fileprivate let curve: Curve
             fileprivate let floor: Double
@@ -130,11 +130,11 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// ends with about the same step size. Otherwise its later epochs would not move the model.
     package func stretched(from usual: Int, to epochs: Int) -> StepSize {
         guard epochs > usual, decay < 1 else { return self }
-        let loss = 1 - pow(decay, Double(usual) / Double(epochs))
+        let dropPerEpoch = 1 - pow(decay, Double(usual) / Double(epochs))
         // Round 1 - decay to three digits, so that the schedule is short to print.
-        let scale = pow(10, 2 - floor(log10(loss)))
+        let scale = pow(10, 2 - floor(log10(dropPerEpoch)))
         var copy = self
-        copy.decay = (scale - (loss * scale).rounded()) / scale
+        copy.decay = (scale - (dropPerEpoch * scale).rounded()) / scale
         return copy
     }
 

@@ -18,7 +18,7 @@ public struct TrainingOptions: Sendable {
     /// combined with `rounds`.
     ///
     /// `steps`, `stepsPerEvaluation` and `StepRule.warmUpSteps` are all rounded to whole updates or rounds. Algorithms
-    /// that only work in shared memory support none of the three.
+    /// that only work in shared memory support none of the three, except that `hogwild` supports `steps`.
     public var steps: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1

@@ -19,11 +19,11 @@ struct RunningSums {
         let targets: [Int]
         let sources: [Int]
         /// The sums sent to each target, and received from each source.
-        var given: [[Double]]
-        var heard: [[Double]]
+        var sent: [[Double]]
+        var received: [[Double]]
         /// For each source, the number of steps since its last message arrived. That is the age of the oldest share in
         /// its next message.
-        var silence: [UInt64]
+        var silentSteps: [UInt64]
     }
 
     private var rounds: [Round]
@@ -51,9 +51,9 @@ struct RunningSums {
                 peers: NeighbourRound(
                     targets: graph.slots(of: rank, round: round), sources: sources,
                     receivingOrder: graph.receivingOrder(of: rank, round: round)),
-                targets: targets, sources: sources, given: targets.map { _ in zeros },
-                heard: sources.map { _ in zeros },
-                silence: sources.map { _ in 0 })
+                targets: targets, sources: sources, sent: targets.map { _ in zeros },
+                received: sources.map { _ in zeros },
+                silentSteps: sources.map { _ in 0 })
         }
     }
 
@@ -66,51 +66,51 @@ struct RunningSums {
         let rank = communicator.rank
         let peers = rounds[index].peers
         let targets = rounds[index].targets
-        let reached = targets.indices.filter { faults.passage(from: rank, to: targets[$0], round: t) != .missing }
-        let kept = 1 / Float(1 + reached.count)
-        for place in reached {
+        let reachable = targets.indices.filter { faults.passage(from: rank, to: targets[$0], round: t) != .missing }
+        let keptShare = 1 / Float(1 + reachable.count)
+        for place in reachable {
             // Move the array out of `rounds` for the loop: a nested lookup per element takes ten times as long as the
             // sums.
-            var given: [Double] = []
-            swap(&given, &rounds[index].given[place])
+            var sent: [Double] = []
+            swap(&sent, &rounds[index].sent[place])
             sum.withSpan { sum in
                 messages[place].withMutableSpan { message in
-                    var given = given.mutableSpan
+                    var sent = sent.mutableSpan
                     for i in 0..<count {
                         // This worker keeps its part, rounded to a float. The targets share the rest equally.
-                        let share = (Double(sum[i]) - Double(kept * sum[i])) / Double(reached.count)
-                        given[i] += share
-                        let upper = Float(given[i])
+                        let share = (Double(sum[i]) - Double(keptShare * sum[i])) / Double(reachable.count)
+                        sent[i] += share
+                        let upper = Float(sent[i])
                         message[i] = upper
-                        message[count + i] = Float(given[i] - Double(upper))
+                        message[count + i] = Float(sent[i] - Double(upper))
                     }
                 }
             }
-            swap(&given, &rounds[index].given[place])
+            swap(&sent, &rounds[index].sent[place])
         }
-        sum.scale(by: kept)
+        sum.scale(by: keptShare)
         var round = rounds[index]
-        rounds[index].heard = []
-        for place in round.silence.indices { round.silence[place] += period }
+        rounds[index].received = []
+        for place in round.silentSteps.indices { round.silentSteps[place] += period }
         try communicator.exchange(
             Array(messages.prefix(targets.count)), count: 2 * count, in: peers, at: t, under: faults
         ) { place, theirs in
-            var heard: [Double] = []
-            swap(&heard, &round.heard[place])
+            var received: [Double] = []
+            swap(&received, &round.received[place])
             sum.withMutableSpan { sum in
-                var heard = heard.mutableSpan
+                var received = received.mutableSpan
                 for i in 0..<count {
                     let total = Double(theirs[i]) + Double(theirs[count + i])
-                    let next = sum[i] + Float(total - heard[i])
+                    let next = sum[i] + Float(total - received[i])
                     // Record only the amount that was really added to the float sum. The next message then makes up for
                     // the rounding error.
-                    heard[i] += Double(next) - Double(sum[i])
+                    received[i] += Double(next) - Double(sum[i])
                     sum[i] = next
                 }
             }
-            swap(&heard, &round.heard[place])
-            worker.recordStaleness(round.silence[place] - period, of: round.sources[place])
-            round.silence[place] = 0
+            swap(&received, &round.received[place])
+            worker.recordStaleness(round.silentSteps[place] - period, of: round.sources[place])
+            round.silentSteps[place] = 0
         }
         rounds[index] = round
     }
@@ -119,7 +119,7 @@ struct RunningSums {
     /// this is the amount in flight.
     func underWay(_ i: Int) -> Double {
         rounds.reduce(0) { sum, round in
-            sum + round.given.reduce(0) { $0 + $1[i] } - round.heard.reduce(0) { $0 + $1[i] }
+            sum + round.sent.reduce(0) { $0 + $1[i] } - round.received.reduce(0) { $0 + $1[i] }
         }
     }
 }

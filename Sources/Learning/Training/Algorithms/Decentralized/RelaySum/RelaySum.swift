@@ -73,17 +73,17 @@ package struct RelaySum: StatefulAlgorithm {
             for (to, message) in outgoing.enumerated() {
                 message.copy(at: 0, from: worker.x)
                 message[d] = 1
-                for (from, heard) in incoming.enumerated() where from != to { message.add(times: heard) }
+                for (from, received) in incoming.enumerated() where from != to { message.add(times: received) }
             }
             // A neighbour whose message does not arrive adds no model and no count.
-            for heard in incoming { heard.fill(with: 0) }
+            for received in incoming { received.fill(with: 0) }
             try communicator.exchange(outgoing, count: d + 1, in: round, at: step.t, under: plan.options.faults) {
                 place, theirs in incoming[place].add(times: theirs)
             }
             var count: Float = 1
-            for heard in incoming {
-                worker.x.add(1, times: heard, from: 0)
-                count += heard[d]
+            for received in incoming {
+                worker.x.add(1, times: received, from: 0)
+                count += received[d]
             }
             worker.x.scale(by: 1 / count)
         }

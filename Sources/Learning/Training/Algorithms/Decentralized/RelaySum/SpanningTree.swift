@@ -13,7 +13,7 @@ struct SpanningTree: Sendable {
 
     /// Builds the tree by breadth-first search from rank 0. Returns nil if some rank cannot be reached.
     init?(of graph: any Graph) {
-        var found = [[Int]](repeating: [], count: graph.workers)
+        var adjacent = [[Int]](repeating: [], count: graph.workers)
         var isReached = [Bool](repeating: false, count: graph.workers)
         isReached[0] = true
         var queue = [0]
@@ -23,13 +23,13 @@ struct SpanningTree: Sendable {
             next += 1
             for other in graph.targets(of: rank, round: 0) where !isReached[other] {
                 isReached[other] = true
-                found[rank].append(other)
-                found[other].append(rank)
+                adjacent[rank].append(other)
+                adjacent[other].append(rank)
                 queue.append(other)
             }
         }
         guard queue.count == graph.workers else { return nil }
-        slots = Connections.slots(found.map { $0.sorted() })
+        slots = Connections.slots(adjacent.map { $0.sorted() })
         neighbours = slots.map { $0.compactMap(\.self) }
     }
 

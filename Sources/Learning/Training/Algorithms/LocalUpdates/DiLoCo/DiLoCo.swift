@@ -23,6 +23,7 @@ package struct DiLoCo: StatefulAlgorithm {
 
     private let average: PeriodicAverage
     private let outer: OuterStep
+    /// Creates the average of the whole model, which is used unless there are `fragments`.
     private let whole: SharedOuterAverage.Maker
     private let fragments: Fragments?
 

@@ -37,6 +37,7 @@ struct Fragments: Sendable {
 
     /// Reads the settings of streaming DiLoCo. Returns nil if none of them is given.
     init?(_ settings: inout NamedSettings, _ average: PeriodicAverage, parameters d: Int) throws(InputError) {
+        // The two defaults are out of range, and mean that the setting was not given.
         let count = try settings.integer("fragments", default: 0, in: 1...d)
         let delay = try settings.integer("delay", default: -1, in: 0...1_000_000)
         guard count <= average.period && delay <= average.period else {
@@ -73,7 +74,7 @@ struct Fragments: Sendable {
         /// the workers' mean that is in flight.
         fileprivate let start, mean: Vector
         /// While a mean is in flight: the number of steps that it includes, and its arrival time.
-        fileprivate var travelling: (steps: UInt64, arrival: Double)?
+        fileprivate var inFlight: (steps: UInt64, arrival: Double)?
         /// The number of steps that the most recently merged mean included.
         fileprivate var mergedSteps: UInt64 = 0
 
@@ -100,7 +101,7 @@ struct Fragments: Sendable {
     }
 
     func run(_ worker: RankWorker, _ parts: [Part], _ outer: OuterStep, over communicator: Communicator) throws {
-        let last = reducers[0].isExact ? nil : worker.schedule.stepCount - 1
+        let closingStep = reducers[0].isExact ? nil : worker.schedule.stepCount - 1
         for part in parts { part.start.copy(from: worker.x, at: part.range.lowerBound) }
         // The seconds by which exchanges have advanced the rank's clock beyond the end of its last computation. Later
         // computations overlap with this time.
@@ -110,14 +111,14 @@ struct Fragments: Sendable {
             try average(part, worker, step, over: communicator)
             let arrival = communicator.dueSeconds
             lead += arrival - begin
-            part.travelling = (step.t + 1, arrival)
+            part.inFlight = (step.t + 1, arrival)
         }
         func merge(_ part: Part) {
-            guard let (steps, arrival) = part.travelling else { return }
+            guard let (steps, arrival) = part.inFlight else { return }
             lead = min(lead, communicator.dueSeconds - arrival)
-            part.travelling = nil
+            part.inFlight = nil
             part.mergedSteps = steps
-            take(part, outer, into: worker)
+            applyOuterStep(part, outer, to: worker)
         }
         while let step = try worker.nextStep() {
             try worker.computeGradient(lead: &lead)
@@ -126,14 +127,15 @@ struct Fragments: Sendable {
                 let oldest = parts.reduce(step.t) { min($0, $1.mergedSteps) }
                 worker.recordStaleness(UInt64(worker.workers - 1) * (step.t - oldest))
             }
-            let isLast = step.t == last
+            let isLast = step.t == closingStep
             for (index, part) in parts.enumerated() {
-                if isLast || step.t % period + 1 == period * UInt64(index + 1) / UInt64(parts.count) {
+                let isDue = step.t % period + 1 == period * UInt64(index + 1) / UInt64(parts.count)
+                if isLast || isDue {
                     // The previous mean may still be in flight: in the last step, or if the delay is a whole period.
                     merge(part)
                     try send(part, step)
                 }
-                if let steps = part.travelling?.steps, isLast || steps + delay == step.t + 1 { merge(part) }
+                if let steps = part.inFlight?.steps, isLast || steps + delay == step.t + 1 { merge(part) }
             }
         }
     }
@@ -152,7 +154,8 @@ struct Fragments: Sendable {
         if !isExact { mean.add(times: part.start) }
     }
 
-    private func take(_ part: Part, _ outer: OuterStep, into worker: RankWorker) {
+    /// Makes the outer step along the mean that has arrived, and mixes its result into the worker's x.
+    private func applyOuterStep(_ part: Part, _ outer: OuterStep, to worker: RankWorker) {
         let mean = part.mean
         let place = part.range.lowerBound
         part.optimizer.move(from: part.start, towards: mean, outer.size, unit: 1)

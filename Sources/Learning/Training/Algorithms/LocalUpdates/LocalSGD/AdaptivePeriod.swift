@@ -17,18 +17,19 @@ struct AdaptivePeriod: Sendable {
     private(set) var averages = 0
     private var firstNorm: Double?
     /// The number of steps since G was last measured.
-    private var taken = 0
+    private var stepsSinceMeasurement = 0
     /// The sum of the step sizes of those steps.
-    private var length = 0.0
+    private var stepSizeSum = 0.0
 
     init(first: Int) {
         self.first = first
         steps = first
     }
 
+    /// Call this after each local step, with its step size.
     mutating func note(step size: Float) {
-        taken += 1
-        length += Double(size)
+        stepsSinceMeasurement += 1
+        stepSizeSum += Double(size)
     }
 
     /// Call this after each average, with the averaged model x. `anchor` stores the average at which G was last
@@ -36,12 +37,12 @@ struct AdaptivePeriod: Sendable {
     mutating func note(average x: Vector, anchor: Vector) {
         averages += 1
         // Over fewer steps, G would be mostly the noise of the minibatches.
-        guard taken >= first else { return }
+        guard stepsSinceMeasurement >= first else { return }
         anchor.add(-1, times: x)
-        let norm = anchor.sumOfSquares.squareRoot() / length
+        let norm = anchor.sumOfSquares.squareRoot() / stepSizeSum
         anchor.copy(from: x)
-        taken = 0
-        length = 0
+        stepsSinceMeasurement = 0
+        stepSizeSum = 0
         firstNorm = firstNorm ?? norm
         let wanted = (Double(first) * (norm / firstNorm!)).rounded(.up)
         if wanted < Double(steps) { steps = max(1, Int(wanted)) }

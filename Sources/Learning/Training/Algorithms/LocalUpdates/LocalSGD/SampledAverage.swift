@@ -93,17 +93,17 @@ struct SampledAverage: Sendable {
         }
         let sum = worker.gradient
         let weights = worker.isServer ? worker.modelWeights?.values : nil
-        var count: Float = 0
+        var totalWeight: Float = 0
         sum.fill(with: 0)
         if isDrawn { try exchange(to: [worker.server], from: []) { _, _ in } }
         try exchange(to: [], from: worker.isServer ? sample : [worker.server]) { place, model in
             let weight = Float(weights?[sample[place]] ?? 1)
             sum.add(weight, times: model)
-            count += weight
+            totalWeight += weight
         }
-        if count > 0 {
+        if totalWeight > 0 {
             worker.x.copy(from: sum)
-            worker.x.scale(by: 1 / count)
+            worker.x.scale(by: 1 / totalWeight)
         }
         if worker.isServer { try exchange(to: Array(0..<plan.workers), from: []) { _, _ in } }
     }

@@ -98,9 +98,9 @@ struct DelayLaw: Sendable {
             }
             kind = .table(DelayTable(law))
         case "trace":
-            var found: [String] = []
-            let trace = try DelayTrace(reading: value, run: run, notes: &found)
-            notes = found
+            var traceNotes: [String] = []
+            let trace = try DelayTrace(reading: value, run: run, notes: &traceNotes)
+            notes = traceNotes
             switch trace {
             case .sequence(let delays): kind = .trace(delays)
             case .histogram(let taus, let counts, let run):

@@ -18,29 +18,31 @@ final class DelayProbe: @unchecked Sendable {
     private static let mostModels = 10_000
     private static let blockRows = 1_024
 
-    private let probed: [UInt64]
+    private let probedSteps: [UInt64]
+    /// Returns D(t), the version of the model that step t reads.
     private let read: (UInt64) -> UInt64
     private let plan: RunPlan
     private let source: any MinibatchGradients
-    private let point: Vector
-    private let part: Vector
+    private let shiftedModel: Vector
+    private let blockGradient: Vector
     /// x_s and gamma_s for the steps that the probes need.
     private var models: [UInt64: Vector] = [:]
     private var stepSizes: [UInt64: Double] = [:]
+    /// The number of steps that the run has made so far.
     private var steps: UInt64 = 0
 
     /// Prepares to measure at `count` of the run's `steps`. `read` returns D(t), the version that step t reads.
     init(count: Int, steps: Int, read: @escaping (UInt64) -> UInt64, _ plan: RunPlan) throws(InputError) {
         let d = plan.problem.parameterCount
         let count = min(count, steps)
-        probed = (0..<count).map { UInt64(steps - 1 - $0 * (steps / count)) }
+        probedSteps = (0..<count).map { UInt64(steps - 1 - $0 * (steps / count)) }
         self.read = read
         self.plan = plan
         source = try plan.makeGradients(batchSize: Self.blockRows)
-        point = try Vector(count: d)
-        part = try Vector(count: d)
+        shiftedModel = try Vector(count: d)
+        blockGradient = try Vector(count: d)
         var needed: Set<UInt64> = [0]
-        for t in probed {
+        for t in probedSteps {
             for s in read(t)...t {
                 needed.formUnion([s, read(s)])
                 guard needed.count <= Self.mostModels else {
@@ -67,7 +69,7 @@ final class DelayProbe: @unchecked Sendable {
 
     /// Both sides of the lemma; nil if the run ended before the first probe.
     var sides: DelayedSGD.Report? {
-        let reached = probed.filter { $0 < steps }
+        let reached = probedSteps.filter { $0 < steps }
         if reached.isEmpty { return nil }
         var error = 0.0
         var sum = 0.0
@@ -110,9 +112,11 @@ final class DelayProbe: @unchecked Sendable {
         var sum = [Double](repeating: 0, count: x.count)
         for first in stride(from: 0, to: rows, by: Self.blockRows) {
             let chosen = Array(first..<min(rows, first + Self.blockRows))
-            _ = x.withSpan { x in part.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) } }
+            _ = x.withSpan { x in
+                blockGradient.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) }
+            }
             let share = Double(chosen.count) / Double(rows)
-            for j in sum.indices { sum[j] += share * Double(part[j]) }
+            for j in sum.indices { sum[j] += share * Double(blockGradient[j]) }
         }
         return sum
     }
@@ -131,8 +135,8 @@ final class DelayProbe: @unchecked Sendable {
         while norm > 0 && (iterations < 30 || norm > 1.001 * previous) {
             iterations += 1
             previous = norm
-            for j in direction.indices { point[j] = x[j] + Float(length * direction[j] / norm) }
-            direction = zip(gradient(at: point), base).map { ($0 - $1) / length }
+            for j in direction.indices { shiftedModel[j] = x[j] + Float(length * direction[j] / norm) }
+            direction = zip(gradient(at: shiftedModel), base).map { ($0 - $1) / length }
             norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()
         }
         return norm

@@ -44,9 +44,9 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
     private let gradientProbe: GradientProbe?
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let chosen = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
+        let runNumber = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
         let named = try DelayLaw(
-            parsing: settings.take("law") ?? "constant:8", run: chosen > 0 ? chosen : nil, at: settings.place)
+            parsing: settings.take("law") ?? "constant:8", run: runNumber > 0 ? runNumber : nil, at: settings.place)
         law = run.options.attached.delays.map(DelayLaw.init(histogram:)) ?? named
         // N workers have a mean tau of N - 1.
         delayed = try DelayedStep(&settings, workers: Int(law.mean.rounded()) + 1)
@@ -187,12 +187,12 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         var seconds = [Double](repeating: 0, count: slots)
         let end = UInt64(plan.steps(of: self).total)
         let keepsLog = plan.options.keepsUpdateLog
-        var chosen: UInt64 = 0
+        var stepsChosen: UInt64 = 0
         while let step = try worker.nextStep() {
-            while chosen < min(end, step.t + UInt64(slots)) {
+            while stepsChosen < min(end, step.t + UInt64(slots)) {
                 rows.choose(worker.sampler, pending.last)
-                pending.add(delay: Int(delay(chosen)))
-                chosen += 1
+                pending.add(delay: Int(delay(stepsChosen)))
+                stepsChosen += 1
             }
             let now = pending.now
             if keepsLog { seconds[now] = communicator.now }
@@ -215,8 +215,8 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
 }
 
 extension DelayedSGD: StepsSparsely {
-    /// The problem, if lists replace dense vectors. They take the penalty at the current model, as `asgd` does on
-    /// sparse rows. That changes a step by about gamma l2 tau of its length, so l2 tau must be tiny, or l2 far
+    /// The problem, if gradients are stored as lists of nonzeros. The penalty then acts on the current model, as `asgd`
+    /// does on sparse rows. That changes a step by about gamma l2 tau of its length, so l2 tau must be tiny, or l2 far
     /// below L: a stable step has gamma tau below 1.6 / L.
     var listedRows: (any ListsGradients)? {
         guard case .vectors = store, plan.hasLargeModel, probes == 0, gradientProbe == nil,

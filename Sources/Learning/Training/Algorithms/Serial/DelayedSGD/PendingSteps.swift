@@ -1,7 +1,7 @@
 // Keeps track of the delayed steps that are not applied yet. One thread uses this code.
 
-/// A ring of slots, one for each step whose rows are chosen. A step is filed under the version of the model that it
-/// reads, so that its gradient can be computed while the model has this version.
+/// A ring of slots, one for each step whose rows are chosen. Each version of the model has a linked list of the steps
+/// that read it, so that their gradients can be computed while the model has this version.
 struct PendingSteps {
     private struct Slot {
         var delay = 0
@@ -24,6 +24,7 @@ struct PendingSteps {
     var delay: Int { slots[now].delay }
     var read: Int { slot(now, minus: delay) }
 
+    /// Appends a step, which reads the model as it was `delay` steps earlier.
     @inline(__always) mutating func add(delay: Int) {
         let read = slot(last, minus: delay)
         slots[last].delay = delay
@@ -32,7 +33,7 @@ struct PendingSteps {
         last = slot(after: last)
     }
 
-    /// Takes a step that reads the current version off the file, and returns its slot.
+    /// Removes one step from the readers of the current version, and returns its slot; nil if none is left.
     @inline(__always) mutating func takeReader() -> Int? {
         let reader = slots[now].firstReader
         if reader < 0 { return nil }

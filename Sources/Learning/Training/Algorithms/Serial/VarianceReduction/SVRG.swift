@@ -90,26 +90,26 @@ private final class Snapshot: @unchecked Sendable {
     private let hosted: HostedGradients?
     /// The full gradient f'(s) is computed in blocks of this many rows. A block is summed in single precision, and the
     /// blocks are added in double precision.
-    private let block: Int
+    private let rowsPerBlock: Int
     /// The weight of one row in this worker's part of f'(s): N / M, for N workers and M rows.
     private let rowWeight: Double
     private let model: Vector
-    private let part: Vector
+    private let fullGradientPart: Vector
     private let scratch: Vector
     private let sums: AtomicDoubles
 
     init(_ plan: RunPlan, _ sampler: RowSampler) throws(InputError) {
         let count = plan.problem.parameterCount
-        let own = sampler.partition.rowCount
-        let block = max(plan.options.batchSize, min(64, own))
-        try MemoryCount.add(MemoryLayout<Int>.stride, times: own)
+        let ownRowCount = sampler.partition.rowCount
+        let rowsPerBlock = max(plan.options.batchSize, min(64, ownRowCount))
+        try MemoryCount.add(MemoryLayout<Int>.stride, times: ownRowCount)
         self.sampler = sampler
-        self.block = block
-        source = try plan.makeGradients(batchSize: block)
+        self.rowsPerBlock = rowsPerBlock
+        source = try plan.makeGradients(batchSize: rowsPerBlock)
         hosted = source.hosted
         rowWeight = Double(plan.workers) / Double(plan.problem.rowCount)
         model = try Vector(count: count)
-        part = try Vector(count: count)
+        fullGradientPart = try Vector(count: count)
         scratch = try Vector(count: count)
         sums = try AtomicDoubles(count: count)
     }
@@ -117,14 +117,14 @@ private final class Snapshot: @unchecked Sendable {
     /// Makes x the snapshot. Returns whether its gradient is finite.
     func take(_ x: Vector) -> Bool {
         model.copy(from: x)
-        let own = sampler.ownRows
+        let ownRows = sampler.ownRows
         for j in 0..<x.count { sums[j] = 0 }
-        for first in stride(from: 0, to: own.count, by: block) {
-            let rows = Array(own[first..<min(own.count, first + block)])
+        for first in stride(from: 0, to: ownRows.count, by: rowsPerBlock) {
+            let rows = Array(ownRows[first..<min(ownRows.count, first + rowsPerBlock)])
             guard gradient(of: rows, at: model, into: scratch) else { return false }
             for j in 0..<x.count { sums[j] += Double(rows.count) * Double(scratch[j]) }
         }
-        for j in 0..<x.count { part[j] = Float(rowWeight * sums[j]) }
+        for j in 0..<x.count { fullGradientPart[j] = Float(rowWeight * sums[j]) }
         return true
     }
 
@@ -134,7 +134,7 @@ private final class Snapshot: @unchecked Sendable {
         guard minibatchGradient(at: x, into: g), minibatchGradient(at: model, into: scratch) else { return false }
         g.add(-1, times: scratch)
         g.scale(by: Float(sampler.weight))
-        g.add(times: part)
+        g.add(times: fullGradientPart)
         return true
     }
 

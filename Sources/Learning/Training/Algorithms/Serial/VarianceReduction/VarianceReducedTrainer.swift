@@ -48,7 +48,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     private let table: AtomicDoubles
     private let plan: PageBuffer<Planned>
     /// The global number of the first step in the current stretch of planned steps.
-    private var first: UInt64 = 0
+    private var stretchStart: UInt64 = 0
     /// If more than this many updates happen while a worker reads the model, it reads again. Otherwise its read would
     /// include the `mean` term of all these updates, but not their per-row corrections.
     private let stalenessBound: UInt64
@@ -92,15 +92,15 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
             }
             refreshes += 1
         }
-        var left = rows.count * (segment.index + 1) / segment.count - rows.count * segment.index / segment.count
-        while left > 0 && !segment.isOver {
-            let count = planStretch(atMost: min(left, plan.count - 1), segment.stepSize)
+        var stepsLeft = rows.count * (segment.index + 1) / segment.count - rows.count * segment.index / segment.count
+        while stepsLeft > 0 && !segment.isOver {
+            let count = planStretch(atMost: min(stepsLeft, plan.count - 1), segment.stepSize)
             workers.share(count, chunk: 16, in: segment, whileWaiting: whileWaiting) { item, rank in
                 self.step(self.planned(item).row, rank: rank)
             }
-            fold(planned(Int(updates - first)))
-            left -= count
-            if left > 0 { whileWaiting() }
+            fold(planned(Int(updates - stretchStart)))
+            stepsLeft -= count
+            if stepsLeft > 0 { whileWaiting() }
         }
         rows.forEachParameter { place, parameter in run.model[parameter] = Float(base[place]) }
         return (Double(monotonicNanoseconds() - start) / 1e9, !segment.halt.isRequested)
@@ -119,16 +119,16 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Plans the next steps, and returns their number. A stretch ends before `scale` can underflow.
     private func planStretch(atMost most: Int, _ stepSize: EpochStepSize) -> Int {
-        first = updates
+        stretchStart = updates
         var step = Planned()
         var count = 0
         while count < most && step.scale > 1e-100 {
             step.row = sampler.nextRow()
-            step.stepSize = Double(stepSize.value(first + UInt64(count)))
+            step.stepSize = Double(stepSize.value(stretchStart + UInt64(count)))
             unsafe plan.pointer[count] = step
-            let keeps = 1 - step.stepSize * rows.l2
-            step.scale *= keeps
-            step.drift = keeps * step.drift - step.stepSize
+            let shrinkFactor = 1 - step.stepSize * rows.l2
+            step.scale *= shrinkFactor
+            step.drift = shrinkFactor * step.drift - step.stepSize
             step.interceptDrift -= step.stepSize
             count += 1
         }
@@ -196,10 +196,10 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     @inline(__always) private func read(_ row: LinearRow, _ reader: RowReader, rank: Int) -> Int {
         let outputs = rows.outputs
         let weights = rows.weightCount
-        var own: UInt64?
+        var takenLabel: UInt64?
         while true {
-            let seen = workers.updates
-            let interceptDrift = planned(Int(seen - first)).interceptDrift
+            let updatesBeforeRead = workers.updates
+            let interceptDrift = planned(Int(updatesBeforeRead - stretchStart)).interceptDrift
             for k in 0..<outputs {
                 var alongBase = 0.0
                 var alongMean = 0.0
@@ -214,16 +214,16 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
             }
             // A worker takes its update number only once, and keeps the number if it has to read again. To the other
             // workers, this looks as if the worker had been paused before its write.
-            let end = own == nil ? workers.label() : workers.updates
-            let label = own ?? end
-            own = label
-            if end - seen > stalenessBound { continue }
-            workers.record(staleness: end - seen, rank: rank)
-            let now = planned(Int(end - first))
+            let end = takenLabel == nil ? workers.label() : workers.updates
+            let label = takenLabel ?? end
+            takenLabel = label
+            if end - updatesBeforeRead > stalenessBound { continue }
+            workers.record(staleness: end - updatesBeforeRead, rank: rank)
+            let now = planned(Int(end - stretchStart))
             for k in 0..<outputs {
                 reader.outputs[k] += now.scale * reader.scratch[2 * k] + now.drift * reader.scratch[2 * k + 1]
             }
-            return Int(label - first)
+            return Int(label - stretchStart)
         }
     }
 }

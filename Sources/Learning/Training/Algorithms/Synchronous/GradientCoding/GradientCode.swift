@@ -79,10 +79,11 @@ final class GradientCode: @unchecked Sendable {
     /// error is about 5e-8 times the condition number, and several times as much if gradients partly cancel.
     static let largestAllowed = 50.0
 
+    /// The number c of workers that use the cyclic code; 0 if none is left over, or if it would be imprecise.
     static func cyclicCount(workers: Int, tolerated: Int) -> Int {
-        let rest = workers % (tolerated + 1)
-        let cyclic = tolerated + 1 + rest
-        return rest == 0 || worstCondition(cyclic: cyclic, tolerated: tolerated) == nil ? 0 : cyclic
+        let leftOver = workers % (tolerated + 1)
+        let cyclic = tolerated + 1 + leftOver
+        return leftOver == 0 || worstCondition(cyclic: cyclic, tolerated: tolerated) == nil ? 0 : cyclic
     }
 
     /// The largest condition number over all sets of missing workers, or nil if it exceeds `largestAllowed`. Only sets
@@ -94,8 +95,8 @@ final class GradientCode: @unchecked Sendable {
         var worst = 1.0
         for first in 0..<cyclic {
             let received = (0..<cyclic - tolerated).map { (first + $0) % cyclic }.sorted()
-            guard let found = decoded(received, rows), found.condition <= largestAllowed else { return nil }
-            worst = max(worst, found.condition)
+            guard let solution = decoded(received, rows), solution.condition <= largestAllowed else { return nil }
+            worst = max(worst, solution.condition)
         }
         return worst
     }
@@ -149,13 +150,14 @@ final class GradientCode: @unchecked Sendable {
     /// if no such coefficients exist.
     func decoding(of received: [Int]) -> [Double]? {
         if let known = decodings[received] { return known }
-        guard let found = Self.decoded(received.map { $0 - repeated }, rows) else { return nil }
+        guard let solution = Self.decoded(received.map { $0 - repeated }, rows) else { return nil }
         if decodings.count == Self.mostDecodings { decodings = [:] }
-        decodings[received] = found.numbers
-        largestCondition = max(largestCondition, found.condition)
-        return found.numbers
+        decodings[received] = solution.numbers
+        largestCondition = max(largestCondition, solution.condition)
+        return solution.numbers
     }
 
+    /// The decoding coefficients for the rows `received` of B, and their condition number; nil if there are none.
     private static func decoded(_ received: [Int], _ rows: [[Double]]) -> (numbers: [Double], condition: Double)? {
         // Solve a^T B = 1. Only c - k of these c equations are needed, and the elimination picks those with the largest
         // pivots.

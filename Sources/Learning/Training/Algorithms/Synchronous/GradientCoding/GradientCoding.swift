@@ -57,7 +57,7 @@ package struct GradientCoding: StatefulAlgorithm {
     }
 
     /// The number of sums from the cyclic code that the server keeps until it can decode them.
-    private var waiting: Int { max(0, code.cyclic - tolerated) }
+    private var neededCyclicSums: Int { max(0, code.cyclic - tolerated) }
 
     package struct State {
         let traffic: DenseTraffic
@@ -70,7 +70,7 @@ package struct GradientCoding: StatefulAlgorithm {
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         if !worker.isServer { worker.minibatches.factors = code.coefficients(of: worker.rank) }
         return try State(
-            traffic: DenseTraffic(for: worker, plan), sums: worker.makeVectors(worker.isServer ? waiting : 0))
+            traffic: DenseTraffic(for: worker, plan), sums: worker.makeVectors(worker.isServer ? neededCyclicSums : 0))
     }
 
     package func report(of state: State) -> Double? { state.coveredShare }
@@ -106,7 +106,7 @@ package struct GradientCoding: StatefulAlgorithm {
         /// steps so far covered.
         var answers = 0
         var covered = code.cyclic
-        var total = 0
+        var coveredInAllSteps = 0
         try unsafe fastest.run(worker, state.traffic, over: communicator) { n, message in
             let floats = unsafe message.assumingMemoryBound(to: Float.self)
             let gradient = unsafe Span(_unsafeElements: floats)
@@ -116,16 +116,17 @@ package struct GradientCoding: StatefulAlgorithm {
                     sum.add(times: gradient)
                     covered += code.members(ofGroup: code.group(of: n)).count
                 }
-            } else if owners.count < waiting {
-                let own = sums[owners.count]
-                own.fill(with: 0)
-                own.add(times: gradient)
+            } else if owners.count < neededCyclicSums {
+                let storedSum = sums[owners.count]
+                storedSum.fill(with: 0)
+                storedSum.add(times: gradient)
                 let position = owners.firstIndex { $0 > n } ?? owners.count
                 places.insert(owners.count, at: position)
                 owners.insert(n, at: position)
             }
             answers += 1
-            return groups.count == code.groups && owners.count == waiting || answers == take
+            let canDecode = groups.count == code.groups && owners.count == neededCyclicSums
+            return canDecode || answers == take
         } step: { step in
             if !owners.isEmpty {
                 guard let numbers = code.decoding(of: owners) else {
@@ -135,8 +136,10 @@ package struct GradientCoding: StatefulAlgorithm {
             }
             worker.descend(step.size, share: 1 / Float(covered))
             for _ in covered..<plan.workers { worker.recordDropped() }
-            total += covered
-            if take != nil { state.coveredShare = Double(total) / (Double(step.t + 1) * Double(plan.workers)) }
+            coveredInAllSteps += covered
+            if take != nil {
+                state.coveredShare = Double(coveredInAllSteps) / (Double(step.t + 1) * Double(plan.workers))
+            }
             groups.removeAll(keepingCapacity: true)
             owners.removeAll(keepingCapacity: true)
             places.removeAll(keepingCapacity: true)

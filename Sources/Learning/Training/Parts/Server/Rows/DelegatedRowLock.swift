@@ -18,9 +18,11 @@ internal import Platform
         let count, nextCount: UInt32
     }
 
-    /// The t of an answer if the model takes no more updates.
+    /// The value of t in an answer if the model takes no more updates.
     private static var closed: UInt64 { .max }
 
+    /// What the serving worker does for a request. `apply` writes the answer, an 8-byte t followed by the weights, and
+    /// returns its length in bytes.
     private struct Updates: DelegatedWork {
         let server: RowServer
 
@@ -33,13 +35,13 @@ internal import Platform
                 return 8
             }
             let request = unsafe bytes.load(as: Request.self)
-            let both = unsafe Int(request.count) &+ Int(request.nextCount)
+            let featureCount = unsafe Int(request.count) &+ Int(request.nextCount)
             let features = unsafe (bytes + MemoryLayout<Request>.stride).assumingMemoryBound(to: UInt32.self)
-            let values = unsafe UnsafeRawPointer(features + both).assumingMemoryBound(to: Float.self)
+            let values = unsafe UnsafeRawPointer(features + featureCount).assumingMemoryBound(to: Float.self)
             let gamma = server.worker.stepSize(ofNextUpdate: t)
             let size = unsafe server.stepSize(gamma, tau: t &- request.readVersion, divisor: request.divisor)
             unsafe withUnsafeTemporaryAllocation(of: Int.self, capacity: 3) { offsets in
-                unsafe (offsets[0], offsets[1], offsets[2]) = unsafe (0, Int(request.count), both)
+                unsafe (offsets[0], offsets[1], offsets[2]) = unsafe (0, Int(request.count), featureCount)
                 let rows = unsafe CSRRows(
                     rowOffsets: offsets.baseAddress!, indices: features, values: values, labels: values, rowCount: 2)
                 let step = unsafe LinearStep(server.step, rows: rows, dither: request.dither)
@@ -80,6 +82,7 @@ internal import Platform
         return t == Self.closed ? nil : unsafe (t, server.step.prediction(update.nextRow, from: weights))
     }
 
+    /// Writes the request for `update` into this worker's place on the board.
     @inline(__always) private func write(_ update: RowUpdate) {
         let step = unsafe desk.work.server.step
         let rows = unsafe step.rows
