@@ -26,6 +26,7 @@ package func geluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePoint
         // Far from 0, the gate is exactly 0 or 1, and gate * (1 - gate) is 0. Clamping x keeps the other factor finite,
         // because infinity times 0 is NaN.
         let near = x.clamped(lowerBound: SIMD8(repeating: -16), upperBound: SIMD8(repeating: 16))
+        // The derivative of `geluArgument`.
         let slope = SIMD8<Float>(repeating: 1.595_769_1).addingProduct(near * near, 0.214_064_43)
         return d * gate.addingProduct(near * slope, gate * (1 - gate))
     }

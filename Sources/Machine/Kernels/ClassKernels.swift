@@ -81,6 +81,7 @@ package func addDecayingClassSteps(
     let decay = min(decay, 0x1p40)
     let kept = 1 / (1 + decay)
     let random = unsafe Int32(truncatingIfNeeded: nextDither(dither) &>> 32)
+    // Uniform within 2^-24 of 0. Times the power of two below a float, that is half a unit in its last place.
     let relativeNoise = decay > 0 ? Float(random) * 0x1p-55 : 0
     @inline(__always) func moved(_ k: Int) -> SIMD8<Float> {
         let x = unsafe SharedAccess.loadEight(weights + k)
@@ -126,6 +127,7 @@ private struct Outputs {
     var isHalf: Bool { places.1 == places.3 }
 
     @inline(__always) init(from first: Int, of classes: Int) {
+        // Leave at least eight outputs for the next group.
         let left = classes &- first
         let end = left <= 32 ? classes : first &+ (left < 40 ? 24 : 32)
         places = (first, min(first &+ 8, end &- 8), min(first &+ 16, end &- 8), min(first &+ 24, end &- 8))

@@ -16,8 +16,8 @@ package func descendCompensated(
     for i in 0..<count {
         let now = unsafe x[i]
         let g = unsafe gradient[i]
-        let moved = unsafe g.addingProduct(min(lambda * g * g, limit), now - read[i])
-        unsafe x[i] = flushed(now.addingProduct(-stepSize, moved))
+        let corrected = unsafe g.addingProduct(min(lambda * g * g, limit), now - read[i])
+        unsafe x[i] = flushed(now.addingProduct(-stepSize, corrected))
     }
 }
 
@@ -34,7 +34,7 @@ package func descendCompensated(
         let square = g * g
         let mean = unsafe flushed((decay * meanSquare[i]).addingProduct(1 - decay, square))
         unsafe meanSquare[i] = mean
-        let moved = unsafe g.addingProduct(min(lambda / (mean + 1e-7).squareRoot() * square, limit), now - read[i])
-        unsafe x[i] = flushed(now.addingProduct(-stepSize, moved))
+        let corrected = unsafe g.addingProduct(min(lambda / (mean + 1e-7).squareRoot() * square, limit), now - read[i])
+        unsafe x[i] = flushed(now.addingProduct(-stepSize, corrected))
     }
 }

@@ -59,12 +59,12 @@ func mapLanes(
     let first = unsafe UnsafeRawPointer(a)
     let second = unsafe UnsafeRawPointer(b)
     let whole = count & ~7
-    var at = 0
-    while at < whole &* 4 {
-        let x = unsafe first.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-        let y = unsafe second.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: body(x, y), toByteOffset: at, as: SIMD8<Float>.self)
-        at &+= 32
+    var byteOffset = 0
+    while byteOffset < whole &* 4 {
+        let x = unsafe first.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
+        let y = unsafe second.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: body(x, y), toByteOffset: byteOffset, as: SIMD8<Float>.self)
+        byteOffset &+= 32
     }
     if whole < count {
         var x = SIMD8<Float>.zero

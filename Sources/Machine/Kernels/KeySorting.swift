@@ -3,21 +3,22 @@
 /// Sorts values by a 32-bit key in bits 1 ... 32, with three passes of counting sort. Bit 0 is not part of the key. The
 /// bits above the key must be 0.
 package func sortByKey(_ values: inout [UInt64]) {
-    let digits = 11
+    let digitBits = 11
     // For short arrays, a comparison sort is faster than filling the counting tables.
-    guard values.count > 1 << digits else {
+    guard values.count > 1 << digitBits else {
         values.sort()
         return
     }
     var other = values
     for pass in 0..<3 {
-        let shift = UInt64(1 + digits * pass)
-        var starts = [Int](repeating: 0, count: 1 << digits)
-        for value in values { starts[Int(value >> shift) & (1 << digits - 1)] += 1 }
+        let shift = UInt64(1 + digitBits * pass)
+        var starts = [Int](repeating: 0, count: 1 << digitBits)
+        for value in values { starts[Int(value >> shift) & (1 << digitBits - 1)] += 1 }
+        // Replace the count of each digit by the position of its first value.
         var start = 0
         for digit in starts.indices { (starts[digit], start) = (start, start + starts[digit]) }
         for value in values {
-            let digit = Int(value >> shift) & (1 << digits - 1)
+            let digit = Int(value >> shift) & (1 << digitBits - 1)
             other[starts[digit]] = value
             starts[digit] += 1
         }

@@ -57,17 +57,20 @@ public import Synchronization
     @specialized(where Code == Int8) @specialized(where Code == Int16)
     package func fit(room: Float) {
         var largest: Int32 = 0
-        var atEnd = 0
+        var saturated = 0
         for j in 0..<count {
             let size = unsafe abs(Code.load(codes + j))
             largest = max(largest, size)
-            if size == Code.largest { atEnd += 1 }
+            if size == Code.largest { saturated += 1 }
         }
-        limited += atEnd
-        let share = Float(largest) / Float(Code.largest) * (atEnd > 0 ? max(room, 2) : room)
-        guard share > 1 || share > 0 && share < 0.8 else { return }
-        let before = unit
-        change(toRangeOf: share * before * Float(Code.largest)) { unsafe Float(Code.load(self.codes + $0)) * before }
+        limited += saturated
+        let rangeFactor = Float(largest) / Float(Code.largest) * (saturated > 0 ? max(room, 2) : room)
+        let wastesRange = rangeFactor > 0 && rangeFactor < 0.8
+        guard rangeFactor > 1 || wastesRange else { return }
+        let oldUnit = unit
+        change(toRangeOf: rangeFactor * oldUnit * Float(Code.largest)) {
+            unsafe Float(Code.load(self.codes + $0)) * oldUnit
+        }
     }
 
     /// Chooses a unit and rounds each parameter up or down at random, so that the mean is exact.

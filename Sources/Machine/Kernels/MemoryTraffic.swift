@@ -6,6 +6,7 @@ internal import CPlatformShims
 /// target[i] = source[i] for `count` elements, with stores that bypass the caches, so that the target is not read
 /// first.
 package func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
+    // Streaming stores need addresses that are multiples of 16 bytes. So the first floats get ordinary stores.
     let misplaced = Int(UInt(bitPattern: target) % 16) / 4
     var i = min(count, (4 - misplaced) % 4)
     unsafe target.update(from: source, count: i)
@@ -25,16 +26,16 @@ package func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
     var b = SIMD8<Float>.zero
     var c = SIMD8<Float>.zero
     var d = SIMD8<Float>.zero
-    var at = 0
-    while at &+ 128 <= 4 &* count {
-        unsafe a += bytes.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-        unsafe b += bytes.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        unsafe c += bytes.loadUnaligned(fromByteOffset: at &+ 64, as: SIMD8<Float>.self)
-        unsafe d += bytes.loadUnaligned(fromByteOffset: at &+ 96, as: SIMD8<Float>.self)
-        at &+= 128
+    var byteOffset = 0
+    while byteOffset &+ 128 <= 4 &* count {
+        unsafe a += bytes.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
+        unsafe b += bytes.loadUnaligned(fromByteOffset: byteOffset &+ 32, as: SIMD8<Float>.self)
+        unsafe c += bytes.loadUnaligned(fromByteOffset: byteOffset &+ 64, as: SIMD8<Float>.self)
+        unsafe d += bytes.loadUnaligned(fromByteOffset: byteOffset &+ 96, as: SIMD8<Float>.self)
+        byteOffset &+= 128
     }
     var total = ((a + b) + (c + d)).sum()
-    for i in at / 4..<count { unsafe total += values[i] }
+    for i in byteOffset / 4..<count { unsafe total += values[i] }
     return total
 }
 

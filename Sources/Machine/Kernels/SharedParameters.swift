@@ -66,11 +66,11 @@ public import Synchronization
     package func copy(_ range: Range<Int>, sparingZerosOf target: UnsafeMutablePointer<Float>) {
         let from = unsafe floats + range.lowerBound
         let to = unsafe target + range.lowerBound
-        if unsafe Self.hasNoBits(from, range.count) && Self.hasNoBits(to, range.count) { return }
+        if unsafe Self.areAllBitsZero(from, range.count) && Self.areAllBitsZero(to, range.count) { return }
         unsafe to.update(from: from, count: range.count)
     }
 
-    private static func hasNoBits(_ floats: UnsafePointer<Float>, _ count: Int) -> Bool {
+    private static func areAllBitsZero(_ floats: UnsafePointer<Float>, _ count: Int) -> Bool {
         // Scan in pieces, because the compiler vectorises only a loop without an early exit.
         let piece = 1_024
         for first in stride(from: 0, to: count, by: piece) {

@@ -57,7 +57,7 @@ package func softmaxLoss(
         let z = unsafe scores + row * classes
         let label = unsafe Int(labels[row])
         let best = unsafe z[label]
-        // Counting needs no branch, which nothing could predict. A NaN is neither below nor equal.
+        // Counting needs no branch, which the processor could not predict. A NaN is neither below nor equal.
         var beaten = 0
         for k in 0..<classes {
             let isBelow = unsafe z[k] < best ? 1 : 0

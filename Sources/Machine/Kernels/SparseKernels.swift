@@ -138,6 +138,7 @@ package func sparseAddDecaying(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
     scale: Float, decay: Float, weights: UnsafePointer<Float>, dither: UnsafeMutablePointer<UInt64>
 ) {
+    // Tiny steps need random rounding: see `ditheredSum`.
     if abs(scale) < 0x1p-20 {
         for k in 0..<count {
             let coordinate = unsafe model + Int(indices[k])
@@ -177,6 +178,7 @@ package func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: U
     return unsafe state.pointee
 }
 
+/// Returns `sum` or the adjacent float at random, so that the mean is `sum` + `lacking`.
 @usableFromInline func dithered(_ sum: Float, lacking: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
     let word = unsafe nextDither(state)
     let neighbour = lacking > 0 ? sum.nextUp : sum.nextDown

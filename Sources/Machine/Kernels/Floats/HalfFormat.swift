@@ -18,7 +18,9 @@ package enum HalfFormat: Sendable {
 
     /// The smallest exponent for which x / 2^exponent fits in float16. Always 0 for bfloat16.
     package func exponent(forMagnitude x: Float) -> Int {
-        self == .fp16 && x > largest
-            ? min(largestExponent, Int(x.exponent) - 15 + (x.significand * 0x1p15 > largest ? 1 : 0)) : 0
+        guard self == .fp16, x > largest else { return 0 }
+        // 15 is the exponent of the largest float16.
+        let carry = x.significand * 0x1p15 > largest ? 1 : 0
+        return min(largestExponent, Int(x.exponent) - 15 + carry)
     }
 }

@@ -82,11 +82,13 @@ internal import Platform
     }
 
     let layers: UnsafePointer<Layer>
+    /// The index of the last layer.
     let last: Int
     private let activation: Activation
     private let isSoftmax: Bool
     package let traceCount: Int
     package let parameterCount: Int
+    /// Whether to use the kernels for AVX-512.
     package var isWide = InstructionSet.bestForMatrices == .avx512
 
     /// The outputs of the first layer.
@@ -198,6 +200,7 @@ internal import Platform
     /// Does the work of `forward`, replaces the scores by the derivatives of each row's loss, and passes these back.
     /// A class is its index, and -1 stands for class 0. Returns false if a derivative is not finite.
     @inline(__always) func pass(_ batch: Batch, labels: UnsafePointer<Float>, _ x: ParameterPointer) -> Bool {
+        // Two classes after a ReLU have a kernel that does all the work of the last layer.
         guard unsafe isSoftmax && outputs == 2 && activation == .relu && last > 0 else {
             unsafe forward(batch, x)
             var isFinite = true
@@ -233,16 +236,18 @@ internal import Platform
     package func addGradient(_ batch: Batch, scale: Float, to x: ParameterPointer, isAdding: Bool = true) {
         for k in unsafe 0..<last &+ 1 {
             let layer = unsafe layers[k].parameters(in: x)
-            let (own, inputs, rows) = unsafe (derivatives(of: k, batch), inputs(of: k, batch), batch.rows)
+            let derivatives = unsafe self.derivatives(of: k, batch)
+            let inputs = unsafe self.inputs(of: k, batch)
+            let rows = unsafe batch.rows
             if rows == 1 && isAdding {
                 unsafe isWide
-                    ? WideKernels.addRowGradient(own.first, inputs.first, scale, to: layer)
-                    : LayerKernels.addRowGradient(own.first, inputs.first, scale, to: layer)
+                    ? WideKernels.addRowGradient(derivatives.first, inputs.first, scale, to: layer)
+                    : LayerKernels.addRowGradient(derivatives.first, inputs.first, scale, to: layer)
                 continue
             }
             unsafe isWide
-                ? WideKernels.addGradient(own, inputs, rows: rows, scale: scale, to: layer, isAdding: isAdding)
-                : LayerKernels.addGradient(own, inputs, rows: rows, scale: scale, to: layer, isAdding: isAdding)
+                ? WideKernels.addGradient(derivatives, inputs, rows: rows, scale: scale, to: layer, isAdding: isAdding)
+                : LayerKernels.addGradient(derivatives, inputs, rows: rows, scale: scale, to: layer, isAdding: isAdding)
         }
     }
 
@@ -250,11 +255,12 @@ internal import Platform
     package func forEachGradient(of batch: Batch, _ body: (_ index: Int, _ gradient: Float) -> Void) {
         for k in unsafe 0...last {
             let layer = unsafe layers[k]
-            let (own, inputs) = unsafe (derivatives(of: k, batch).first, inputs(of: k, batch).first)
+            let derivatives = unsafe self.derivatives(of: k, batch).first
+            let inputs = unsafe self.inputs(of: k, batch).first
             for output in 0..<layer.outputs {
                 let weights = layer.weights + output * layer.inputs
-                for j in 0..<layer.inputs { unsafe body(weights + j, own[output] * inputs[j]) }
-                unsafe body(layer.biases + output, own[output])
+                for j in 0..<layer.inputs { unsafe body(weights + j, derivatives[output] * inputs[j]) }
+                unsafe body(layer.biases + output, derivatives[output])
             }
         }
     }

@@ -10,9 +10,9 @@ extension DenseLayers {
         _ row: Nonzeros, label: UnsafePointer<Float>, _ table: ParameterPointer, _ x: ParameterPointer,
         trace: UnsafeMutablePointer<Float>
     ) {
-        var own = unsafe row
+        var nonzeros = unsafe row
         let batch = unsafe batch(trace)
-        unsafe forwardTable(table, &own, batch, x)
+        unsafe forwardTable(table, &nonzeros, batch, x)
         _ = unsafe pass(batch, labels: label, x)
     }
 
@@ -26,14 +26,14 @@ extension DenseLayers {
         _ table: ParameterPointer, scale: Float = 1, _ nonzeros: UnsafePointer<Nonzeros>, _ batch: Batch,
         _ x: ParameterPointer
     ) {
-        let own: Matrix = unsafe (floats(table), width)
+        let weights: Matrix = unsafe (floats(table), width)
         let (biases, sums) = unsafe (floats(x), batch.matrix(at: layers[0].sums))
         let (rows, floor) = unsafe (batch.rows, floor(of: 0))
         unsafe isWide
             ? WideKernels.forwardTable(
-                own, scale: scale, biases: biases, nonzeros, rows: rows, floor: floor, into: sums)
+                weights, scale: scale, biases: biases, nonzeros, rows: rows, floor: floor, into: sums)
             : LayerKernels.forwardTable(
-                own, scale: scale, biases: biases, nonzeros, rows: rows, floor: floor, into: sums)
+                weights, scale: scale, biases: biases, nonzeros, rows: rows, floor: floor, into: sums)
         unsafe activate(layer: 0, batch)
     }
 
@@ -41,19 +41,19 @@ extension DenseLayers {
     package func addTableGradient(
         of row: Nonzeros, trace: UnsafePointer<Float>, scale: Float, to table: ParameterPointer
     ) {
-        var own = unsafe row
-        unsafe addTableGradient(trace, &own, rows: 1, scale: scale, to: table)
+        var nonzeros = unsafe row
+        unsafe addTableGradient(trace, &nonzeros, rows: 1, scale: scale, to: table)
     }
 
     @inline(__always) fileprivate func addTableGradient(
         _ traces: UnsafePointer<Float>, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int, scale: Float,
         to table: ParameterPointer
     ) {
-        let own: Matrix = unsafe (floats(table), width)
+        let weights: Matrix = unsafe (floats(table), width)
         let derivatives: Matrix = unsafe (UnsafeMutablePointer(mutating: traces) + firstDerivatives, traceCount)
         unsafe isWide
-            ? WideKernels.addTableGradient(derivatives, nonzeros, rows: rows, scale: scale, to: own)
-            : LayerKernels.addTableGradient(derivatives, nonzeros, rows: rows, scale: scale, to: own)
+            ? WideKernels.addTableGradient(derivatives, nonzeros, rows: rows, scale: scale, to: weights)
+            : LayerKernels.addTableGradient(derivatives, nonzeros, rows: rows, scale: scale, to: weights)
     }
 }
 
@@ -91,9 +91,9 @@ extension DenseLayers {
     package func predict(_ table: ParameterPointer, _ dense: ParameterPointer, into scores: UnsafeMutablePointer<Float>)
     {
         // All batches use the first traces, which stay in the first-level cache.
-        let most = 64
-        for first in unsafe stride(from: 0, to: rows, by: most) {
-            var batch = unsafe layers.batch(traces, rows: min(most, rows &- first), scratch: scratch)
+        let batchRows = 64
+        for first in unsafe stride(from: 0, to: rows, by: batchRows) {
+            var batch = unsafe layers.batch(traces, rows: min(batchRows, rows &- first), scratch: scratch)
             unsafe batch.scores = (scores + first &* layers.outputs, layers.outputs)
             unsafe layers.forwardTable(table, nonzeros + first, batch, dense)
             unsafe layers.forward(batch, dense)

@@ -23,17 +23,21 @@ public import Synchronization
 @safe package struct MergeShares {
     /// The curvature h of each coordinate, as the upper 16 bits of a float.
     private(set) var curvatures: UnsafePointer<UInt16>
+    /// 1/N and 1 - 1/N.
     private let least: Float
     private let rest: Float
+    /// The factor that turns a curvature h into y.
     private let pace: Float
     /// The curvature of the penalty. `pace` multiplies the whole curvature h by `MeasuredCurvature.ratio`, but that
     /// ratio applies only to the loss. So `penaltyPace` undoes the multiplication for the penalty's part of h.
     private let penalty: Float
     private let penaltyPace: Float
 
+    /// The y below which the share is 1.
     private static var smallest: Float { 0x1p-8 }
 
-    /// Like the initialiser above, but corrects `curvatures` by the curvature that was measured during the run.
+    /// `steps` is the sum of the step sizes of a replica's rows since its last merge. `measured` corrects `curvatures`
+    /// by the curvature that was measured during the run.
     package init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float, measured: MeasuredCurvature) {
         unsafe self.curvatures = unsafe curvatures
         least = 1 / Float(max(1, replicas))

@@ -50,6 +50,7 @@ package struct LineOwners: Sendable {
 
     /// Multiplies the elements of `x` that belong to `owner` by `factor`. `width` is that of the lists' entries.
     package func decay(_ x: UnsafeMutableBufferPointer<Float>, by factor: Float, width: Int, of owner: Int) {
+        // Single floats have one owner for each cache line of 16. Wider entries each have their own.
         let length = width == 1 ? 16 : width
         for first in stride(from: 0, to: x.count, by: length) where self.owner(of: UInt32(first)) == owner {
             unsafe Kernels.decay(x.baseAddress! + first, by: factor, count: min(length, x.count - first))

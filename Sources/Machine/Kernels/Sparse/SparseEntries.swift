@@ -39,11 +39,11 @@
 
     /// The number of floats that are not 0.
     package var nonzeroCount: Int {
-        var found = 0
+        var nonzeros = 0
         for entry in unsafe 0..<count {
-            for k in unsafe 0..<width where unsafe values(entry)[k] != 0 { found &+= 1 }
+            for k in unsafe 0..<width where unsafe values(entry)[k] != 0 { nonzeros &+= 1 }
         }
-        return found
+        return nonzeros
     }
 
     /// The sum of the squares of all floats. It is the vector's squared norm only if no index occurs twice.

@@ -81,15 +81,15 @@
     private static func addEqual(_ list: UnsafePointer<Pair>, _ count: Int, into sum: UnsafeMutablePointer<Pair>) -> Int
     {
         var last = Pair(index: .max, value: 0)
-        var found = 0
+        var sumCount = 0
         for i in 0..<count {
             let next = unsafe list[i]
             let isNew = next.index != last.index
             last = Pair(index: next.index, value: last.value.kept(if: !isNew) + next.value)
-            found &+= isNew ? 1 : 0
-            unsafe sum[found &- 1] = last
+            sumCount &+= isNew ? 1 : 0
+            unsafe sum[sumCount &- 1] = last
         }
-        return found
+        return sumCount
     }
 }
 
@@ -100,6 +100,7 @@ extension SparseVector {
         removeAll()
         let source = unsafe pairs(UnsafeMutablePointer(mutating: list.words))
         let target = unsafe pairs(extend(by: list.count))
+        // A fixed-point number with 32 bits of fraction.
         let chunksPerIndex = (ends.count << 32) / ends[ends.count - 1]
         unsafe ends.withUnsafeBufferPointer { ends in
             unsafe places.withUnsafeMutableBufferPointer { places in
@@ -132,19 +133,19 @@ extension SparseVector {
             let sum = unsafe pairs(extend(by: a.count &+ b.count))
             let left = unsafe pairs(UnsafeMutablePointer(mutating: a.words))
             let right = unsafe pairs(UnsafeMutablePointer(mutating: b.words))
-            var found = 0
+            var sumCount = 0
             while unsafe i < a.count && j < b.count {
                 let u = unsafe left[i]
                 let v = unsafe right[j]
                 let takesLeft = u.index <= v.index
                 let takesRight = v.index <= u.index
-                unsafe sum[found] = Pair(
+                unsafe sum[sumCount] = Pair(
                     index: min(u.index, v.index), value: u.value.kept(if: takesLeft) + v.value.kept(if: takesRight))
-                found &+= 1
+                sumCount &+= 1
                 i &+= takesLeft ? 1 : 0
                 j &+= takesRight ? 1 : 0
             }
-            count = found
+            count = sumCount
         }
         while unsafe i < a.count && j < b.count {
             let u = unsafe a.index(i)
