@@ -30,6 +30,6 @@ extension RunPlan {
     /// because it would mistake the scaled vectors of large workers for an attack.
     var hasEqualVotes: Bool {
         options.partition?.hasUnequalSizes == true && options.algorithm.facts.canUse(.aggregate)
-            && options.exchange.aggregate ?? .mean != .mean
+            && (options.exchange.aggregate ?? .mean) != .mean
     }
 }

@@ -8,14 +8,14 @@ extension RunPlan {
     /// bytes that the problem declares for these buffers.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
-        var ofRows = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
+        var gradients = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
             try problem.makeGradients(batchSize: batchSize)
         }
         if options.stepRule.optimizer.isLazy, let sparse = capabilities.sparseRows {
-            ofRows = try MarkedGradients(ofRows, of: sparse)
+            gradients = try MarkedGradients(gradients, of: sparse)
         }
-        guard let anchor = options.attached.anchor, let saved = options.startParameters else { return ofRows }
-        return AnchoredGradients(ofRows, anchor, at: saved)
+        guard let anchor = options.attached.anchor, let saved = options.startParameters else { return gradients }
+        return AnchoredGradients(gradients, anchor, at: saved)
     }
 
     /// Creates the evaluator for a run of ranks. With `hasPartitions` it also needs a gradient buffer, to measure how

@@ -1,4 +1,5 @@
-// Decides whether ranks take sparse steps.
+// Decides whether ranks take sparse steps. Such a step keeps its gradient as a list of nonzeros, and changes only the
+// listed parameters.
 
 internal import DataRows
 internal import Messaging
@@ -48,10 +49,10 @@ extension RunPlan {
     private var weighsStepsAlike: Bool {
         // These algorithms weight the models instead, if the shares differ by more: see `ModelWeights`.
         let weighsModels = options.algorithm.facts.averaged != nil
-        if options.partition == nil && sharesOfFiles == nil || options.partition == PartitionRule(.iid) {
-            return rowCount.isMultiple(of: workers) || rowCount / workers >= 100
-        }
-        return weighsModels && rowCount / workers >= 100
+        let dividesEvenly = options.partition == nil && sharesOfFiles == nil || options.partition == PartitionRule(.iid)
+        let isOneRowNegligible = rowCount / workers >= 100
+        if dividesEvenly { return rowCount.isMultiple(of: workers) || isOneRowNegligible }
+        return weighsModels && isOneRowNegligible
     }
 
     /// Says that `obstacle` makes the steps dense, and names an optimizer that would not.
@@ -63,7 +64,8 @@ extension RunPlan {
         let spreadsPenalty =
             options.stepRule.optimizer.facts.isAdaptive
             && (algorithm.worksOnlyInPlace || algorithm.facts.evaluates.countsUpdates)
-        let hasDensePenalty = capabilities.listedRows?.listShape.penalty ?? 0 > 0 && !spreadsPenalty
+        let penalty = capabilities.listedRows?.listShape.penalty ?? 0
+        let hasDensePenalty = penalty > 0 && !spreadsPenalty
         let condition = hasDensePenalty ? " without \(Setting.l2)" : ""
         return note + "; \(Setting.optimizer) \(lazy)\(condition) changes only the coordinates of the rows"
     }

@@ -12,6 +12,7 @@ extension RunPlan {
     /// See `ClockOptions.paddedSeconds`.
     var paddedSeconds: Double? { options.clock.paddedSeconds }
 
+    /// Whether threads need a `ThreadLog`: for a timeline, or for a `Slowdown`.
     var needsLogs: Bool { options.keptEvents > 0 || hasStragglers || paddedSeconds != nil }
 
     /// The slowdown for the thread of `rank`; nil if it has its full speed, or if a modelled clock charges the extra

@@ -83,7 +83,9 @@ public struct RunPlan: Sendable {
         let keepsOrder = options.order == .shuffleOnce && !options.attached.reshufflesRows
         guard keepsOrder, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes else { return 0 }
         // Querying the free memory takes longer than moving a few rows.
-        return bytes < 1 << 26 || bytes < (availableMemoryBytes() ?? .max) / 2 ? bytes : 0
+        if bytes < 1 << 26 { return bytes }
+        guard let available = availableMemoryBytes() else { return bytes }
+        return bytes < available / 2 ? bytes : 0
     }
 
     /// If the order is `shuffleOnce`, returns the run with its rows physically shuffled. Workers then visit the same

@@ -42,11 +42,11 @@ extension RunRecord {
 
         /// The entry for the record. `isAssumed` means that the curvature was not estimated, but taken as 1 / `auto`.
         func figure(isAssumed: Bool) -> AlgorithmFigure {
-            let ofProblem: FigureText = """
+            let curvatureText: FigureText = """
                 this problem needs a smaller step than the usual \(.number(unlimitedStepSize, digits: 3)): \
                 2 / curvature \(.number(curvature, digits: 3))
                 """
-            let ofStaleness: FigureText = """
+            let stalenessText: FigureText = """
                 stale gradients need a smaller step than one worker's \(.number(unlimitedStepSize, digits: 3)): \
                 1 / (\(isAssumed ? "assumed " : "")curvature \(.number(curvature, digits: 3)) \
                 x tau \(.number(expectedStaleness, digits: 3)))
@@ -54,8 +54,9 @@ extension RunRecord {
             let isForStaleness = expectedStaleness > 0
             var summary: FigureText = "lowered for \(isForStaleness ? "stale gradients" : "this problem's curvature")"
             if isForStaleness && isAssumed { summary += ", with an assumed curvature" }
-            return AlgorithmFigure("stepLimit", self, text: isForStaleness ? ofStaleness : ofProblem, isRemark: true)
-                .summarised(under: .stepSize, as: summary)
+            let text = isForStaleness ? stalenessText : curvatureText
+            return AlgorithmFigure("stepLimit", self, text: text, isRemark: true).summarised(
+                under: .stepSize, as: summary)
         }
     }
 }

@@ -26,12 +26,15 @@ extension RowLabels {
             let best = mean { $0 }
             return (test ?? self).mean { SquaredLoss.value(best, $0) }
         }
-        let own = shares(of: classes)
-        let tested = test?.shares(of: classes) ?? own
-        if loss == .hinge { return 2 * tested[own[0] < own[1] ? 0 : 1] }
-        return zip(own, tested).reduce(0) { $1.1 > 0 ? $0 - $1.1 * log($1.0) : $0 }
+        let trainShares = shares(of: classes)
+        let testShares = test?.shares(of: classes) ?? trainShares
+        // The best constant predicts the majority class, so each row of the other class has a hinge loss of 2.
+        if loss == .hinge { return 2 * testShares[trainShares[0] < trainShares[1] ? 0 : 1] }
+        // The cross-entropy.
+        return zip(trainShares, testShares).reduce(0) { $1.1 > 0 ? $0 - $1.1 * log($1.0) : $0 }
     }
 
+    /// The share of the rows that are not of the most frequent class.
     func minorityShare(classes: Int) -> Double { 1 - (shares(of: classes).max() ?? 0) }
 
     private func mean(_ value: (_ label: Double) -> Double) -> Double {
@@ -43,12 +46,12 @@ extension RowLabels {
     private func shares(of classes: Int) -> [Double] {
         let blocks = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
             var counts = [Int](repeating: 0, count: classes)
-            let last = Float(classes - 1)
+            let lastClass = Float(classes - 1)
             for row in rows {
                 // Written this way, the comparisons compile to max and min instructions instead of branches.
                 let label = label(ofRow: row)
                 let atLeastZero = label > 0 ? label : 0
-                counts[Int(atLeastZero < last ? atLeastZero : last)] += 1
+                counts[Int(atLeastZero < lastClass ? atLeastZero : lastClass)] += 1
             }
             return counts
         }

@@ -116,9 +116,9 @@ extension SparseDataset {
         let chosen = unsafe minibatch.chosen
         let width = unsafe step.outputCount
         let outputs = unsafe scratch
-        let ofIntercept = unsafe scratch + width
+        let interceptGradient = unsafe scratch + width
         // The caller shrinks all parameters by the penalty, but the intercept has none.
-        for k in 0..<width { unsafe ofIntercept[k] = intercept.map { unsafe -step.l2 * scale * x[$0 &+ k] } ?? 0 }
+        for k in 0..<width { unsafe interceptGradient[k] = intercept.map { unsafe -step.l2 * scale * x[$0 &+ k] } ?? 0 }
         let sharePerRow = unsafe minibatch.sharePerRow
         var isFinite = true
         for i in 0..<chosen.count {
@@ -130,13 +130,13 @@ extension SparseDataset {
             let share = unsafe sharePerRow * (minibatch.weightOfRow?[row] ?? 1)
             for k in 0..<width {
                 unsafe outputs[k] *= share
-                unsafe ofIntercept[k] += outputs[k]
+                unsafe interceptGradient[k] += outputs[k]
             }
             let start = unsafe rows.rowOffsets[row]
             unsafe list.appendProducts(
                 rows.indices + start, rows.values + start, count: rows.rowOffsets[row &+ 1] &- start, times: outputs)
         }
-        if let intercept = unsafe intercept { unsafe list.append(ofIntercept, count: width, at: intercept) }
+        if let intercept = unsafe intercept { unsafe list.append(interceptGradient, count: width, at: intercept) }
         return isFinite
     }
 

@@ -91,6 +91,7 @@ final class ImportanceProblem: InPlaceProblem {
     }
 }
 
+/// Lists the gradients of `rows`, with a weight for each row.
 private struct WeightedLists: ListsGradients {
     let rows: any ListsGradients
     let weights: [Float]
@@ -109,6 +110,7 @@ private struct WeightedLists: ListsGradients {
     }
 }
 
+/// Computes dense gradients, with a weight for each row.
 private final class WeightedGradients: MinibatchGradients {
     private let reader: RowReader
     private let weights: [Float]

@@ -14,7 +14,7 @@ package final class LinearProblem: MinibatchProblem {
     let train: SparseDataset
     let test: SparseDataset?
     let steepestRow = SteepestRow()
-    private let counted = Locked<SparsePenalty?>(nil)
+    private let cachedPenalty = Locked<SparsePenalty?>(nil)
     private let sampledCurvature = Locked<Double??>(nil)
 
     /// The labels must suit the objective: -1 and +1 for classification.
@@ -62,9 +62,9 @@ package final class LinearProblem: MinibatchProblem {
     /// How the L2 penalty is divided among single-row steps. Computed on first use; nil without a penalty.
     func rowPenalty() throws(InputError) -> SparsePenalty? {
         guard objective.l2 > 0 else { return nil }
-        if let counted = counted.withLock({ $0 }) { return counted }
+        if let penalty = cachedPenalty.withLock({ $0 }) { return penalty }
         let penalty = try SparsePenalty(train)
-        counted.withLock { $0 = penalty }
+        cachedPenalty.withLock { $0 = penalty }
         return penalty
     }
 
@@ -272,6 +272,7 @@ extension CSRRows {
     }
 }
 
+/// Computes one worker's gradients of a `LinearProblem` as dense vectors.
 private final class LinearGradients: MinibatchGradients {
     /// Minibatches with more rows than this are summed in double precision.
     static let mostRowsInFloat = 1_024
@@ -343,14 +344,14 @@ extension SparseDataset {
         let rows = unsafe self.rows
         guard let column else { return (0..<rowCount).map { unsafe rows.labels[$0] } }
         let ends = column.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
-        guard ends.count <= 2, 1 <= ends[0], ends[0] <= ends[ends.count - 1], ends[ends.count - 1] <= featureCount
-        else {
+        let (low, high) = (ends[0], ends[ends.count - 1])
+        guard ends.count <= 2, 1 <= low, low <= high, high <= featureCount else {
             throw InputError(
                 at: .partition, found: "column \"\(column)\"",
                 expected: "a feature from 1 to \(featureCount), or several such as 2-5")
         }
-        let first = UInt32(ends[0])
-        let last = UInt32(ends[ends.count - 1])
+        let first = UInt32(low)
+        let last = UInt32(high)
         return (0..<rowCount).map { row in
             let nonzeros = unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1]
             guard let k = nonzeros.first(where: { unsafe rows.indices[$0] + 1 >= first }),

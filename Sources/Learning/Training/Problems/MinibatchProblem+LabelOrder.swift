@@ -6,13 +6,14 @@ extension MinibatchProblem {
     package var isSortedByLabel: Bool {
         guard let labels = try? values(ofColumn: nil), labels.count >= 1_000 else { return false }
         /// The number of rows with the same label as the row `distance` places later, wrapping around at the end.
-        func alike(_ distance: Int) -> Int {
+        func matches(_ distance: Int) -> Int {
             zip(labels, labels[distance...]).count { $0 == $1 }
                 + zip(labels[(labels.count - distance)...], labels).count { $0 == $1 }
         }
         // Estimates the matches expected by chance from rows half the data set apart. Sorted rows give a lower
         // estimate.
-        let chance = alike(labels.count / 2)
-        return chance < labels.count && 2 * alike(1) > labels.count + chance
+        let chanceMatches = matches(labels.count / 2)
+        // Neighbours must match in more than half of the rows that chance leaves unmatched.
+        return chanceMatches < labels.count && 2 * matches(1) > labels.count + chanceMatches
     }
 }

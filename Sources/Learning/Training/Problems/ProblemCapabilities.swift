@@ -76,13 +76,13 @@ extension LinearProblem {
 
 extension SoftmaxProblem {
     package var capabilities: ProblemCapabilities {
-        let last = Float(objective.classes - 1)
+        let lastClass = Float(objective.classes - 1)
         var capabilities = ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self,
             linearRows: LinearRows(self, sparse: train, outputs: objective.classes, loss: nil),
             flippingLabels: { [self] () throws(InputError) in
                 try SoftmaxProblem(
-                    l2: objective.l2, intercept: objective.intercept, train: train.relabelled { last - $0 })
+                    l2: objective.l2, intercept: objective.intercept, train: train.relabelled { lastClass - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(nil, classes: objective.classes, on: $0 ? nil : test) })
         if objective.intercept {
@@ -97,7 +97,7 @@ extension SoftmaxProblem {
 extension DenseProblem {
     package var capabilities: ProblemCapabilities {
         let isSoftmax = network.loss == .softmax
-        let last = isSoftmax ? Float(network.outputs - 1) : 0
+        let lastClass = isSoftmax ? Float(network.outputs - 1) : 0
         let linearRows: LinearRows? =
             if network.hidden.isEmpty {
                 LinearRows(self, dense: train, outputs: network.outputs, loss: isSoftmax ? nil : .squared)
@@ -108,7 +108,7 @@ extension DenseProblem {
             inPlace: self, linearRows: linearRows,
             layers: LayerSizes(widths: [network.inputs] + network.hidden + [network.outputs]),
             flippingLabels: { [self] () throws(InputError) in
-                try DenseProblem(network: network, train: train.relabelled { last - $0 })
+                try DenseProblem(network: network, train: train.relabelled { lastClass - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in
                 train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: $0 ? nil : test)

@@ -12,6 +12,7 @@ struct RowSample {
     private static let values = 1 << 16
     private static let iterations = 16
 
+    /// Where each row begins in `entries`, and where the last one ends.
     private var starts = [0]
     private var entries: [(column: Int, value: Double)] = []
     private var columnCount = 0
@@ -20,6 +21,7 @@ struct RowSample {
 
     init(_ rows: LinearRows) throws(InputError) {
         let reader = try RowReader(rows)
+        // Estimate the length of a row from 16 of them.
         let perRow = (0..<16).reduce(1) { $0 + reader.load($1 * rows.count / 16).count } / 16
         let count = min(rows.count, max(256, min(4_096, Self.values / max(1, perRow))))
         var numbers = ColumnNumbers()
@@ -112,6 +114,7 @@ private struct ColumnNumbers {
     }
 
     private func place(of column: Int) -> Int {
+        // Fibonacci hashing.
         var place = Int((UInt64(column) &* 0x9E37_79B9_7F4A_7C15) >> 32) & (slots.count - 1)
         while slots[place].column != column && slots[place].column >= 0 { place = (place + 1) & (slots.count - 1) }
         return place

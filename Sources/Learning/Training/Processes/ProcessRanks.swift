@@ -34,6 +34,7 @@ final class ProcessRanks: RankGroup {
     private var reports: [Int: RankReport] = [:]
     /// For each service thread: the CPU seconds that it used while the ranks ran, and the elapsed real seconds.
     private var polling: [(seconds: Double, of: Double)]
+    /// The CPUs to which each process is bound; nil if the processes of each machine have the same CPUs.
     private var bindings: [[Int]]?
     private var workersPerCPU = 0.0
 
@@ -47,9 +48,9 @@ final class ProcessRanks: RankGroup {
     var isLeader: Bool { group.isLeader }
 
     func fill() throws(InputError) {
-        var own = ControlMessage()
-        own.add(all: local.workerRows)
-        var all = try group.share(own)
+        var message = ControlMessage()
+        message.add(all: local.workerRows)
+        var all = try group.share(message)
         local.workerRows = all.indices.flatMap { all[$0].takeAll(Int.self) }
         workersPerCPU = try layout.workersPerCPU(among: plan.run.workers, on: Affinity.ofCallingThread())
         bindings = try layout.bindings(on: Affinity.ofCallingThread())
@@ -78,9 +79,9 @@ final class ProcessRanks: RankGroup {
     // MARK: Process 0
 
     func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
-        var letter = ControlMessage(Command.advance)
-        letter.add(order)
-        try group.broadcast(letter)
+        var message = ControlMessage(Command.advance)
+        message.add(order)
+        try group.broadcast(message)
         return try advanceTogether(order, whileWaiting: whileWaiting)
     }
 
@@ -104,15 +105,15 @@ final class ProcessRanks: RankGroup {
         guard let shares = plan.run.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
             return try local.evaluate(x, wanted)
         }
-        var letter = ControlMessage(Command.evaluate)
-        letter.add(shared.rawValue)
-        letter.add(all: x)
-        try group.broadcast(letter)
-        var found = try local.evaluate(x, wanted)
-        let parts = try group.gather(ControlMessage(found.train, gradient: found.gradient))
+        var message = ControlMessage(Command.evaluate)
+        message.add(shared.rawValue)
+        message.add(all: x)
+        try group.broadcast(message)
+        var evaluation = try local.evaluate(x, wanted)
+        let parts = try group.gather(ControlMessage(evaluation.train, gradient: evaluation.gradient))
         let mean = ControlMessage.mean(of: parts, weights: shares)
-        (found.train, found.gradient) = mean
-        return found
+        (evaluation.train, evaluation.gradient) = mean
+        return evaluation
     }
 
     func end() throws {
@@ -126,8 +127,8 @@ final class ProcessRanks: RankGroup {
         // Only this process's pinning is known.
         result.placement.cpus += Array(repeating: nil, count: plan.rankCount - result.placement.cpus.count)
         if let bindings, result.placement.cpus.allSatisfy({ $0 == nil }) {
-            let own = (0..<plan.rankCount).map { bindings[layout.process(of: $0)] }
-            result.placement = ("by-process", own.map { $0.count == 1 ? $0[0] : nil })
+            let cpusOfRanks = (0..<plan.rankCount).map { bindings[layout.process(of: $0)] }
+            result.placement = ("by-process", cpusOfRanks.map { $0.count == 1 ? $0[0] : nil })
         }
         let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
         result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
@@ -147,15 +148,15 @@ final class ProcessRanks: RankGroup {
     /// Carries out the commands of process 0 until the run is over.
     func follow() throws {
         while true {
-            var letter = try group.receive(from: 0)
-            switch letter.take(Command.self) {
+            var message = try group.receive(from: 0)
+            switch message.take(Command.self) {
             case .advance:
-                _ = try advanceTogether(letter.take(), whileWaiting: {})
+                _ = try advanceTogether(message.take(), whileWaiting: {})
                 try collect()
             case .evaluate:
-                let wanted = EvaluationFigures(rawValue: letter.take())
-                let found = try local.evaluate(letter.takeAll(), wanted)
-                try group.gather(ControlMessage(found.train, gradient: found.gradient))
+                let wanted = EvaluationFigures(rawValue: message.take())
+                let evaluation = try local.evaluate(message.takeAll(), wanted)
+                try group.gather(ControlMessage(evaluation.train, gradient: evaluation.gradient))
             case .end: try endTogether()
             case .leave: return
             }
@@ -208,51 +209,51 @@ final class ProcessRanks: RankGroup {
     }
 
     private func exchangeReports(isLast: Bool) throws(InputError) {
-        var letter = ControlMessage()
-        if !group.isLeader { addReport(to: &letter, isLast: isLast) }
-        for (process, var letter) in try group.gather(letter).enumerated().dropFirst() {
-            try takeReport(of: process, from: &letter, isLast: isLast)
+        var message = ControlMessage()
+        if !group.isLeader { addReport(to: &message, isLast: isLast) }
+        for (process, var message) in try group.gather(message).enumerated().dropFirst() {
+            try takeReport(of: process, from: &message, isLast: isLast)
         }
     }
 
-    private func addReport(to letter: inout ControlMessage, isLast: Bool) {
-        letter.add(local.schedule?.reachedSeconds ?? 0)
-        letter.add(local.stop.isRequested)
-        letter.add(polling[group.process])
+    private func addReport(to message: inout ControlMessage, isLast: Bool) {
+        message.add(local.schedule?.reachedSeconds ?? 0)
+        message.add(local.stop.isRequested)
+        message.add(polling[group.process])
         // The windows need not be sent before the first step, because all processes still have the same ones.
-        if !isLast && local.schedule != nil { fabric.addWindows(to: &letter) }
-        letter.add(plan.ownWork)
-        plan.counting?.addFindings(to: &letter)
-        letter.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
-        let own = workers[fabric.localRanks]
-        for worker in own {
+        if !isLast && local.schedule != nil { fabric.addWindows(to: &message) }
+        message.add(plan.ownWork)
+        plan.counting?.addFindings(to: &message)
+        message.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
+        let localWorkers = workers[fabric.localRanks]
+        for worker in localWorkers {
             let hasModel =
                 !isLast && plan.modelSource == (worker.isServer ? ActiveServerSource.self : WorkerMeanSource.self)
-            report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &letter)
-            worker.addCounts(to: &letter, isLast: isLast)
+            report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &message)
+            worker.addCounts(to: &message, isLast: isLast)
         }
-        if isLast { letter.add(all: own.residuals) }
+        if isLast { message.add(all: localWorkers.residuals) }
     }
 
-    private func takeReport(of process: Int, from letter: inout ControlMessage, isLast: Bool) throws(InputError) {
-        let seconds = letter.take(Double.self)
+    private func takeReport(of process: Int, from message: inout ControlMessage, isLast: Bool) throws(InputError) {
+        let seconds = message.take(Double.self)
         let ranks = layout.ranks(of: process, among: plan.rankCount)
         local.schedule?.note(reached: seconds, modelled: seconds)
-        if letter.take(Bool.self) { local.stop.request() }
-        polling[process] = letter.take()
-        if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
-        plan.workElsewhere.withLock { $0[process] = letter.take(RankPlan.Work.self) }
-        try plan.counting?.takeFindings(from: &letter)
-        if case let state = letter.takeAll(UInt8.self), !state.isEmpty {
+        if message.take(Bool.self) { local.stop.request() }
+        polling[process] = message.take()
+        if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &message) }
+        plan.workElsewhere.withLock { $0[process] = message.take(RankPlan.Work.self) }
+        try plan.counting?.takeFindings(from: &message)
+        if case let state = message.takeAll(UInt8.self), !state.isEmpty {
             plan.run.capabilities.host?.importState(state)
         }
         for worker in workers[ranks] {
-            let report = RankReport(from: &letter)
+            let report = RankReport(from: &message)
             reports[worker.rank] = report
             if worker.isServer { _ = unsafe worker.x.floats.update(fromContentsOf: report.model) }
-            worker.takeCounts(from: &letter, isLast: isLast)
+            worker.takeCounts(from: &message, isLast: isLast)
         }
-        if isLast, case let residuals = letter.takeAll(Double.self), !ranks.isEmpty {
+        if isLast, case let residuals = message.takeAll(Double.self), !ranks.isEmpty {
             workers[ranks.lowerBound].reported.residuals = residuals
         }
     }
@@ -286,8 +287,10 @@ extension ControlMessage {
                 sum.sampledRows = sampled.map { (sum.sampledRows ?? 0) + $0 }
                 train = sum
             }
-            let own = part.takeAll(Double.self)
-            gradient = gradient.isEmpty ? own.map { weight * $0 } : zip(gradient, own).map { $0 + weight * $1 }
+            let partGradient = part.takeAll(Double.self)
+            gradient =
+                gradient.isEmpty
+                ? partGradient.map { weight * $0 } : zip(gradient, partGradient).map { $0 + weight * $1 }
         }
         return (train, gradient)
     }

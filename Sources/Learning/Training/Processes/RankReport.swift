@@ -28,42 +28,42 @@ struct RankReport {
         events = isLast ? activity.events : []
     }
 
-    init(from letter: inout ControlMessage) {
-        traffic = letter.take()
-        coding = letter.take()
-        seconds = letter.take()
-        model = letter.takeAll()
-        computeSeconds = letter.takeAll()
-        events = letter.takeAll()
+    init(from message: inout ControlMessage) {
+        traffic = message.take()
+        coding = message.take()
+        seconds = message.take()
+        model = message.takeAll()
+        computeSeconds = message.takeAll()
+        events = message.takeAll()
     }
 
-    func add(to letter: inout ControlMessage) {
-        letter.add(traffic)
-        letter.add(coding)
-        letter.add(seconds)
-        letter.add(all: model)
-        letter.add(all: computeSeconds)
-        letter.add(all: events)
+    func add(to message: inout ControlMessage) {
+        message.add(traffic)
+        message.add(coding)
+        message.add(seconds)
+        message.add(all: model)
+        message.add(all: computeSeconds)
+        message.add(all: events)
     }
 }
 
 extension RankWorker {
     /// Appends this rank's counters to the message. The final message also includes the algorithm's report.
-    func addCounts(to letter: inout ControlMessage, isLast: Bool) {
-        letter.add((ended, stoppedSteps, sawNonFinite))
-        letter.add(pauses.absence)
-        letter.add(unconvergedSteps)
-        recorder.addCounts(to: &letter, withLog: isLast)
-        letter.add(all: isLast ? keptState?.report ?? [] : [])
+    func addCounts(to message: inout ControlMessage, isLast: Bool) {
+        message.add((ended, stoppedSteps, sawNonFinite))
+        message.add(pauses.absence)
+        message.add(unconvergedSteps)
+        recorder.addCounts(to: &message, withLog: isLast)
+        message.add(all: isLast ? keptState?.report ?? [] : [])
     }
 
     /// Reads the counters of the remote rank that this object represents.
-    func takeCounts(from letter: inout ControlMessage, isLast: Bool) {
-        (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
-        pauses.absence = letter.take()
-        unconvergedSteps = letter.take()
-        recorder.takeCounts(from: &letter)
-        reported.state = letter.takeAll()
+    func takeCounts(from message: inout ControlMessage, isLast: Bool) {
+        (ended, stoppedSteps, sawNonFinite) = message.take((UInt64, UInt64, Bool).self)
+        pauses.absence = message.take()
+        unconvergedSteps = message.take()
+        recorder.takeCounts(from: &message)
+        reported.state = message.takeAll()
     }
 }
 

@@ -14,9 +14,9 @@ protocol CountingAlgorithm: MessageAlgorithm {
     var lanes: Int { get }
 
     /// Adds this process's observations of the algorithm's loop to a message for process 0.
-    func addFindings(to letter: inout ControlMessage)
+    func addFindings(to message: inout ControlMessage)
     /// Reads another process's observations. Throws if they contradict those of this process.
-    func takeFindings(from letter: inout ControlMessage) throws(InputError)
+    func takeFindings(from message: inout ControlMessage) throws(InputError)
 }
 
 /// Counters of the work that the ranks of one run have done so far.

@@ -25,9 +25,9 @@ final class RankSchedule: Sendable {
     /// The number of steps per epoch, as the step size schedule counts them.
     private let scheduledSteps: Int
     /// The number of warm-up steps, during which the step size grows to its scheduled value.
-    private let warmUp: Double
+    private let warmUpSteps: Double
     /// The number of steps after the warm-up, over which `StepSize.annealing` lowers the step size.
-    private let annealed: Double
+    private let annealedSteps: Double
     /// Factors on the step size from a schedule written in C or Python, and the number of steps for which each applies.
     private let hosted: (factors: HostedSchedule.Values, steps: Double)?
     /// Modelled seconds for one minibatch.
@@ -90,9 +90,10 @@ final class RankSchedule: Sendable {
         steps = plan.steps
         let rule = options.stepRule
         let perMinibatch = countsOwnSteps ? 1 : steps.perMinibatch
-        warmUp = rule.warmUpEpochs * Double(scheduledSteps) + Double(rule.warmUpSteps) * perMinibatch
+        warmUpSteps = rule.warmUpEpochs * Double(scheduledSteps) + Double(rule.warmUpSteps) * perMinibatch
         let length = Double(steps.total) * options.attached.annealedShare
-        annealed = max(1, length / (countsOwnSteps ? steps.perMinibatch : 1) - warmUp)
+        annealedSteps = max(1, length / (countsOwnSteps ? steps.perMinibatch : 1) - warmUpSteps)
+        // Here and in `stepSize`, 1e-9 keeps a rounding error from moving a whole quotient to the next integer.
         let minibatches = max(1, Int((Double(plan.steps.total) / plan.steps.perMinibatch - 1e-9).rounded(.up)))
         hosted = plan.stepSize.annealing?.hosted.map { ($0.values(steps: minibatches), perMinibatch) }
         replay = options.replay.map { ReplayTimetable($0, for: plan.run) }
@@ -166,7 +167,7 @@ final class RankSchedule: Sendable {
 
     /// gamma, if it is the same for all steps from t to the end of the epoch of `schedule`; otherwise nil.
     func constantStepSize(from t: UInt64, _ schedule: EpochStepSize) -> Float? {
-        schedule.isConstant && annealing == nil && Double(t) + 1 >= warmUp ? stepSize(t, schedule) : nil
+        schedule.isConstant && annealing == nil && Double(t) + 1 >= warmUpSteps ? stepSize(t, schedule) : nil
     }
 
     /// The step size gamma of step t. In synchronous iterations it is never 0 or infinite, because error feedback
@@ -174,8 +175,8 @@ final class RankSchedule: Sendable {
     @inline(__always) func stepSize(_ t: UInt64, _ schedule: EpochStepSize) -> Float {
         // A signed number converts with one instruction.
         let step = Double(Int(truncatingIfNeeded: t))
-        var share = warmUp > 1 ? min(1, (step + 1) / warmUp) : 1
-        if let annealing { share *= annealing.factor(at: (step - warmUp) / annealed) }
+        var share = warmUpSteps > 1 ? min(1, (step + 1) / warmUpSteps) : 1
+        if let annealing { share *= annealing.factor(at: (step - warmUpSteps) / annealedSteps) }
         if let hosted { share *= Double(hosted.factors[Int(step / hosted.steps + 1e-9)]) }
         let size = schedule.value(t) * Float(share)
         return countsUpdates ? size : min(max(size, .leastNormalMagnitude), .greatestFiniteMagnitude)

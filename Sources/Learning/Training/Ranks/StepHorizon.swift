@@ -15,12 +15,12 @@ struct StepHorizon: ~Copyable, Sendable {
     /// Returns the horizon for a rank that is about to begin `step`. The result is greater than `step`, unless the run
     /// ends before that step.
     func extend(beyond step: UInt64, isStopping: Bool) -> UInt64 {
-        var found = word.value.load(ordering: .relaxed)
-        while found & 1 == 0 && (isStopping || found / 2 <= step) {
-            let next = isStopping ? found | 1 : 2 * (step + Self.stride)
-            let result = word.value.compareExchange(expected: found, desired: next, ordering: .relaxed)
-            found = result.exchanged ? next : result.original
+        var current = word.value.load(ordering: .relaxed)
+        while current & 1 == 0 && (isStopping || current / 2 <= step) {
+            let next = isStopping ? current | 1 : 2 * (step + Self.stride)
+            let result = word.value.compareExchange(expected: current, desired: next, ordering: .relaxed)
+            current = result.exchanged ? next : result.original
         }
-        return found / 2
+        return current / 2
     }
 }

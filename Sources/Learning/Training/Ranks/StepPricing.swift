@@ -20,9 +20,10 @@ struct StepPricing {
 
     /// The slowdown factor of each worker at step 0. It applies to all steps unless factors are random.
     private var factors: [Double] { (0..<workers).map { straggler.factor(rank: $0, step: 0) } }
+    /// Whether all workers are equally fast in all steps.
     private var isEven: Bool { !straggler.isDrawn && factors.allSatisfy { $0 == factors[0] } }
     /// Whether asynchronous workers update in round-robin order. The formulas for their time assume that.
-    private var keepPace: Bool { isEven && cost.links == nil }
+    private var isRoundRobin: Bool { isEven && cost.links == nil }
 
     /// The seconds that a worker is busy in one step, unless it is a straggler.
     private var busySeconds: Double { computeSeconds + shape.stageSeconds }
@@ -60,15 +61,15 @@ struct StepPricing {
     func seconds(steps: Int) -> Double? {
         let factors = factors
         if shape.isAsynchronous {
-            return keepPace ? seconds(updates: steps, gradientSeconds: secondsBetweenExchanges) : nil
+            return isRoundRobin ? seconds(updates: steps, gradientSeconds: secondsBetweenExchanges) : nil
         }
         guard let programs = programs(factors) else {
             return rankCount == 1 ? Double(workers) * factors[0] * busySeconds : nil
         }
-        let (rounds, rest) = steps.quotientAndRemainder(dividingBy: shape.period)
-        let alone = Double(rest) * (factors.max() ?? 1) * busySeconds
-        if rounds == 0 { return alone / Double(steps) }
-        return (iterations(programs).seconds(iterations: rounds, over: cost) + alone) / Double(steps)
+        let (rounds, stepsAfterLastExchange) = steps.quotientAndRemainder(dividingBy: shape.period)
+        let trailingSeconds = Double(stepsAfterLastExchange) * (factors.max() ?? 1) * busySeconds
+        if rounds == 0 { return trailingSeconds / Double(steps) }
+        return (iterations(programs).seconds(iterations: rounds, over: cost) + trailingSeconds) / Double(steps)
     }
 
     /// Seconds per update, for asynchronous workers that are all alike.
@@ -84,14 +85,14 @@ struct StepPricing {
         if servers.isEven || updates <= Self.simulatedRounds * workers {
             return seconds(updates: updates, at: servers, gradientSeconds) / Double(updates)
         }
-        return evaluations(of: servers, gradientSeconds).seconds(of: updates) / Double(updates)
+        return steadyPace(of: servers, gradientSeconds).seconds(of: updates) / Double(updates)
     }
 
     /// The number of rounds to simulate for servers with unequal chunks. After this many rounds, the workers reach the
     /// servers in a steady order.
     private static let simulatedRounds = 60
 
-    private func evaluations(of servers: ServerLoads, _ gradientSeconds: Double) -> SteadyPace {
+    private func steadyPace(of servers: ServerLoads, _ gradientSeconds: Double) -> SteadyPace {
         // The closed form has no warm-up phase, so two rounds suffice for equal chunks.
         SteadyPace(of: (servers.isEven ? 2 : Self.simulatedRounds) * workers) {
             seconds(updates: $0, at: servers, gradientSeconds)
@@ -115,7 +116,7 @@ struct StepPricing {
     /// All chunks are assumed to have the same length; they differ by one float at most.
     func forecast() -> (seconds: Double, megabytes: Double)? {
         let factors = factors
-        if shape.isAsynchronous && rankCount > 1 { return keepPace ? forecast(secondsBetweenExchanges) : nil }
+        if shape.isAsynchronous && rankCount > 1 { return isRoundRobin ? forecast(secondsBetweenExchanges) : nil }
         guard let programs = programs(factors) else {
             return rankCount == 1 ? (Double(workers) * factors[0] * busySeconds, 0) : nil
         }
@@ -154,6 +155,6 @@ struct StepPricing {
     /// Seconds and megabytes per update, for asynchronous workers that are all alike.
     private func forecast(_ gradientSeconds: Double) -> (seconds: Double, megabytes: Double)? {
         guard let servers = shape.servers else { return nil }
-        return (evaluations(of: servers, gradientSeconds).step, 2 * servers.megabytes.reduce(0, +))
+        return (steadyPace(of: servers, gradientSeconds).step, 2 * servers.megabytes.reduce(0, +))
     }
 }

@@ -96,6 +96,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         guard needed > 0 else { return nil }
         let share = Double(honest - needed) / Double(honest)
         guard share > 0.5 else { return nil }
+        // Find by bisection the z at which the standard normal distribution function equals `share`.
         var (low, high) = (0.0, 10.0)
         for _ in 0..<50 {
             let z = (low + high) / 2
@@ -106,8 +107,8 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
 
     /// Replaces the Byzantine workers' gradients of step `t`. `gradients` has one vector for each worker.
     func forge(_ gradients: [Vector], step t: UInt64, seed: UInt64) {
-        let first = gradients.count - liars
-        for rank in first..<gradients.count {
+        let honestCount = gradients.count - liars
+        for rank in honestCount..<gradients.count {
             let forged = gradients[rank]
             switch kind {
             case .signFlip(let factor): forged.scale(by: Float(-factor))
@@ -116,18 +117,18 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
                 for j in 0..<forged.count { forged[j] = Float(deviation * stream.nextNormal()) }
             case .zero: forged.fill(with: 0)
             // This attack is computed from the honest gradients, so it does nothing if there are none.
-            case .littleIsEnough where first == 0: break
-            case .littleIsEnough where rank > first: forged.copy(from: gradients[first])
+            case .littleIsEnough where honestCount == 0: break
+            case .littleIsEnough where rank > honestCount: forged.copy(from: gradients[honestCount])
             case .littleIsEnough(let given):
                 let z = given ?? Self.largestHiddenShift(workers: gradients.count, liars: liars) ?? 0
-                let honest = gradients[..<first]
+                let honest = gradients[..<honestCount]
                 for j in 0..<forged.count {
-                    let mean = honest.reduce(0.0) { $0 + Double($1[j]) } / Double(first)
+                    let mean = honest.reduce(0.0) { $0 + Double($1[j]) } / Double(honestCount)
                     let squares = honest.reduce(0.0) { sum, g in
                         let difference = Double(g[j]) - mean
                         return sum + difference * difference
                     }
-                    forged[j] = Float(mean - z * (squares / Double(max(1, first - 1))).squareRoot())
+                    forged[j] = Float(mean - z * (squares / Double(max(1, honestCount - 1))).squareRoot())
                 }
             case .labelFlip: break
             }

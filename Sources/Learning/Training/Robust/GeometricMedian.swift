@@ -50,8 +50,8 @@ struct GeometricMedian {
 
     private func pull(at point: [Double]) -> Pull {
         var pull = Pull(sum: Array(repeating: 0, count: point.count))
-        var equal = 0.0
-        var least = Double.infinity
+        var coincident = 0.0
+        var leastDistance = Double.infinity
         for (index, vector) in vectors.enumerated() {
             vector.withSpan { values in
                 var squares = 0.0
@@ -60,19 +60,19 @@ struct GeometricMedian {
                     squares += difference * difference
                 }
                 let distance = squares.squareRoot()
-                if distance == 0 { equal += 1 }
+                if distance == 0 { coincident += 1 }
                 guard distance > 0, distance.isFinite else { return }
                 let weight = 1 / distance
                 for j in point.indices { pull.sum[j] += weight * (Double(values[j]) - point[j]) }
                 pull.weight += weight
-                if distance < least {
-                    least = distance
+                if distance < leastDistance {
+                    leastDistance = distance
                     pull.nearest = index
                 }
             }
         }
         pull.length = pull.sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
-        pull.excess = pull.length - equal
+        pull.excess = pull.length - coincident
         return pull
     }
 }

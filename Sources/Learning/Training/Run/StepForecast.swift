@@ -61,11 +61,11 @@ extension TrainingRun {
         let shape = algorithm.exchange
         forecast.codec = shape.codec
         forecast.period = shape.period
-        let price = options.clock.computeSeconds.flatMap { seconds in
+        let predicted = options.clock.computeSeconds.flatMap { seconds in
             plan.pricing(shape, ranks: algorithm.ranks(workers: plan.workers), computeSeconds: seconds)?.forecast()
         }
-        forecast.seconds = price?.seconds
-        forecast.bytes = price.map { $0.megabytes * 1e6 }
+        forecast.seconds = predicted?.seconds
+        forecast.bytes = predicted.map { $0.megabytes * 1e6 }
         return forecast
     }
 

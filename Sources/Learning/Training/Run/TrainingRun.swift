@@ -191,15 +191,15 @@ public final class TrainingRun {
             }
             timing?(false)
             segment += 1
-            let seen = state.points.count
+            let pointsBefore = state.points.count
             let isLast = segment == count || end == .over
             status = try state.append(
                 finite: end != .notFinite, isModelFinite: { runner.isFinite }, isLast: isLast,
                 isProbe: runner.isProbe(segment - 1), stop: stop,
                 keep: runner.keep, evaluated)
-            progress(state.points.count > seen ? state.progressWithPoint : state.progress)
+            progress(state.points.count > pointsBefore ? state.progressWithPoint : state.progress)
             if end == .over { status = status ?? .completed }
-            if state.points.count > seen { saveCheckpoint(state) }
+            if state.points.count > pointsBefore { saveCheckpoint(state) }
         }
         let end = try state.status(status ?? .completed, changed: runner.hasChanged, evaluated)
         return try finish(state, end)
@@ -208,9 +208,9 @@ public final class TrainingRun {
     /// Ends the workers, and returns the result with all that a saved model needs.
     private func finish(_ state: TrainingState, _ status: RunStatus) throws -> TrainingResult {
         let state = state.withoutSuspensions
-        var ofRunner = try runner.finish(state, status)
-        ofRunner.parameters = try plan.run.blended(ofRunner.parameters)
-        var finished = result(state, status, ofRunner)
+        var runnerResult = try runner.finish(state, status)
+        runnerResult.parameters = try plan.run.blended(runnerResult.parameters)
+        var finished = result(state, status, runnerResult)
         let attached = plan.run.options.attached
         if attached.returnsOptimizerState && status != .diverged {
             finished.optimizerState = attached.optimizers?.state(parameters: plan.run.problem.parameterCount)
@@ -242,7 +242,7 @@ public final class TrainingRun {
             maxSeconds: options.maxSeconds, patience: options.patience)
         settings.algorithmSettings = options.algorithm.values.merging(plan.chosenSettings) { $1 }
         // If a signal or a real-time limit ended the run, the seed does not determine its length.
-        let end: RunRecord.Variation? =
+        let variationOfEnd: RunRecord.Variation? =
             if status == .interrupted {
                 .signal
             } else if status == .timeLimit && !result.hasExactTime {
@@ -252,7 +252,7 @@ public final class TrainingRun {
             }
         var record = RunRecord(
             settings: settings, train: plan.run.trainingRows, test: summary.test,
-            variesBy: result.variesBy ?? end, status: status, points: state.points,
+            variesBy: result.variesBy ?? variationOfEnd, status: status, points: state.points,
             keptPoint: state.keptPoint, updates: state.updates, samples: result.samples, seconds: state.seconds,
             orderSeconds: state.orderSeconds, staleness: result.staleness, exchange: result.exchange)
         if let target = options.targetAccuracy {

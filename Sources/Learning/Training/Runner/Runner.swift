@@ -61,6 +61,7 @@ extension Runner {
     func segmentCount(perEpoch: Int, _ options: TrainingOptions) -> Int {
         let all = segmentCount(perEpoch: perEpoch, epochs: options.epochs)
         guard options.derived.epochParts != nil else { return all }
+        // The run is only a part of an epoch, so it ends with its first regular segment.
         return 1 + (0..<all).prefix(while: isProbe).count
     }
 

@@ -124,7 +124,8 @@ struct TrainingState {
     }
 
     private mutating func probeMeetsTarget(_ evaluate: Evaluate) throws(InputError) -> Bool {
-        guard updates > probes.last?.updates ?? 0 else { return false }
+        let updatesAtLastProbe = probes.last?.updates ?? 0
+        guard updates > updatesAtLastProbe else { return false }
         let wanted = hasHeldOutRows ? .heldOut : figures(isEnd: false).intersection([.training, .sample])
         let probe = point(try timed(wanted, ofKept: false, evaluate))
         if options.isTarget(probe) { return true }
@@ -183,6 +184,7 @@ struct TrainingState {
         !loss.isFinite || loss > 1e6 * max(start, 1e-3)
     }
 
+    /// The loss plus the penalty, on the test rows if there are any.
     private func value(_ figures: ModelFigures) -> Double {
         ((hasHeldOutRows ? figures.test : figures.train)?.loss ?? .nan) + figures.penalty
     }
@@ -226,8 +228,8 @@ struct TrainingState {
             return
         }
         if points[0].auc == nil || points[keptPoint].auc != nil { missing.subtract([.auc, .heldOut]) }
-        let isShownAnew = missing.contains(.auc) && !hasHeldOutRows
-        if points[keptPoint].objective != nil && !isShownAnew { missing.remove(.training) }
+        let needsTrainingAUC = missing.contains(.auc) && !hasHeldOutRows
+        if points[keptPoint].objective != nil && !needsTrainingAUC { missing.remove(.training) }
         if points[keptPoint].gradientNormSquared != nil { missing.remove(.gradient) }
         if missing.isEmpty { return }
         let figures = try timed(missing, ofKept: true, evaluate)
@@ -243,10 +245,10 @@ struct TrainingState {
         _ figures: EvaluationFigures, ofKept: Bool, _ evaluate: Evaluate
     ) throws(InputError) -> ModelFigures {
         let start = monotonicNanoseconds()
-        let found = try evaluate(figures, ofKept)
-        sampledRows = found.train?.sampledRows ?? sampledRows
+        let result = try evaluate(figures, ofKept)
+        sampledRows = result.train?.sampledRows ?? sampledRows
         evaluationSeconds += Double(monotonicNanoseconds() - start) / 1e9
-        return found
+        return result
     }
 
     private func point(_ figures: ModelFigures) -> TrainingPoint {

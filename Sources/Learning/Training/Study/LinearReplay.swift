@@ -53,30 +53,33 @@ struct LinearReplay {
         let models = try PageBuffer<Lanes>(count: problem.parameterCount, hugePages: true)
         let x = unsafe models.pointer
         for (j, start) in try run.startParameters().enumerated() { unsafe x[j] = Lanes(repeating: start) }
-        var firsts = Lanes.zero
-        for (lane, first) in firstSteps.enumerated() { firsts[lane] = Float(first / Double(batch)) }
+        var firstRowSteps = Lanes.zero
+        for (lane, first) in firstSteps.enumerated() { firstRowSteps[lane] = Float(first / Double(batch)) }
         let rows = unsafe problem.train.rows
         let loss = problem.objective.loss
         let intercept = unsafe problem.objective.intercept ? x + problem.train.featureCount : nil
         let slotCount = 1 + min(law.largest, steps) + Self.lookAhead
+        // The minibatches of the pending steps, with their derivatives once they have read the model.
         var held = Array(repeating: (row: 0, derivatives: Lanes.zero), count: slotCount * batch)
         let delays = (0..<min(steps, Self.drawnDelays)).map { law.delay(UInt64($0), seed: run.options.seed) }
-        var announced = (0..<Self.lookAhead).map { _ in nextRow() }
+        var upcomingRows = (0..<Self.lookAhead).map { _ in nextRow() }
         var next = 0
         var pending = PendingSteps(count: slotCount)
-        var chosen = 0
+        var chosenSteps = 0
         for t in 0..<steps {
-            while chosen < min(steps, t + slotCount) {
+            // Choose the rows and the delays of later steps.
+            while chosenSteps < min(steps, t + slotCount) {
                 for i in 0..<batch {
-                    held[pending.last * batch + i].row = announced[next]
-                    unsafe rows.prefetch(announced[next]..<announced[next] + 1)
-                    announced[next] = nextRow()
-                    unsafe prefetchForReading(rows.rowOffsets + announced[next])
+                    held[pending.last * batch + i].row = upcomingRows[next]
+                    unsafe rows.prefetch(upcomingRows[next]..<upcomingRows[next] + 1)
+                    upcomingRows[next] = nextRow()
+                    unsafe prefetchForReading(rows.rowOffsets + upcomingRows[next])
                     next = (next + 1) % Self.lookAhead
                 }
-                pending.add(delay: min(chosen, delays[chosen % Self.drawnDelays]))
-                chosen += 1
+                pending.add(delay: min(chosenSteps, delays[chosenSteps % Self.drawnDelays]))
+                chosenSteps += 1
             }
+            // Compute the derivatives of the steps that read the model now.
             while let reader = pending.takeReader() {
                 for i in 0..<batch {
                     let place = reader * batch + i
@@ -92,7 +95,8 @@ struct LinearReplay {
                         loss.derivative(z.z, label), loss.derivative(z.w, label))
                 }
             }
-            let sizes = Float(steps - t) / Float(steps) * firsts
+            // Apply step t.
+            let sizes = Float(steps - t) / Float(steps) * firstRowSteps
             for i in 0..<batch {
                 let (row, derivatives) = held[pending.now * batch + i]
                 let change = sizes * derivatives

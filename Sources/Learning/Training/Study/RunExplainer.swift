@@ -1,5 +1,5 @@
-// Explains a finished run with extra runs: repeats for the price of N workers, a pass for the gradient error, and control
-// runs for the speed. Runs on the coordinator's thread.
+// Explains a finished run with extra runs: repeats for the excess loss of N workers, a pass for the gradient error, and
+// control runs for the speed. Runs on the coordinator's thread.
 
 internal import DataRows
 internal import Losses
@@ -86,14 +86,15 @@ package final class RunExplainer {
     private func gradientError(of run: RunPlan, _ record: RunRecord, mostSeconds: Double) throws
         -> RunRecord.GradientError?
     {
-        let rows = try RunPlan.checked(run.problem, workers: run.workers, run.options)
+        let checkedRun = try RunPlan.checked(run.problem, workers: run.workers, run.options)
         // A run that diverged within its first epoch is followed only as far as it came.
-        let hasEndedEarly = record.status == .diverged && record.points.last?.epoch ?? 0 < 1 && record.seconds > 0
+        let epochsReached = record.points.last?.epoch ?? 0
+        let hasEndedEarly = record.status == .diverged && epochsReached < 1 && record.seconds > 0
         let budget = run.hasThreads && mostSeconds.isFinite ? max(0.1, mostSeconds) : nil
         let limits = [run.options.maxSeconds, hasEndedEarly ? record.seconds : nil, budget]
         let mayOverlap = run.hasThreads && run.workers > 1 && passes.team.placement.oversubscription <= 1
         return try GradientProbe.error(needsOverlap: mayOverlap) {
-            let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
+            let probe = try checkedRun.fitting { () throws(InputError) in try GradientProbe(for: checkedRun) }.made
             let probed = run.changing {
                 $0.attached.gradientProbe = probe
                 $0.staleness = .off

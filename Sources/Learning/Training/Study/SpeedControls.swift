@@ -82,7 +82,7 @@ struct SpeedControls {
         let withoutIntercept = try run.capabilities.withoutIntercept?()
         if candidates.isEmpty && withoutIntercept == nil { return }
         var shared = [Trial]()
-        var plain = [Trial]()
+        var interceptFree = [Trial]()
         var remedied = [Trial]()
         for number in 0..<Self.rounds {
             let run = run.repetition(number)
@@ -92,12 +92,13 @@ struct SpeedControls {
                 options.startParameters = options.startParameters.map {
                     Array($0.prefix(withoutIntercept.parameterCount))
                 }
-                plain.append(try trial(RunPlan(problem: withoutIntercept, workers: run.workers, options: options)))
+                interceptFree.append(
+                    try trial(RunPlan(problem: withoutIntercept, workers: run.workers, options: options)))
             }
             while let remedy = candidates.first {
-                let found = try? trial(run.changing { $0.algorithm = remedy.algorithm }, needsLoss: true)
-                if let found, found.hasCopies {
-                    remedied.append(found)
+                let attempt = try? trial(run.changing { $0.algorithm = remedy.algorithm }, needsLoss: true)
+                if let attempt, attempt.hasCopies {
+                    remedied.append(attempt)
                     break
                 }
                 candidates.removeFirst()
@@ -106,7 +107,7 @@ struct SpeedControls {
         }
         let remedy = remedied.count == Self.rounds ? candidates.first : nil
         let suspects = [
-            suspect("the intercept", plain, against: shared, controls.aloneSeconds),
+            suspect("the intercept", interceptFree, against: shared, controls.aloneSeconds),
             remedy?.unshared.flatMap { suspect($0, remedied, against: shared, controls.aloneSeconds) },
         ]
         controls.suspects = suspects.compactMap(\.self)
@@ -145,6 +146,7 @@ struct SpeedControls {
         let setUp = pass.setUpSeconds / Double(max(pass.updates, record.updates))
         let seconds = (pass.seconds - pass.setUpSeconds) / Double(pass.updates) + setUp
         let layout: RunRecord.Layout? = AlgorithmFigures(pass.result.figures)["layout"]
-        return Trial(seconds: Double(run.workers) * seconds, loss: pass.loss, hasCopies: layout?.replicas ?? 1 > 1)
+        let replicas = layout?.replicas ?? 1
+        return Trial(seconds: Double(run.workers) * seconds, loss: pass.loss, hasCopies: replicas > 1)
     }
 }

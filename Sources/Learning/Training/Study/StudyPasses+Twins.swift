@@ -19,8 +19,8 @@ extension StudyPasses {
         func loss(of twin: any Twin) throws(InputError) -> Double? {
             var gradient: [Double] = []
             let parameters = twin.parameters
-            let found = try evaluator.evaluate(parameters.span, run.rowsOfLoss, gradient: &gradient)
-            return (found.test ?? found.train)?.loss
+            let evaluation = try evaluator.evaluate(parameters.span, run.rowsOfLoss, gradient: &gradient)
+            return (evaluation.test ?? evaluation.train)?.loss
         }
         var losses: [Double?] = []
         while losses.count < jobs.count {

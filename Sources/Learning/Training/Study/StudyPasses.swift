@@ -13,6 +13,7 @@ struct StudyPasses {
     let ranks: WorkerTeam?
     let stop: StopRequest
 
+    /// The results of one call of `make`.
     struct Pass {
         /// The updates and the seconds until the end of each epoch, or until the time limit.
         let totals: [(updates: UInt64, seconds: Double)]

@@ -1,10 +1,10 @@
-// Makes a run that only tries something, for the searches of a study. Any one thread may use this code.
+// Makes the trial runs for the searches of a study. Any one thread may use this code.
 
 package import Losses
 internal import Measurement
 package import Platform
 
-/// What a run has shown that makes no record, and evaluates at most its final model.
+/// The result of a trial: a run that makes no record, and evaluates at most its final model.
 package struct TrialResult: Sendable {
     /// The number of rows whose gradients were applied.
     package let rows: Double
@@ -42,10 +42,10 @@ package struct TrialResult: Sendable {
         let evaluator = try problem.makeEvaluator(team: team)
         var gradient: [Double] = []
         return try runs.indices.map { lane in
-            let found = try models.model(inLane: lane).map {
+            let evaluation = try models.model(inLane: lane).map {
                 try evaluator.evaluate($0.span, wanted, gradient: &gradient)
             }
-            let loss = (found?.test ?? found?.train)?.loss
+            let loss = (evaluation?.test ?? evaluation?.train)?.loss
             return TrialResult(rows: rows, seconds: seconds, loss: loss ?? .infinity)
         }
     }

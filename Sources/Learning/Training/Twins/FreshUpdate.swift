@@ -15,13 +15,13 @@ struct FreshUpdate {
         let steps = try samplers.indices.map { rank throws(InputError) in
             try SparseSteps(problem, run, samplers[rank], rank: rank, chunks: whole, pipelined: 1)
         }
-        for own in steps { own.bind(to: x, chunk: 0) }
+        for worker in steps { worker.bind(to: x, chunk: 0) }
         apply = { rank, stepSize in
-            let own = steps[rank]
-            own.chooseNext(samplers[rank])
-            own.readNext(0)
-            let isFinite = own.computeDerivatives()
-            own.descend(stepSize, 0)
+            let worker = steps[rank]
+            worker.chooseNext(samplers[rank])
+            worker.readNext(0)
+            let isFinite = worker.computeDerivatives()
+            worker.descend(stepSize, 0)
             return isFinite
         }
     }
@@ -33,10 +33,10 @@ struct FreshUpdate {
         let gradients = try samplers.map(make)
         let zeros = try Vector(count: x.count)
         apply = { rank, stepSize in
-            let own = gradients[rank]
-            own.choose(samplers[rank], 0)
-            let isFinite = own.compute(0, at: x, zeros)
-            own.descend(x, stepSize, 0)
+            let pending = gradients[rank]
+            pending.choose(samplers[rank], 0)
+            let isFinite = pending.compute(0, at: x, zeros)
+            pending.descend(x, stepSize, 0)
             return isFinite
         }
     }

@@ -50,13 +50,13 @@ extension TwinnedByRanks where Self: GradientServerAlgorithm {
         switch store {
         case .derivatives(let problem): return try FreshUpdate(of: x, samplers, problem, plan)
         case .coordinates(let problem):
-            let own = try plan.options.stepRule.makeSparseOptimizer(parameters: x.count)
+            let optimizer = try plan.options.stepRule.makeSparseOptimizer(parameters: x.count)
             return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
-                try SparseGradients(problem, plan, rows, optimizer: own)
+                try SparseGradients(problem, plan, rows, optimizer: optimizer)
             }
         case .vectors:
-            let whole = try ServerOptimizer(for: plan)
-            return try FreshUpdate(of: x, samplers, ranks) { whole.descend(x, along: $0, $1) }
+            let optimizer = try ServerOptimizer(for: plan)
+            return try FreshUpdate(of: x, samplers, ranks) { optimizer.descend(x, along: $0, $1) }
         }
     }
 }

@@ -15,12 +15,12 @@ package struct Anchor: Sendable {
 
     /// The largest step size at which the penalty alone cannot overshoot.
     package var mostStepSize: Double {
-        let curvatures = moments.outputs.map { own in
+        let curvatures = moments.outputs.map { output in
             // No eigenvalue of S exceeds the largest absolute sum of a row (Gershgorin).
-            let sums = own.means.indices.map(own.row).map { row in
-                own.scatter[row.first..<row.first + row.inputs.count].reduce(0) { $0 + abs($1) }
+            let sums = output.means.indices.map(output.row).map { row in
+                output.scatter[row.first..<row.first + row.inputs.count].reduce(0) { $0 + abs($1) }
             }
-            return own.total * own.means.reduce(1) { $0 + $1 * $1 } + (sums.max() ?? 0)
+            return output.total * output.means.reduce(1) { $0 + $1 * $1 } + (sums.max() ?? 0)
         }
         return rowCount / max(curvatures.max() ?? 0, .leastNormalMagnitude)
     }
@@ -42,19 +42,21 @@ final class AnchoredGradients: MinibatchGradients {
         guard rows.gradient(at: parameters, chosen: chosen, into: &gradient) else { return false }
         let outputs = anchor.moments.outputs
         let perRow = 1 / anchor.rowCount
-        for (k, own) in outputs.enumerated() {
-            let first = k * own.means.count
-            let bias = outputs.count * own.means.count + k
+        for (k, output) in outputs.enumerated() {
+            let first = k * output.means.count
+            let bias = outputs.count * output.means.count + k
             // How much the output has changed for the mean of the earlier rows.
             var shift = Double(parameters[bias] - saved[bias])
-            for j in own.means.indices { shift += own.means[j] * Double(parameters[first + j] - saved[first + j]) }
-            let pull = own.total * shift
+            for j in output.means.indices {
+                shift += output.means[j] * Double(parameters[first + j] - saved[first + j])
+            }
+            let pull = output.total * shift
             gradient[bias] += Float(pull * perRow)
-            for j in own.means.indices {
-                let row = own.row(j)
-                var sum = pull * own.means[j]
+            for j in output.means.indices {
+                let row = output.row(j)
+                var sum = pull * output.means[j]
                 for (place, input) in zip(row.first..., row.inputs) {
-                    sum += own.scatter[place] * Double(parameters[first + input] - saved[first + input])
+                    sum += output.scatter[place] * Double(parameters[first + input] - saved[first + input])
                 }
                 gradient[first + j] += Float(sum * perRow)
             }

@@ -59,22 +59,26 @@ package struct Blend: Sendable {
             return ofBlocks.reduce(.zero, +)
         }
         // H + N + P is a diagonal matrix plus two of rank 1. By Woodbury's identity, a 2 x 2 matrix inverts it.
-        let top = products { $0.sums.x / $0.diagonal } + SIMD2(totals.x, 0)
-        let bottom = products { $0.sums.y / $0.diagonal } + SIMD2(0, totals.y)
-        let determinant = top.x * bottom.y - top.y * bottom.x
+        let topRow = products { $0.sums.x / $0.diagonal } + SIMD2(totals.x, 0)
+        let bottomRow = products { $0.sums.y / $0.diagonal } + SIMD2(0, totals.y)
+        let determinant = topRow.x * bottomRow.y - topRow.y * bottomRow.x
         var blended = trained
         for output in 0..<rows.outputs {
             func change(_ column: Column) -> Double {
                 let j = rows.parameter(column.index, output)
                 return Double(trained[j]) - Double(saved[j])
             }
+            // How much the output has changed for the mean of the earlier rows.
             let shift = products(with: change).x / earlier.total
             /// An element of H D.
             func pull(_ column: Column) -> Double { column.earlierDiagonal * change(column) + column.sums.x * shift }
-            let side = products { pull($0) / $0.diagonal }
-            let common = SIMD2(bottom.y * side.x - top.y * side.y, top.x * side.y - bottom.x * side.x) / determinant
+            let rightSide = products { pull($0) / $0.diagonal }
+            let solution =
+                SIMD2(
+                    bottomRow.y * rightSide.x - topRow.y * rightSide.y,
+                    topRow.x * rightSide.y - bottomRow.x * rightSide.x) / determinant
             for column in columns {
-                let correction = (pull(column) - (column.sums * common).sum()) / column.diagonal
+                let correction = (pull(column) - (column.sums * solution).sum()) / column.diagonal
                 blended[rows.parameter(column.index, output)] -= Float(correction)
             }
         }

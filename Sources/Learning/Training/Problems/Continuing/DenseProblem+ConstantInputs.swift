@@ -33,14 +33,14 @@ extension DenseProblem {
 
     private func constantInputs(among candidates: some Sequence<Int>) -> [ConstantInput] {
         guard network.inputs > 0, rowCount > 0 else { return [] }
-        var first = [Float](repeating: 0, count: network.inputs)
-        Self.load(0, of: train, into: &first)
-        return Self.remaining(candidates.map { (input: $0, value: first[$0]) }, in: train)
+        var firstRow = [Float](repeating: 0, count: network.inputs)
+        Self.load(0, of: train, into: &firstRow)
+        return Self.remaining(candidates.map { (input: $0, value: firstRow[$0]) }, in: train)
     }
 
     /// The `inputs` that have their value in all rows of `data`.
     private static func remaining(_ inputs: [ConstantInput], in data: DenseDataset) -> [ConstantInput] {
-        let ofBlocks = Blocks.map(of: data.rowCount, length: Blocks.shortLength) { block -> Set<Int> in
+        let constantInBlocks = Blocks.map(of: data.rowCount, length: Blocks.shortLength) { block -> Set<Int> in
             var constant = inputs
             var row = [Float](repeating: 0, count: data.columnCount)
             for index in block where !constant.isEmpty {
@@ -49,7 +49,7 @@ extension DenseProblem {
             }
             return Set(constant.map(\.input))
         }
-        return inputs.filter { own in ofBlocks.allSatisfy { $0.contains(own.input) } }
+        return inputs.filter { candidate in constantInBlocks.allSatisfy { $0.contains(candidate.input) } }
     }
 
     private static func load(_ index: Int, of data: DenseDataset, into row: inout [Float]) {

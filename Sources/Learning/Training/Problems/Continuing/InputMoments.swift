@@ -24,6 +24,7 @@ package struct InputMoments: Sendable, Equatable {
     /// The products that may be spent on measuring. Beyond that, a sample of the rows is used.
     private static let mostProducts = 50_000_000
 
+    /// The moments for one output of the model.
     struct Output: Codable, Sendable, Equatable {
         /// The sum of c over the rows.
         var total: Double
@@ -66,6 +67,7 @@ package struct InputMoments: Sendable, Equatable {
 
     private(set) var outputs: [Output]
 
+    /// The entries of S that each output keeps: the whole matrix if all of them fit, otherwise its diagonal.
     private static func scatterCount(inputs: Int, outputs: Int) -> Int {
         inputs * inputs * outputs <= mostEntries ? inputs * inputs : inputs
     }
@@ -137,9 +139,9 @@ package struct InputMoments: Sendable, Equatable {
         func mean(_ term: (Output) -> Double) -> Double { outputs.reduce(0) { $0 + term($1) } / Double(outputs.count) }
         let inputs = outputs[0].means.indices
         let squares = inputs.map { j in
-            mean { own in
-                let (columns, first) = own.row(j)
-                return own.scatter[first + j - columns.lowerBound] + own.total * own.means[j] * own.means[j]
+            mean { output in
+                let (columns, first) = output.row(j)
+                return output.scatter[first + j - columns.lowerBound] + output.total * output.means[j] * output.means[j]
             }
         }
         let curvature = FeatureCurvature(
@@ -163,13 +165,15 @@ package struct InputMoments: Sendable, Equatable {
 
     /// Nil if `json` is nil or damaged, or does not fit the model.
     package init?(json: String?, inputs: Int, outputs count: Int) {
-        guard let json, let found = try? JSONDecoder().decode([Output].self, from: Data(json.utf8)) else { return nil }
-        let fits = found.allSatisfy { own in
-            own.means.count == inputs && own.scatter.count == Self.scatterCount(inputs: inputs, outputs: count)
-                && (0..<1e30).contains(own.total) && (own.means + own.scatter).allSatisfy { abs($0) < 1e30 }
+        guard let json, let decoded = try? JSONDecoder().decode([Output].self, from: Data(json.utf8)) else {
+            return nil
         }
-        guard fits, found.count == count else { return nil }
-        outputs = found
+        let fits = decoded.allSatisfy { output in
+            output.means.count == inputs && output.scatter.count == Self.scatterCount(inputs: inputs, outputs: count)
+                && (0..<1e30).contains(output.total) && (output.means + output.scatter).allSatisfy { abs($0) < 1e30 }
+        }
+        guard fits, decoded.count == count else { return nil }
+        outputs = decoded
     }
 
     /// The moments with the precision of floats, which halves the text. Nil if one is not finite.

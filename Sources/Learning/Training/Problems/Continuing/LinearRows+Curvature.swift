@@ -22,7 +22,7 @@ extension RowReader {
 
 extension LinearRows {
     private static let sampledRows = 2_000
-    /// Even rows that a model fits perfectly have taught it something.
+    /// A lower bound on the mean curvature, so that rows still have some weight if the model fits them perfectly.
     private static let leastCurvature = 1e-6
 
     /// The second derivative of the loss at `parameters`, on average over the outputs and a sample of the rows.

@@ -18,7 +18,7 @@ internal import Synchronization
     private let outputs: Int
     private let worker: SharedWorker
     /// The L2 coefficient that each single-row step applies; 0 if steps leave the penalty out.
-    private let ownL2: Double
+    private let appliedL2: Double
     let l2: Float
     let outputCount: Int
 
@@ -33,12 +33,12 @@ internal import Synchronization
         unsafe layer = problem.layout.layers
         inputs = network.inputs
         outputs = network.outputs
-        ownL2 = l2
+        appliedL2 = l2
         self.l2 = Float(network.l2)
         outputCount = worker.outputs
     }
 
-    /// Where the stored floats of a row begin, after its outputs.
+    /// Where the stored floats of a row begin: at the first cache line after its outputs.
     private var firstInput: Int { (outputs &+ 15) & ~15 }
 
     /// The row's values as floats. For byte or packed data, `predict` has stored the floats after the outputs.
@@ -69,12 +69,12 @@ internal import Synchronization
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        if let share = worker.dueShrinkage(adding: Double(stepSize) * ownL2) { shrink(by: share) }
+        if let share = worker.dueShrinkage(adding: Double(stepSize) * appliedL2) { shrink(by: share) }
         unsafe layer.addGradient(batch(derivatives, features(row, derivatives)), scale: -stepSize, to: model)
     }
 
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        if let share = worker.dueShrinkage(adding: Double(stepSize) * ownL2) {
+        if let share = worker.dueShrinkage(adding: Double(stepSize) * appliedL2) {
             for j in 0..<inputs &* outputs { unsafe changeAtomically(model + j) { $0.addingProduct(-share, $0) } }
         }
         unsafe layer.forEachGradient(of: batch(derivatives, features(row, derivatives))) {
@@ -88,8 +88,9 @@ internal import Synchronization
     }
 
     func mark(_ row: Int, in marks: LineMarks) {
-        var all: UInt32 = 0
-        unsafe markClassLines(marks, &all, 1, classes: outputs &* (inputs &+ 1))
+        // A step changes all parameters, so mark them as the weights of a single feature.
+        var feature: UInt32 = 0
+        unsafe markClassLines(marks, &feature, 1, classes: outputs &* (inputs &+ 1))
     }
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: inputs &* outputs) }

@@ -42,15 +42,16 @@ struct FeatureSample {
 
     /// A sample of at most `mostRows` of M `rows`, which have about `entriesPerRow` features each.
     init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double, mostRows: Int = usualRows) {
-        let seen = min(rows, mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
-        let blocks = Blocks.map(of: seen, length: 1 + Int(Double(Self.blockEntries) / max(1, entriesPerRow))) { block in
+        let sampledRows = min(rows, mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
+        let blocks = Blocks.map(of: sampledRows, length: 1 + Int(Double(Self.blockEntries) / max(1, entriesPerRow))) {
+            block in
             var entries = [FeatureEntry]()
             var ends = [Int]()
             entries.reserveCapacity(Int(Double(block.count) * (entriesPerRow + 2)))
             for i in block {
                 // Jitter the positions. With equal distances, a file that repeats itself would yield the same few rows
                 // again and again.
-                source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
+                source.append(row: i * rows / sampledRows + i * i % (rows / sampledRows), to: &entries)
                 ends.append(entries.count)
             }
             return (entries: entries, ends: ends)
@@ -63,11 +64,11 @@ struct FeatureSample {
             entries += block.entries
         }
         self.source = source
-        unseenShare = 1 - Float(seen) / Float(max(1, rows))
+        unseenShare = 1 - Float(sampledRows) / Float(max(1, rows))
         self.entries = entries
         self.ends = ends
         sorted = Self.ascending(entries, below: source.tables.features)
-        histogram = Self.histogram(of: sorted, rows: seen)
+        histogram = Self.histogram(of: sorted, rows: sampledRows)
     }
 
     /// Sorts `entries` by feature. It uses a radix sort, because a counting sort would need one counter per feature, as
@@ -157,14 +158,14 @@ struct FeatureSample {
     /// happens if features are numbered by frequency, or in the order of their first occurrence.
     private func copied(least: Int, workers: Int) -> [Range<Int>] {
         let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
-        let most = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
+        let mostRareRows = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
         var copied: [Range<Int>] = []
         Self.forEachGroup(of: sorted, in: sorted.indices, width: perLine) { line in
-            guard line.count >= min(least, most) else { return }
+            guard line.count >= min(least, mostRareRows) else { return }
             var rareRows = 0
             Self.forEachGroup(of: sorted, in: line, width: 1) { if $0.count < least { rareRows += $0.count } }
             Self.forEachGroup(of: sorted, in: line, width: 1) {
-                if rareRows > most || $0.count >= least { copied.append($0) }
+                if rareRows > mostRareRows || $0.count >= least { copied.append($0) }
             }
         }
         return copied
@@ -174,11 +175,11 @@ struct FeatureSample {
     func frequent(period: Int, workers: Int = 1) -> FrequentFeatures {
         let copied = copied(least: leastCount(period: period), workers: workers)
         // The place of each entry's feature among the copied ones; -1 for a rare one.
-        var placed = [Int](repeating: -1, count: entries.count)
+        var places = [Int](repeating: -1, count: entries.count)
         for (place, range) in copied.enumerated() {
-            for k in range { placed[Int(sorted[k].entry)] = place }
+            for k in range { places[Int(sorted[k].entry)] = place }
         }
-        let rows = FrequentRows(entries, ends: ends, places: placed, features: copied.count)
+        let rows = FrequentRows(entries, ends: ends, places: places, features: copied.count)
         var bounds = rows.curvatureBounds
         let looseness = bounds.reduce(0, +) * Float(max(1, ends.count)) / max(1e-30, rows.squares.reduce(0, +))
         // Bounds this tight have no room for the sample's error. A feature that is more frequent than it seemed would

@@ -60,6 +60,7 @@ internal import Platform
     private let model: SharedParameters
     private let tables: FeatureTables
     private let spans: [Span]
+    /// See `FeatureNames.places`.
     private let places: PageBuffer<UInt32>
     private let rows: any RenamedRows
 
@@ -152,15 +153,15 @@ internal import Platform
     /// Interleaves the shared features over the nodes, and puts what only one worker uses on that worker's node.
     private func place(on placement: Placement) {
         let nodes = placement.workers.prefix(workers).map(\.memoryNode)
-        func own(_ range: (_ rank: Int) -> Range<Int>) -> [(range: Range<Int>, node: Int)] {
+        func onWorkerNodes(_ range: (_ rank: Int) -> Range<Int>) -> [(range: Range<Int>, node: Int)] {
             nodes.enumerated().compactMap { rank, node in node.map { (range(rank), $0) } }
         }
         wide.interleave(overNodes: placement.replicaNodes)
         for table in tables.widths.indices {
             func start(_ rank: Int) -> Int { wideTables.start(of: firstFeature(of: rank), in: table) }
-            wide.place(NodeRanges(own { start($0)..<start($0 + 1) }))
+            wide.place(NodeRanges(onWorkerNodes { start($0)..<start($0 + 1) }))
         }
-        let ofCopies = NodeRanges(own { $0 * common.count..<($0 + 1) * common.count })
+        let ofCopies = NodeRanges(onWorkerNodes { $0 * common.count..<($0 + 1) * common.count })
         bases.bind(ofCopies)
         remainders.bind(ofCopies)
     }
@@ -181,9 +182,9 @@ internal import Platform
                     unsafe Self.addLines(into: total + first, from: remainders + first, stride: count, count: workers)
                 }
                 for k in unsafe spans.indices {
-                    let own = unsafe spans[k].part(of: rank, among: workers)
+                    let range = unsafe spans[k].part(of: rank, among: workers)
                     let shift = unsafe spans[k].shift
-                    unsafe (whole + own.lowerBound).update(from: wide + own.lowerBound + shift, count: own.count)
+                    unsafe (whole + range.lowerBound).update(from: wide + range.lowerBound + shift, count: range.count)
                 }
             }
         }

@@ -60,17 +60,18 @@ struct FrequentRows {
                 seen[place] += 1
             }
         }
-        let judged = seen.indices.filter { seen[$0] >= 8 && 2 * seen[$0] <= rows.count }
-        let sizes = Dictionary(judged.map { (firstRows[$0], 1.0) }, uniquingKeysWith: +)
-        let sum = judged.reduce(0) { $0 + Double(squares[$1]) * sizes[firstRows[$1], default: 1] }
-        return sum / max(1e-30, judged.reduce(0) { $0 + Double(squares[$1]) })
+        let included = seen.indices.filter { seen[$0] >= 8 && 2 * seen[$0] <= rows.count }
+        let groupSizes = Dictionary(included.map { (firstRows[$0], 1.0) }, uniquingKeysWith: +)
+        let sum = included.reduce(0) { $0 + Double(squares[$1]) * groupSizes[firstRows[$1], default: 1] }
+        return sum / max(1e-30, included.reduce(0) { $0 + Double(squares[$1]) })
     }
 
-    /// The unit vector u in the direction of the mean row, and the mean of
-    /// (u x)^2. Both are 0 if the mean row is 0, or if the rows have too little of it in common.
+    /// The unit vector u in the direction of the mean row, and the mean of (u x)^2. Both are 0 if the mean row is 0, or
+    /// if the rows have too little of it in common.
     ///
-    /// Merges treat u apart, which is only stable if u is nearly an eigenvector of the Hessian. It is not if each row
-    /// has one of some items that differ in popularity. Merges then overshoot along the most popular one, and diverge.
+    /// Merges damp the direction u separately, which is only stable if u is nearly an eigenvector of the Hessian. That
+    /// fails if each row has exactly one of several items that differ in popularity. Merges then overshoot along the
+    /// most popular item, and diverge.
     func meanRow(hasIntercept: Bool) -> (direction: [Float], weight: Float) {
         var sums = [Double](repeating: 0, count: self.squares.count)
         for (place, value) in entries { sums[place] += Double(value) }

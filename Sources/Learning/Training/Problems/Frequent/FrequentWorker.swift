@@ -12,7 +12,7 @@ internal import Platform
     /// One table of the worker's copy.
     private struct Table {
         /// Where the table begins in the wide model.
-        let own: Int
+        let wideStart: Int
         /// Where the table begins in the common copy.
         let start: Int
         let count: Int
@@ -23,6 +23,7 @@ internal import Platform
     private let tables: [Table]
     private let wide: UnsafeMutablePointer<Float>
     private let common: ParameterPointer
+    /// This worker's parts of `FrequentCopies.bases` and `FrequentCopies.remainders`.
     private let base: UnsafeMutablePointer<Float>
     private let remainder: UnsafeMutablePointer<Float>
     private let curvatures: UnsafePointer<UInt16>
@@ -35,7 +36,7 @@ internal import Platform
     init(_ copies: FrequentCopies, _ worker: SharedWorker) {
         workers = worker.workers
         meter = worker.meter
-        let own = copies.copyTables
+        let copyTables = copies.copyTables
         let first = copies.firstFeature(of: worker.rank)
         let wide = unsafe copies.wide.floats
         let base = unsafe copies.bases.pointer + worker.rank * copies.common.count
@@ -44,16 +45,17 @@ internal import Platform
         let frequent = copies.frequent
         discount = frequent.discount
         penalty = copies.source.penaltyCurvature
-        tables = own.widths.enumerated().map { table, width in
+        tables = copyTables.widths.enumerated().map { table, width in
             let inWide = copies.wideTables.start(of: first, in: table)
-            let start = own.start(of: 0, in: table)
+            let start = copyTables.start(of: 0, in: table)
             let count = (frequent.features.count * width + lineFloats - 1) / lineFloats * lineFloats
-            let (slope, penalty) = (copies.source.curvatures[table], copies.source.penaltyCurvature)
+            let lossCurvature = copies.source.curvatures[table]
+            let penalty = copies.source.penaltyCurvature
             let weight = frequent.meanRow.weight
-            return Table(own: inWide, start: start, count: count) { factor in
+            return Table(wideStart: inWide, start: start, count: count) { factor in
                 unsafe RacingMerge(
                     from: wide + inWide, since: base + start, count: count, width: width, direction: direction + start,
-                    curvature: slope * (factor * weight) + penalty, scratch: scratch)
+                    curvature: lossCurvature * (factor * weight) + penalty, scratch: scratch)
             }
         }
         unsafe self.wide = wide
@@ -66,7 +68,8 @@ internal import Platform
 
     func begin() {
         for table in tables {
-            unsafe copyShared(common + table.start, to: wide + table.own, and: base + table.start, count: table.count)
+            unsafe copyShared(
+                common + table.start, to: wide + table.wideStart, and: base + table.start, count: table.count)
         }
     }
 

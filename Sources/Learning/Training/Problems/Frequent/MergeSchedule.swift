@@ -82,6 +82,7 @@ extension PrivateChanges {
         updatesUntilMerge = max(1, updatesUntilMerge * (rank + 1) / workers)
     }
 
+    /// Begins a period, and chooses the number of updates until its merge.
     private func plan(_ stepSize: Double) {
         firstStep = max(firstStep, stepSize)
         rowStep = stepSize
@@ -115,14 +116,15 @@ extension PrivateChanges {
         tally.ticks.training &+= clock.now() &- begin
     }
 
+    /// Counts the updates of a period. Their delay is the number of updates that other workers have merged meanwhile.
     private func countMerged() {
         rowsMerged += updatesUnmerged * rowsPerUpdate
         guard let counter = unsafe counter, updatesUnmerged > 0 else { return }
-        let own = UInt64(updatesUnmerged)
+        let newUpdates = UInt64(updatesUnmerged)
         let before = unsafe counter._withUnsafeGuaranteedRef {
-            $0.merged.value.wrappingAdd(own, ordering: .relaxed).oldValue
+            $0.merged.value.wrappingAdd(newUpdates, ordering: .relaxed).oldValue
         }
-        staleness.record(before &- seen, count: own)
-        seen = before &+ own
+        staleness.record(before &- seen, count: newUpdates)
+        seen = before &+ newUpdates
     }
 }

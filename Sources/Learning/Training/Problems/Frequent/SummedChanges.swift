@@ -67,8 +67,8 @@ internal import Platform
 
     /// A worker's thread is the first to write its sums, so they are on its memory node.
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
-        for (worker, own) in zip(workers, buffers) {
-            let sums = unsafe ChangeSums(own, places: places.pointer, width: problem.network.width)
+        for (worker, memory) in zip(workers, buffers) {
+            let sums = unsafe ChangeSums(memory, places: places.pointer, width: problem.network.width)
             worker.copy = unsafe MergeSchedule(Merger(self, sums, worker), of: worker, schedule)
             var step = NetworkStep(problem, of: worker, on: model, spreadsPenalty: true)
             unsafe step.sums = sums

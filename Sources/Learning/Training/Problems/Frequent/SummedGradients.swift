@@ -53,11 +53,11 @@ internal import Synchronization
     }
 
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
-        for (worker, own) in zip(workers, buffers) {
+        for (worker, memory) in zip(workers, buffers) {
             guard case .adagrad(var step) = worker.step! else { preconditionFailure("the optimizer is not Adagrad") }
             let sums = unsafe GradientSums(
-                groups: groups.pointer, gradients: own.gradients.pointer, interceptPlace: count,
-                indices: own.indices.pointer, values: own.values.pointer)
+                groups: groups.pointer, gradients: memory.gradients.pointer, interceptPlace: count,
+                indices: memory.indices.pointer, values: memory.values.pointer)
             unsafe step.sums = sums
             worker.step = .adagrad(step)
             worker.copy = unsafe MergeSchedule(Merger(step, sums, coordinates), of: worker, schedule)
@@ -99,6 +99,7 @@ internal import Synchronization
     /// Says which of 32 adjacent features are frequent. A place for each feature would be as large as the model, and
     /// cost another cache miss.
     fileprivate struct Group: BitwiseCopyable {
+        /// Bit k is set if the group's feature k is frequent.
         var members: UInt32
         /// The place of the first member in `gradients`.
         var firstPlace: UInt32

@@ -62,9 +62,9 @@ package struct CallFields: Sendable {
             first = start
             values = sizes.address
             count = sizes.count
-        case .start(let own, let workers, let x, let g, let rows, let weight, let key, let settings):
+        case .start(let callerRank, let workers, let x, let g, let rows, let weight, let key, let settings):
             kind = .start
-            rank = own
+            rank = callerRank
             number = workers
             values = x.address
             count = x.count
@@ -73,11 +73,11 @@ package struct CallFields: Sendable {
             factor = weight
             seed = key
             ownBytes = Array(settings.utf8)
-        case .resume(let own, let task, let now, let result):
-            rank = own
+        case .resume(let callerRank, let task, let now, let result):
+            rank = callerRank
             first = task
             seconds = now
-            show(result)
+            store(result)
         case .point(let json):
             kind = .point
             ownBytes = Array(json.utf8)
@@ -97,9 +97,9 @@ package struct CallFields: Sendable {
             seed = key
             first = hasClients ? 1 : 0
             number = steps.rawValue
-        case .round(let own, let round):
+        case .round(let callerRank, let round):
             kind = .round
-            rank = own
+            rank = callerRank
             number = Int(round)
         case .exportState: kind = .exportState
         case .importState(let state):
@@ -110,7 +110,7 @@ package struct CallFields: Sendable {
             rank = sender
             bytes = message.address
             length = message.count
-            show(.arrival(window: window, tau: tau, stepSize: size))
+            store(.arrival(window: window, tau: tau, stepSize: size))
         case .labels(let labels):
             kind = .labels
             values = labels.address
@@ -118,7 +118,8 @@ package struct CallFields: Sendable {
         }
     }
 
-    private mutating func show(_ result: HostResult) {
+    /// Writes the result of the host's previous operation to the fields.
+    private mutating func store(_ result: HostResult) {
         switch result {
         case .done: break
         case .absent: number = -1
@@ -129,7 +130,7 @@ package struct CallFields: Sendable {
             values = vector.address
             count = vector.count
         case .neighbours(let targets, let sources, let weights):
-            show(.numbers(targets + sources))
+            store(.numbers(targets + sources))
             number = targets.count
             ownValues = ownValues + weights.map { Float($0) }
         case .numbers(let ranks):
@@ -176,6 +177,7 @@ extension HostAnswer {
         self.init(text: nil)
         self.content = content
         let peer = number < 0 ? nil : number
+        // Flags that the host may add to the code of the operation.
         let fixedSize = 256
         let withoutStepSize = 512
         ignoresStepSize = code & withoutStepSize != 0

@@ -3,6 +3,7 @@
 
 package import Messaging
 
+/// A call to one of the host's components, such as its optimizer, its codec or its algorithm.
 package enum HostCall {
     /// A buffer of floats or bytes that belongs to the run. The host may change it until it answers.
     package struct Memory {

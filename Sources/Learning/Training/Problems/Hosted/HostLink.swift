@@ -38,7 +38,9 @@ final class HostLink: Sendable {
     private let part: Int
     private let queue: RequestQueue
     private let problem: HostedProblem?
+    /// The numbers of the live instances, the lowest of these, and the number for the next instance.
     private let instances = Locked((live: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
+    /// See `count(seconds:own:)`.
     private let seconds = Locked((all: 0.0, own: 0.0))
 
     init(part: Int, queue: RequestQueue, problem: HostedProblem?) {

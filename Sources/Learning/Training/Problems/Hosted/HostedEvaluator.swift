@@ -32,19 +32,19 @@ final class HostedEvaluator: ProblemEvaluator {
         let x = unsafe parameters.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
         let reply = problem.queue.ask(HostRequest(kind: kind, serial: problem.serial, x: x), as: asker)
         guard case .figures(var figures)? = reply else { throw cancellation }
-        var found = Evaluation(loss: figures.removeValue(forKey: "loss") ?? .nan)
+        var evaluation = Evaluation(loss: figures.removeValue(forKey: "loss") ?? .nan)
         figures = figures.filter(\.value.isFinite)
-        found.accuracy = figures.removeValue(forKey: "accuracy")
-        found.auc = figures.removeValue(forKey: "auc")
-        found.r2 = figures.removeValue(forKey: "r2")
-        found.figures = figures.isEmpty ? nil : figures
-        return found
+        evaluation.accuracy = figures.removeValue(forKey: "accuracy")
+        evaluation.auc = figures.removeValue(forKey: "auc")
+        evaluation.r2 = figures.removeValue(forKey: "r2")
+        evaluation.figures = figures.isEmpty ? nil : figures
+        return evaluation
     }
 
     private func fullGradient(at parameters: Span<Float>, into sum: inout [Double]) throws(InputError) {
         let count = problem.rowCount
-        let most = problem.facts.mostRows
-        let block = min(count, most == .max ? Self.blockRows : most)
+        let mostRows = problem.facts.mostRows
+        let block = min(count, mostRows == .max ? Self.blockRows : mostRows)
         let source = try HostedGradients(problem, batchSize: block)
         var part = [Float](repeating: 0, count: sum.count)
         for i in sum.indices { sum[i] = 0 }

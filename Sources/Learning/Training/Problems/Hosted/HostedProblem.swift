@@ -55,8 +55,8 @@ package final class HostedProblem: MinibatchProblem {
     /// Whether the host wants to be told when a round begins. Relaxed ordering suffices, as for `serial`.
     private let followsRounds = Atomic(false)
 
-    /// The gradients of this run that have cost all parameters, although the host lists its own. Relaxed ordering
-    /// suffices, because the count is only read after the run.
+    /// The number of this run's gradients that needed a pass over all parameters, although the host can list the ranges
+    /// that it writes. Relaxed ordering suffices, because the count is only read after the run.
     let passes = Atomic(0)
     /// With fewer parameters, a pass takes less time than the call of a host such as PyTorch.
     private static let fewestCostlyParameters = 1 << 19

@@ -18,6 +18,7 @@ package final class RequestQueue: Sendable {
         case worker(Int?)
     }
 
+    /// The result of `take`.
     package enum Taken: Sendable {
         case request(HostRequest)
         case timeout
@@ -172,7 +173,7 @@ package final class RequestQueue: Sendable {
         let bell = bell(of: lane)
         while true {
             let seen = bell.rings
-            let found = state.withLock { state -> Taken? in
+            let taken = state.withLock { state -> Taken? in
                 if state.isCancelled { return .closed }
                 let index = state.waiting.firstIndex { lane == .all || lane == .worker($0.request.minibatch?.worker) }
                 guard let index else { return nil }
@@ -180,7 +181,7 @@ package final class RequestQueue: Sendable {
                 state.taken.append((request, asker, thread))
                 return .request(request)
             }
-            if let found { return found }
+            if let taken { return taken }
             if !bell.wait(after: seen, spinNanoseconds: Self.takerSpinNanoseconds, deadline: deadline) {
                 return .timeout
             }

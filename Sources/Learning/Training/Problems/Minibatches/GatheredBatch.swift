@@ -45,7 +45,7 @@ extension MinibatchLoops {
 /// Copies the parameters of a minibatch, takes the step on the copy, and adds the differences to the shared model. So a
 /// parameter is read once and written once, however many rows use it.
 @safe final class GatheredBatch: BatchStep {
-    /// The fewest cells for finding the features of a large model. With these, few features share a cell.
+    /// The minimum size of the hash table `cells` for a large model. With this size, few features share a cell.
     private static let fewestCells = 1 << 16
     /// The cells are cleared before a serial number can overflow its 32 bits.
     private static let mostSerials: UInt64 = 1 << 30
@@ -63,8 +63,8 @@ extension MinibatchLoops {
     /// For each feature of the gathered model, the feature of the shared model and its weight in the penalty.
     private let features: PageBuffer<UInt32>
     private let gatheredWeights: PageBuffer<Float>
-    /// A power of two of cells. Each has the last feature that fell into it, and in its low 32 bits that feature's
-    /// serial number: `firstSerial` plus its place in `features`. So a new minibatch need not clear the cells.
+    /// A hash table whose size is a power of two. A cell has the last feature that fell into it, and in its low 32 bits
+    /// that feature's serial number: `firstSerial` plus its place in `features`. So a new minibatch need not clear it.
     private let cells: PageBuffer<UInt64>
     private var firstSerial: UInt64 = 1
     /// The gathered parameters as they were read, and those that the step moves. `compute` subtracts the former from
@@ -152,7 +152,7 @@ extension MinibatchLoops {
         let (cells, mask, firstSerial) = unsafe (cells.pointer, cells.count &- 1, firstSerial)
         let (features, indices, values) = unsafe (features.pointer, indices.pointer, values.pointer)
         let data = unsafe data
-        var found: UInt64 = 0
+        var gathered: UInt64 = 0
         var end = 0
         for i in 0..<rows.count {
             let row = unsafe rows[i]
@@ -162,13 +162,13 @@ extension MinibatchLoops {
                 let key = UInt64(feature) &<< 32 | firstSerial
                 // The difference is huge if the cell has another feature, or is from an earlier minibatch. So no branch
                 // depends on whether the feature is new, which nothing could predict.
-                let noted = unsafe cell.pointee &- key
-                let place = min(noted, found)
+                let knownPlace = unsafe cell.pointee &- key
+                let place = min(knownPlace, gathered)
                 unsafe cell.pointee = key &+ place
-                unsafe features[Int(truncatingIfNeeded: found)] = feature
+                unsafe features[Int(truncatingIfNeeded: gathered)] = feature
                 unsafe indices[end] = UInt32(truncatingIfNeeded: place)
                 unsafe values[end] = data.values[k]
-                found &+= noted < found ? 0 : 1
+                gathered &+= knownPlace < gathered ? 0 : 1
                 end &+= 1
             }
             unsafe offsets.pointer[i &+ 1] = end
@@ -177,7 +177,7 @@ extension MinibatchLoops {
         // Even a short minibatch must show where the nonzeros end, which limits prefetching.
         unsafe offsets.pointer[offsets.count &- 1] = end
         rowCount = rows.count
-        featureCount = Int(found)
+        featureCount = Int(gathered)
     }
 
     func compute(rowStepSize: Float) -> Bool {
@@ -190,14 +190,14 @@ extension MinibatchLoops {
 
     /// Moves the gathered model row by row, and prefetches the cache lines that `write` changes.
     ///
-    /// With wide rows, each few rows prefetch a share. The lines then arrive from other cores during the arithmetic. If
-    /// the prefetches came earlier, other workers would take the lines back. Narrow rows have too little arithmetic for
-    /// this.
+    /// If a feature's parameters fill a cache line, each group of four rows prefetches a share of the lines. These then
+    /// arrive from other cores during the arithmetic. If the prefetches came earlier, other workers would take them
+    /// back. Narrower tables have too little arithmetic for this.
     private func applyRows(stepSize: Float) {
         loops.applyTogether(rowCount, stepSize)
         guard width >= lineFloats else {
             loops.apply(0..<rowCount, stepSize)
-            return claim(features: 0..<featureCount, dense: 0..<denseCount)
+            return prefetchShared(features: 0..<featureCount, dense: 0..<denseCount)
         }
         let featuresPerRow = (featureCount &+ rowCount &- 1) / rowCount
         let densePerRow = (denseCount &+ rowCount &- 1) / rowCount
@@ -205,13 +205,13 @@ extension MinibatchLoops {
             func share(_ each: Int, of all: Int) -> Range<Int> {
                 min(all, first &* each)..<min(all, (first &+ 4) &* each)
             }
-            claim(features: share(featuresPerRow, of: featureCount), dense: share(densePerRow, of: denseCount))
+            prefetchShared(features: share(featuresPerRow, of: featureCount), dense: share(densePerRow, of: denseCount))
             loops.apply(share(1, of: rowCount), stepSize)
         }
     }
 
     /// Prefetches some gathered features and dense parameters of the shared model, for writing.
-    @inline(__always) private func claim(features places: Range<Int>, dense part: Range<Int>) {
+    @inline(__always) private func prefetchShared(features places: Range<Int>, dense part: Range<Int>) {
         @inline(__always) func prefetch(_ parameters: ParameterPointer, count: Int) {
             var j = 0
             while j < count {

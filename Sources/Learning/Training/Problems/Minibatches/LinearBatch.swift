@@ -33,6 +33,7 @@ internal import Synchronization
         stepSize = rowStepSize
         let (derivatives, targets, count) = unsafe (derivatives, targets, chosen.count)
         @inline(__always) func differentiate(_ loss: LossKind) -> Bool {
+            // Bit patterns are ordered like magnitudes, with NaN last. So the largest shows whether all are finite.
             var largest: UInt32 = 0
             for i in 0..<count {
                 unsafe derivatives[i] = loss.derivative(derivatives[i], targets[i])

@@ -75,10 +75,10 @@ extension SparseNetworkProblem {
     init(_ step: NetworkStep, _ setup: BatchSetup, _ denseCount: Int) throws(InputError) {
         atRead = try PageBuffer(count: denseCount)
         changes = try PageBuffer(count: denseCount)
-        var own = step
+        var stepOnCopy = step
         unsafe dense = step.dense
-        unsafe own.dense = atomics(changes.pointer)
-        batch = NetworkBatch(own, of: setup.worker)
+        unsafe stepOnCopy.dense = atomics(changes.pointer)
+        batch = NetworkBatch(stepOnCopy, of: setup.worker)
         writer = setup.writer
     }
 

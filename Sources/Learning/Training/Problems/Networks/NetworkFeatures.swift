@@ -17,7 +17,7 @@ struct NetworkFeatures: SparseFeatures {
 
     func append(row: Int, to entries: inout [FeatureEntry]) {
         problem.train.append(row: row, to: &entries)
-        // Workers sum all changes of the dense part anyway. So a sample can do with its first features.
+        // Workers sum all changes of the dense part anyway. So a sample needs only its first features.
         for feature in (problem.network.features..<problem.parameterCount / problem.network.width).prefix(256) {
             entries.append(FeatureEntry(feature: UInt32(feature), value: 1))
         }

@@ -101,32 +101,34 @@ extension SparseNetworkProblem: ListsGradients {
     ) -> Bool {
         let step = unsafe NetworkStep(self, on: parameterPointer(x))
         let chosen = unsafe minibatch.chosen
-        let (width, tableCount, denseCount) = (network.width, network.tableCount, network.denseCount)
+        let width = network.width
+        let tableCount = network.tableCount
+        let denseCount = network.denseCount
         let dense = unsafe scratch
-        let ofDense = unsafe dense + wholeLines(denseCount)
-        let ofBlock = unsafe ofDense + wholeLines(denseCount)
+        let denseGradient = unsafe dense + wholeLines(denseCount)
+        let blockScratch = unsafe denseGradient + wholeLines(denseCount)
         // The caller shrinks all parameters by the penalty. The list undoes that for the dense part, which has its own.
         let undoing = -Float(l2)
         for j in 0..<denseCount {
             unsafe dense[j] = scale * x[tableCount &+ j]
-            unsafe ofDense[j] = undoing * dense[j]
+            unsafe denseGradient[j] = undoing * dense[j]
         }
-        if undoing != 0 { unsafe addPenalty(ofDensePart: dense, to: ofDense) }
+        if undoing != 0 { unsafe addPenalty(ofDensePart: dense, to: denseGradient) }
         let share = unsafe minibatch.sharePerRow
         var isFinite = true
         for first in unsafe stride(from: 0, to: chosen.count, by: SparseBlock.usualRows) {
             let rows = unsafe UnsafeBufferPointer(rebasing: chosen[first...].prefix(SparseBlock.usualRows))
-            let block = unsafe step.block(of: rows, in: ofBlock)
+            let block = unsafe step.block(of: rows, in: blockScratch)
             if unsafe !block.pass(parameterPointer(x), scale: scale, atomics(dense)) { isFinite = false }
-            unsafe block.addGradient(scale: share * denseShare, toDensePart: atomics(ofDense))
+            unsafe block.addGradient(scale: share * denseShare, toDensePart: atomics(denseGradient))
             for i in 0..<rows.count {
-                let ofTable = unsafe block.trace(i) + network.densePart.firstDerivatives
-                for k in 0..<width { unsafe ofTable[k] *= share }
-                let own = unsafe block.nonzeros[i]
-                unsafe list.appendProducts(own.features, own.values, count: own.count, times: ofTable)
+                let derivatives = unsafe block.trace(i) + network.densePart.firstDerivatives
+                for k in 0..<width { unsafe derivatives[k] *= share }
+                let row = unsafe block.nonzeros[i]
+                unsafe list.appendProducts(row.features, row.values, count: row.count, times: derivatives)
             }
         }
-        unsafe list.append(ofDense, count: denseCount, at: tableCount)
+        unsafe list.append(denseGradient, count: denseCount, at: tableCount)
         return isFinite
     }
 }

@@ -70,7 +70,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     init(_ problem: SparseNetworkProblem, of worker: SharedWorker, on model: SharedParameters, spreadsPenalty: Bool) {
         unsafe self.init(problem, on: model.pointer)
         isShared = !worker.isAlone
-        // The worker goes by the length of a trace, so it also prefetches a table that fills a third of the cache.
+        // The worker takes a trace's length as the width, so it also prefetches a table that fills a third of
+        // the cache.
         weightPrefetch = unsafe worker.weightPrefetch(rows, features: features)
         guard spreadsPenalty, let weights = unsafe problem.penalty?.weights.pointer else { return }
         unsafe penalty = Penalty(weights: weights, dither: worker.dither.pointer, worker: .passUnretained(worker))
@@ -97,23 +98,23 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        // The next row waits for the table first.
+        // Write the table first, because the next row reads it first.
         unsafe applyToTable(nonzeros(row), derivatives, stepSize: stepSize)
         unsafe part.addGradient(ofTrace: derivatives, scale: -stepSize * denseShare, to: sums?.ofDensePart ?? dense)
         shrinkDensePart(after: stepSize)
     }
 
     @inline(__always) private func applyToTable(_ row: Nonzeros, _ trace: UnsafePointer<Float>, stepSize: Float) {
-        var own = unsafe row
+        var remaining = unsafe row
         if let sums = unsafe sums {
-            unsafe own = sums.addFrequent(of: own, trace + part.firstDerivatives, stepSize: stepSize)
+            unsafe remaining = sums.addFrequent(of: remaining, trace + part.firstDerivatives, stepSize: stepSize)
         }
         guard let penalty = unsafe penalty else {
-            return unsafe part.addTableGradient(of: own, trace: trace, scale: -stepSize, to: model)
+            return unsafe part.addTableGradient(of: remaining, trace: trace, scale: -stepSize, to: model)
         }
         unsafe addDecayingClassSteps(
-            trace + part.firstDerivatives, scale: -stepSize, to: model, isShared: isShared, own.features,
-            own.values, own.count, classes: part.width, decay: stepSize * l2, weights: penalty.weights,
+            trace + part.firstDerivatives, scale: -stepSize, to: model, isShared: isShared, remaining.features,
+            remaining.values, remaining.count, classes: part.width, decay: stepSize * l2, weights: penalty.weights,
             dither: penalty.dither)
     }
 
@@ -142,19 +143,19 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func applyToTableAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
-        let own = unsafe nonzeros(row)
-        let ofTable = unsafe derivatives + part.firstDerivatives
-        for i in unsafe 0..<own.count {
-            let j = unsafe Int(own.features[i])
-            let scale = unsafe -stepSize * own.values[i]
+        let entries = unsafe nonzeros(row)
+        let tableDerivatives = unsafe derivatives + part.firstDerivatives
+        for i in unsafe 0..<entries.count {
+            let j = unsafe Int(entries.features[i])
+            let scale = unsafe -stepSize * entries.values[i]
             for k in unsafe 0..<part.width {
                 let weight = unsafe model + (j &* part.width &+ k)
                 if let penalty = unsafe penalty {
                     unsafe addDecayingAtomically(
-                        scale * ofTable[k], decay: stepSize * l2 * penalty.weights[j], to: weight,
+                        scale * tableDerivatives[k], decay: stepSize * l2 * penalty.weights[j], to: weight,
                         dither: penalty.dither)
                 } else {
-                    unsafe addProductAtomically(scale, ofTable[k], to: weight)
+                    unsafe addProductAtomically(scale, tableDerivatives[k], to: weight)
                 }
             }
         }
@@ -166,10 +167,10 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func addCountedWritesToTable(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        var own = unsafe nonzeros(row)
-        unsafe own.values = ones
-        unsafe part.addTableGradient(of: own, trace: ones, scale: countedWrite, to: model)
-        return unsafe own.count &* part.width
+        var entries = unsafe nonzeros(row)
+        unsafe entries.values = ones
+        unsafe part.addTableGradient(of: entries, trace: ones, scale: countedWrite, to: model)
+        return unsafe entries.count &* part.width
     }
 
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("a network has no replicas") }
@@ -187,8 +188,8 @@ extension SparseNetworkProblem: InPlaceProblem {
 
     /// Like `SoftmaxStep`, it prefetches at most 32 features.
     func prefetchWeights(of row: Int) {
-        let own = unsafe nonzeros(row)
-        unsafe Kernels.prefetchWeights(model, own.features, min(own.count, 32), classes: part.width)
+        let entries = unsafe nonzeros(row)
+        unsafe Kernels.prefetchWeights(model, entries.features, min(entries.count, 32), classes: part.width)
     }
 }
 
@@ -205,10 +206,10 @@ extension NetworkStep {
         var later = (next: 0, afterNext: 0)
         for row in chosen.reversed() {
             i &-= 1
-            let own = unsafe rows.nonzeros(of: row, prefetching: later.afterNext)
-            unsafe prefetchForReading(own.features)
-            unsafe prefetchForReading(own.values)
-            unsafe all[i] = own
+            let entries = unsafe rows.nonzeros(of: row, prefetching: later.afterNext)
+            unsafe prefetchForReading(entries.features)
+            unsafe prefetchForReading(entries.values)
+            unsafe all[i] = entries
             unsafe labels[i] = rows.labels[row]
             later = unsafe (rows.rowOffsets[row], later.next)
         }

@@ -123,11 +123,11 @@ package final class SparseNetworkProblem: MinibatchProblem {
         var layers = perceptron.layers.map { ($0.inputs + 1) * $0.outputs }
         layers[0] = network.tableCount + network.width
         layers[layers.count - 1] += network.padding
-        // Two classes have the labels -1 and +1.
-        let last = isSoftmax && train.classes == nil ? Float(perceptron.outputs - 1) : 0
+        // A label and its flipped label add up to this. Two classes have the labels -1 and +1.
+        let labelSum = isSoftmax && train.classes == nil ? Float(perceptron.outputs - 1) : 0
         var capabilities = ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self, layers: LayerSizes(parameters: layers),
-            flippingLabels: { [self] () throws(InputError) in with(train: try train.relabelled { last - $0 }) },
+            flippingLabels: { [self] () throws(InputError) in with(train: try train.relabelled { labelSum - $0 }) },
             releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in
                 train.constantLoss(isSoftmax ? nil : .squared, classes: perceptron.outputs, on: $0 ? nil : test)

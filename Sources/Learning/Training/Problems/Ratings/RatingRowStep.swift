@@ -15,6 +15,7 @@ internal import Synchronization
     let shape: MatrixFactorisation
     let model: ParameterPointer
     private let penalty: Float
+    /// Whether `predict` copies the factors and biases that it reads, so that `apply` can use these copies.
     let keepsRows: Bool
     /// How many ratings ahead to prefetch an item.
     let ahead: Int
@@ -94,6 +95,7 @@ internal import Synchronization
         unsafe prefetchForReading(model + biases(row).user)
     }
 
+    /// Copies a rating's parameters to `outputs`. After the error come the two biases, and from index 3 on the factors.
     private func keep(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) {
         let biases = biases(row)
         let factors = factors(row)
@@ -127,10 +129,10 @@ internal import Synchronization
         let scale = unsafe -stepSize * derivatives[0]
         let decay = -stepSize * penalty
         guard keepsRows else { return unsafe factorStep(p, q, shape.factors, scale: scale, decay: decay) }
-        let a = unsafe derivatives + 3
-        let b = unsafe derivatives + 3 + shape.factors
-        unsafe factorStep(p, along: b, from: a, shape.factors, scale: scale, decay: decay)
-        unsafe factorStep(q, along: a, from: b, shape.factors, scale: scale, decay: decay)
+        let oldP = unsafe derivatives + 3
+        let oldQ = unsafe derivatives + 3 + shape.factors
+        unsafe factorStep(p, along: oldQ, from: oldP, shape.factors, scale: scale, decay: decay)
+        unsafe factorStep(q, along: oldP, from: oldQ, shape.factors, scale: scale, decay: decay)
     }
 
     @inline(__always) private func moveBiases(_ row: Int, _ derivatives: UnsafePointer<Float>, _ stepSize: Float) {

@@ -83,7 +83,7 @@ package final class RatingsProblem: MinibatchProblem {
 
     package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         let onTrain = try RatingsEvaluator(data: train, shape: shape)
-        let onTest = if let test { try RatingsEvaluator(data: test, shape: shape) } else { nil as RatingsEvaluator? }
+        let onTest: RatingsEvaluator? = if let test { try RatingsEvaluator(data: test, shape: shape) } else { nil }
         return DatasetEvaluator(
             train: { onTrain.evaluate($0, team: team, onSample: $1.contains(.sample)) },
             test: onTest.map { test in { test.evaluate($0, team: team, onSample: $1.contains(.sample)) } },
@@ -111,6 +111,7 @@ package final class RatingsProblem: MinibatchProblem {
 
 extension RatingsProblem: InPlaceProblem {
     var outputCount: Int { RatingRowStep.outputCount(factors: shape.factors) }
+    /// Two biases and two vectors of factors, of which eight count as one parameter.
     var parametersPerRow: Double { Double(2 + 2 * ((shape.factors + 7) / 8)) }
 
     var sparseFeatures: (any SparseFeatures)? { RatingFeatures(shape: shape, data: train) }
@@ -141,8 +142,8 @@ extension RatingsProblem: InPlaceProblem {
             Blocks.forEach(of: counts.count, length: 1 << 12) { rows in
                 for row in rows {
                     let share = Float(counts[row]) / Float(rowCount)
-                    let own = unsafe target + factors + row * shape.factors
-                    unsafe own.update(repeating: share * (sigma + l2), count: shape.factors)
+                    let ofFactors = unsafe target + factors + row * shape.factors
+                    unsafe ofFactors.update(repeating: share * (sigma + l2), count: shape.factors)
                     unsafe target[biases + row] = share * (shape.scale + l2)
                 }
             }

@@ -5,8 +5,9 @@ internal import Kernels
 internal import Losses
 internal import Synchronization
 
-/// `RatingRowStep` for single ratings in blocks, with the same bits. A row of factors is one cache line. With that
-/// constant, a step has a third of the instructions, so the processor overlaps several steps.
+/// A faster `RatingRowStep` with bit-identical results, for single ratings that are visited in blocks. It requires 16
+/// factors, which fill one cache line. With that constant, a step has a third of the instructions, so the processor
+/// overlaps several steps.
 @safe struct UsualRatingStep: RowStep {
     private static var factors: Int { @inline(__always) get { 16 } }
     /// How many ratings ahead it prefetches.
@@ -37,6 +38,7 @@ internal import Synchronization
     @inline(__always) var outputCount: Int { general.outputCount }
     var l2: Float { general.l2 }
 
+    /// The factors p and the bias b of a rating's user, and the factors q and the bias c of its item.
     @inline(__always) private func parameters(_ row: Int) -> (
         p: ParameterPointer, q: ParameterPointer, b: ParameterPointer, c: ParameterPointer
     ) {
@@ -75,7 +77,7 @@ internal import Synchronization
     func shrink(by share: Float) { general.shrink(by: share) }
     @inline(__always) func prefetchRowOffset(of row: Int) { general.prefetchRowOffset(of: row) }
 
-    /// The steps before a block prefetch other ratings than its first ones.
+    /// Prefetches for the first ratings of a block, which the steps of the previous block have not covered.
     @inline(__always) func prefetch(_ rows: Range<Int>) {
         for row in rows.lowerBound..<min(rows.lowerBound &+ Self.ahead, last) { prefetchParameters(of: row) }
     }

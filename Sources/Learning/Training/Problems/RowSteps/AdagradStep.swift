@@ -65,23 +65,24 @@ internal import Synchronization
     @inline(__always) private func forEachDirection(_ row: Int, _ derivative: Float, write: (Int, Float) -> Void) {
         let start = unsafe linear.rows.rowOffsets[row]
         let end = unsafe linear.rows.rowOffsets[row &+ 1]
-        var own = unsafe SparseRow(
+        var nonzeros = unsafe SparseRow(
             indices: linear.rows.indices + start, values: linear.rows.values + start, count: end &- start)
-        var later = unsafe end < linear.weightPrefetch.end ? own.indices + linear.weightPrefetch.distance : nil
+        var later = unsafe end < linear.weightPrefetch.end ? nonzeros.indices + linear.weightPrefetch.distance : nil
         if let sums = unsafe sums {
             if let features = unsafe later {
-                for k in unsafe 0..<own.count {
+                for k in unsafe 0..<nonzeros.count {
                     unsafe prefetch(feature: features[k])
                     unsafe sums.prefetch(feature: features[k])
                 }
                 unsafe later = nil
             }
-            unsafe own = sums.addFrequent(of: own, derivative: derivative, linear)
+            unsafe nonzeros = sums.addFrequent(of: nonzeros, derivative: derivative, linear)
         } else if unsafe linear.interceptIndex >= 0 {
             let place = unsafe OneLane(index: linear.interceptIndex)
             unsafe write(place.index, rule.direction(of: SIMD2(repeating: derivative), at: place, state)[0])
         }
-        unsafe forEachDirection(of: own, times: derivative, shares: linear.penaltyWeights, later: later, write: write)
+        unsafe forEachDirection(
+            of: nonzeros, times: derivative, shares: linear.penaltyWeights, later: later, write: write)
     }
 
     /// `shares` are those of the penalty. `later` has as many features to prefetch as `row` has nonzeros.

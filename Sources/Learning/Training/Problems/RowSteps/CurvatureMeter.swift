@@ -29,6 +29,7 @@ final class CurvatureMeter {
 
     let sums: Sums
     private let memory: PageBuffer<Double>
+    /// The curvature that was assumed before the run.
     private let assumed: Double
     private let penalty: Float
 

@@ -10,6 +10,7 @@ final class DelayCounter {
 
     private let finished: Total
     private let rule: DelayedStep
+    /// The count when this worker began to read the model.
     private var atRead: UInt64 = 0
     /// Keeps the state of different workers on different cache lines.
     private let padding = InlineArray<16, UInt64>(repeating: 0)

@@ -45,6 +45,7 @@ final class MergePeriod: Sendable {
     /// The minimum number of merges in a run whose merges are stable at any period. Such merges are strongly damped, so
     /// fewer would slow convergence.
     private static let dampedMergesPerRun = 80
+    /// The constant in the limit 2,500 / (N^2 s) above.
     private static let sparseDrift = 2_500.0
     /// Up to this many replicas on sparse rows, drift is controlled by a short period instead of by stronger damping.
     static let fewReplicas = 8
@@ -62,6 +63,7 @@ final class MergePeriod: Sendable {
     private let commonCurvature: Double
     /// The largest sum of step sizes over a replica's rows between two merges.
     private let mostSteps: Double
+    /// The longest period in rows if merging is cheap, and if it is expensive.
     private let mostRows: Int
     private let mostCostlyRows: Int
     private let leastRows: Int
@@ -109,29 +111,29 @@ final class MergePeriod: Sendable {
         let features = data.featureCount + (intercept ? 1 : 0)
         let sums = try PageBuffer<Float>(count: features * outputs)
         let wanted = min(max(data.nonzeroCount / 16, Self.nonzerosSeen.lowerBound), Self.nonzerosSeen.upperBound)
-        let seen = min(data.rowCount, max(256, wanted / max(1, data.nonzeroCount / max(1, data.rowCount))))
-        let scale = (perOutput ?? curvature) / Float(max(1, seen))
-        let together = Self.together(replicas: replicas)
+        let sampledRows = min(data.rowCount, max(256, wanted / max(1, data.nonzeroCount / max(1, data.rowCount))))
+        let scale = (perOutput ?? curvature) / Float(max(1, sampledRows))
+        let coupling = Self.coupling(replicas: replicas)
         let csr = unsafe data.rows
         let rowCount = data.rowCount
         let first = unsafe sums.pointer
         @inline(__always) func nonzeros(_ i: Int) -> Range<Int> {
-            let row = i * rowCount / seen
+            let row = i * rowCount / sampledRows
             return unsafe csr.rowOffsets[row]..<csr.rowOffsets[row + 1]
         }
         @inline(__always) func add(_ x: Float, to feature: Int, length: Float) {
-            unsafe first[feature * outputs] += scale * (x * x + together * x * (length - x))
+            unsafe first[feature * outputs] += scale * (x * x + coupling * x * (length - x))
         }
         var squares = 0.0
-        var lengths = [Float](repeating: intercept ? 1 : 0, count: seen)
-        for i in 0..<seen {
+        var lengths = [Float](repeating: intercept ? 1 : 0, count: sampledRows)
+        for i in 0..<sampledRows {
             var length = lengths[i]
             for k in nonzeros(i) {
                 let x = unsafe abs(csr.values[k])
                 squares += Double(x * x)
                 length += x
             }
-            if together > 0 { lengths[i] = length }
+            if coupling > 0 { lengths[i] = length }
             if intercept {
                 squares += 1
                 add(1, to: data.featureCount, length: lengths[i])
@@ -142,11 +144,11 @@ final class MergePeriod: Sendable {
         let width =
             data.featureCount <= Blocks.usualLength
             ? Blocks.usualLength : data.featureCount / min(32, Blocks.threadCount) + 1
-        Blocks.forEach(of: data.featureCount, length: width) { [lengths] own in
-            for i in 0..<seen {
+        Blocks.forEach(of: data.featureCount, length: width) { [lengths] block in
+            for i in 0..<sampledRows {
                 let all = nonzeros(i)
-                var k = unsafe csr.firstNonzero(from: own.lowerBound, in: all)
-                while k < all.upperBound, unsafe Int(csr.indices[k]) < own.upperBound {
+                var k = unsafe csr.firstNonzero(from: block.lowerBound, in: all)
+                while k < all.upperBound, unsafe Int(csr.indices[k]) < block.upperBound {
                     unsafe add(abs(csr.values[k]), to: Int(csr.indices[k]), length: lengths[i])
                     k += 1
                 }
@@ -171,7 +173,7 @@ final class MergePeriod: Sendable {
         let isFew = replicas <= Self.fewReplicas
         let interceptFeature = intercept ? [data.featureCount] : []
         let common = isFew ? data.commonFeatures + interceptFeature : []
-        let rowCurvature = Double(curvature) * squares / Double(max(1, seen))
+        let rowCurvature = Double(curvature) * squares / Double(max(1, sampledRows))
         try self.init(
             curvatures: sums, common: common.flatMap { $0 * outputs..<($0 + 1) * outputs },
             mostSteps: isFew ? Self.mostSteps(replicas: replicas, rowCurvature: rowCurvature) : nil, rows: rows)
@@ -193,7 +195,7 @@ final class MergePeriod: Sendable {
     /// The weight with which the other coordinates of a row add to a coordinate's curvature. It grows from 0 for 2
     /// replicas to 0.1 for 8, and is 1 for more than 8. With weight 1, the resulting curvatures bound the curvature in
     /// any direction.
-    private static func together(replicas: Int) -> Float { replicas > fewReplicas ? 1 : Float(replicas - 2) / 60 }
+    private static func coupling(replicas: Int) -> Float { replicas > fewReplicas ? 1 : Float(replicas - 2) / 60 }
 
     /// The longest period in rows, for a step size of `stepSize` per row. `costlyRows` is the period below which
     /// merging costs more than it gains.
@@ -220,14 +222,14 @@ extension SparseDataset {
     /// returned.
     var commonFeatures: [Int] {
         let count = min(rowCount, 512)
-        var found: [UInt32: Int] = [:]
+        var occurrences: [UInt32: Int] = [:]
         for i in 0..<count {
             let row = i * rowCount / count
             for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-                unsafe found[rows.indices[k], default: 0] += 1
+                unsafe occurrences[rows.indices[k], default: 0] += 1
             }
         }
-        return found.filter { 10 * $0.value >= 9 * count }.map { Int($0.key) }.sorted().prefix(32).map(\.self)
+        return occurrences.filter { 10 * $0.value >= 9 * count }.map { Int($0.key) }.sorted().prefix(32).map(\.self)
     }
 }
 
@@ -251,28 +253,28 @@ extension MergePeriod {
     ) throws(InputError) {
         // The last column is 1, for the intercept.
         let width = data.columnCount + 1
-        let seen = min(data.rowCount, max(16, Self.floatsSeen / width))
-        let sample = try PageBuffer<Float>(count: seen * width)
-        for i in 0..<seen {
+        let sampledRows = min(data.rowCount, max(16, Self.floatsSeen / width))
+        let sample = try PageBuffer<Float>(count: sampledRows * width)
+        for i in 0..<sampledRows {
             let row = unsafe sample.pointer + i * width
-            unsafe data.copyRow(i * data.rowCount / seen, into: row)
+            unsafe data.copyRow(i * data.rowCount / sampledRows, into: row)
             unsafe row[width - 1] = 1
         }
         withExtendedLifetime(data) {}
 
         let curvatures = try PageBuffer<Float>(count: width * outputs)
-        let own = try PageBuffer<Float>(count: width)
-        let sums = unsafe own.pointer
-        let found = unsafe curvatures.pointer
-        let scale = curvature / Float(max(1, seen))
-        for i in 0..<seen {
+        let ofOneOutput = try PageBuffer<Float>(count: width)
+        let sums = unsafe ofOneOutput.pointer
+        let target = unsafe curvatures.pointer
+        let scale = curvature / Float(max(1, sampledRows))
+        for i in 0..<sampledRows {
             let row = unsafe sample.pointer + i * width
             for j in 0..<width { unsafe sums[j] += scale * row[j] * row[j] }
         }
         for j in 0..<width - 1 { unsafe sums[j] += l2 }
         for k in 0..<outputs {
-            unsafe (found + k * (width - 1)).update(from: sums, count: width - 1)
-            unsafe found[outputs * (width - 1) + k] = sums[width - 1]
+            unsafe (target + k * (width - 1)).update(from: sums, count: width - 1)
+            unsafe target[outputs * (width - 1) + k] = sums[width - 1]
         }
         let largest = Double(curvature) * largestEigenvalue + Double(l2)
         try self.init(

@@ -6,7 +6,9 @@
     private let blockLength: Int
     private let rowEnd: Int
     private let endBlock: Int
+    /// The next block to begin.
     private var block: Int
+    /// The rows `row..<end` are left in the current block.
     private var row = 0
     private var end = 0
 

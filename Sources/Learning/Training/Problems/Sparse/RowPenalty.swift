@@ -7,6 +7,7 @@ internal import Platform
 
 /// A row's share of the penalty: see `SparsePenalty`. Each worker has its own instance.
 @safe final class RowPenalty {
+    /// Keeps the memory of `shares` alive.
     private let owner: SparsePenalty
     private let shares: UnsafePointer<Float>
     private let l2: Float
@@ -65,6 +66,7 @@ internal import Platform
         run.count > 1 ? run.first / run.count : run.first
     }
 
+    /// Calls `body` with each range of `run` that has a penalty, and with the row's share of that penalty.
     @inline(__always) private func forEachShare(of run: ParameterRun, _ body: (_ share: Float, Range<Int>) -> Void) {
         if isOfFeature(run) { return unsafe body(shares[Self.feature(of: run)], 0..<run.count) }
         for range in denseWeights { body(denseShare, range) }

@@ -19,7 +19,9 @@ struct ModelWeights: Sendable {
             if plan.options.order == .withReplacement { return 1 }
             return Double(plan.partition(ofWorker: worker).rowCount) / mean
         }
-        guard let least = values.min(), let most = values.max(), most - least > max(1.001 / mean, 0.01 * least) else {
+        // One row changes a weight by 1 / mean. The margin allows for rounding.
+        let oneRow = 1.001 / mean
+        guard let least = values.min(), let most = values.max(), most - least > max(oneRow, 0.01 * least) else {
             return nil
         }
     }

@@ -63,25 +63,27 @@ struct MemoryBudget {
             // evaluation that the slowest worker has not reached yet. Processes exchange sums in double precision.
             let segments = max(1, options.evaluationsPerEpoch)
             let segment = max(1, plan.steps.segmentLength(perEpoch: segments))
-            let apart =
+            let stepsApart =
                 if case .none = options.clock.straggler { 1 } else {
                     Int(min(plan.algorithm.stopLatency ?? 1, 1 << 20))
                 }
-            let ahead =
-                isVirtual && options.algorithm.facts.evaluates == .mean
-                ? min(apart / segment + 1, plan.steps.total / segment + 1) + min(apart, plan.steps.probes.count) : 0
+            let keepsCopies = isVirtual && options.algorithm.facts.evaluates == .mean
+            let copiesAhead =
+                keepsCopies
+                ? min(stepsApart / segment + 1, plan.steps.total / segment + 1)
+                    + min(stepsApart, plan.steps.probes.count) : 0
             all.add(options.clock.processes == nil ? 4 : 16, times: d)
-            all.add((4 * d).multiplied(by: max(1, ahead)), times: plan.run.workers)
+            all.add((4 * d).multiplied(by: max(1, copiesAhead)), times: plan.run.workers)
         }
         // Asynchronous workers access windows without mailboxes.
         let pattern = exchange.isAsynchronous ? nil : exchange.pattern
-        let own = exchange.pairs ?? 0
-        let most = exchange.mostUnderWay ?? own
-        let (messages, vectors) = pattern?.mostUnderWay(workers: plan.run.workers) ?? (most, most)
+        let statedPairs = exchange.pairs ?? 0
+        let statedInFlight = exchange.mostUnderWay ?? statedPairs
+        let (messages, vectors) = pattern?.mostUnderWay(workers: plan.run.workers) ?? (statedInFlight, statedInFlight)
         all.add(
             Fabric.memoryBytes(
                 ranks: ranks, clock: options.clock.kind,
-                pairs: pattern?.pairCount(workers: plan.run.workers) ?? own, messages: messages,
+                pairs: pattern?.pairCount(workers: plan.run.workers) ?? statedPairs, messages: messages,
                 bytes: min(1 << 61, vectors.multiplied(by: exchange.bytes))))
         return all
     }
@@ -123,14 +125,14 @@ struct MemoryBudget {
                 times: min(all, ComputeTrace.mostPerRank(of: plan.run.workers).multiplied(by: plan.run.workers)))
         }
         if logs.bytes == 0 { return }
-        let keeping = [
+        let logOptions = [
             ("\(Setting.recordOrder)", options.recordsOrder),
             ("\(Setting.updateLog)", options.keepsUpdateLog),
             ("\(Setting.computeTrace)", options.keepsComputeTrace),
             ("\(Setting.replay)", options.replay != nil),
         ]
         try logs.requireFit(
-            at: keeping.filter(\.1).map(\.0).joined(separator: " and "),
+            at: logOptions.filter(\.1).map(\.0).joined(separator: " and "),
             "\(updates) updates, which are all kept until the end")
         try MemoryCount.add(logs.bytes)
     }

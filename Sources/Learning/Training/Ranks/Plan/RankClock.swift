@@ -72,11 +72,12 @@ extension ClockOptions {
                 / Double(shape.period)
         let networkPlace = network.links?.name ?? "\(cost.latencySeconds > 0 ? Setting.latency : Setting.bandwidth)"
         let computePlace = straggler.meanFactor > 1 || straggler.isTrace ? "\(Setting.straggler)" : "\(Setting.compute)"
-        let (place, seconds, what) =
+        let (place, seconds, activity) =
             exchange > compute ? (networkPlace, exchange, "messages") : (computePlace, compute, "computation")
         guard seconds > Self.longestWaitSeconds else { return }
         throw InputError(
-            at: place, found: "\(seconds) seconds of \(what) per iteration on the wall clock, for \(workers) workers",
+            at: place,
+            found: "\(seconds) seconds of \(activity) per iteration on the wall clock, for \(workers) workers",
             expected: "at most an hour in all, or \(Setting.clock) virtual")
     }
 

@@ -12,7 +12,7 @@ extension RankPlan {
         """
     }
 
-    /// The setting that causes the passes, or makes them rarer.
+    /// Names the setting that causes the passes over all parameters, or one that makes them rarer: see `ModelPasses`.
     var remedyForPasses: String {
         let options = run.options
         if options.exchange.sendsZeros { return "\(Setting.denseMessages) causes the passes" }
@@ -29,7 +29,7 @@ extension RankPlan {
         guard store != nil || algorithm is any StepsSparsely else { return nil }
         if let obstacle = run.obstacleToSparseSteps { return obstacle }
         guard listedRows == nil, store != nil || federation != nil else { return nil }
-        if run.capabilities.listedRows?.listShape.penalty ?? 0 > 0 { return .l2 }
+        if let penalty = run.capabilities.listedRows?.listShape.penalty, penalty > 0 { return .l2 }
         if rule.weightDecay != 0 { return .weightDecay }
         return rule.clipNorm != nil && federation == nil ? .clipGradient : nil
     }

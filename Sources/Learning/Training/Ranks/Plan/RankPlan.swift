@@ -78,12 +78,13 @@ final class RankPlan: Sendable {
         pauses = PauseRule(
             pauser: isVirtual || modelSource.pauser == .server ? modelSource.pauser : .everyRank,
 
-            isAtEverySegment: isVirtual || evaluates == .window && federation == nil,
+            isAtEverySegment: isVirtual || (evaluates == .window && federation == nil),
             canBeMissed: !isVirtual || options.replay != nil)
         recording = RankRecording(
             run, exchange, steps, windows: chunks.count, isFederated: federation != nil,
             hasMutex: gradientServer?.hasMutex ?? false)
-        workerFloats = gradientServer?.needsOwnVectors ?? true ? d : 0
+        let needsOwnVectors = gradientServer?.needsOwnVectors ?? true
+        workerFloats = needsOwnVectors ? d : 0
         startSpread = try run.startSpread()
         preparesAtStart = !isBuiltIn
         if let processes { try run.check(algorithm, in: processes) }
@@ -98,11 +99,13 @@ final class RankPlan: Sendable {
     /// The row counts that the other processes have reported.
     let workElsewhere = Locked<[Int: Work]>([:])
 
+    /// The row counts of this process.
     var ownWork: Work {
         guard let count = counting?.count else { return (0, Int(federation?.visitedRows ?? 0)) }
         return (count.begun * run.options.batchSize, count.evaluated * run.options.batchSize)
     }
 
+    /// The row counts of all processes together.
     var work: Work { workElsewhere.withLock { $0.values.reduce(ownWork) { ($0.0 + $1.0, $0.1 + $1.1) } } }
 
     /// The number of rows that have contributed to the model after `count` steps.

@@ -17,6 +17,7 @@ struct StepCounts: Sendable {
     let perMinibatch: Double
     /// The steps between two evaluations, at least 1; nil if evaluations follow the epochs.
     let perEvaluation: Double?
+    /// Extra evaluations of the loss between the regular ones. Each ends a segment of its own.
     private(set) var probes = Probes()
 
     /// The number of epochs, counting a partial last one.
@@ -26,13 +27,14 @@ struct StepCounts: Sendable {
     /// `perEpoch`.
     func segmentCount(perEpoch segments: Int) -> Int { usualCount(perEpoch: segments) + probes.count }
 
+    /// The number of regular segments, which are those that do not end with a probe.
     private func usualCount(perEpoch segments: Int) -> Int {
         if let perEvaluation {
             let count = max(1, Int(Double(total) / perEvaluation))
             return end(ofUsual: count - 1, perEpoch: segments) < total ? count + 1 : count
         }
-        let rest = total - (epochs - 1) * perEpoch
-        return (epochs - 1) * segments + (rest * segments - 1) / perEpoch + 1
+        let stepsInLastEpoch = total - (epochs - 1) * perEpoch
+        return (epochs - 1) * segments + (stepsInLastEpoch * segments - 1) / perEpoch + 1
     }
 
     /// The first step after a segment. Segments are counted from 0 at the beginning of the run.
@@ -68,8 +70,8 @@ extension RunPlan {
     func steps(of algorithm: any MessageAlgorithm, federation: (any FederatedRounds)?) -> StepCounts {
         let facts = options.algorithm.facts
         let areUpdates = facts.evaluates.countsUpdates
-        let ofRound = federation?.clientsPerRound ?? (algorithm as? any RoundLeader)?.minibatchesPerRound
-        let gradients = ofRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)
+        let gradientsPerRound = federation?.clientsPerRound ?? (algorithm as? any RoundLeader)?.minibatchesPerRound
+        let gradients = gradientsPerRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)
         let rows = federation?.rowsPerRound ?? Double(gradients) * Double(options.batchSize)
         func steps(epochs: Int) -> Int {
             max(1, Int(min(0x1p60, (Double(epochs) * rowsPerEpoch / rows).rounded())))
@@ -84,7 +86,7 @@ extension RunPlan {
                     1 << 60,
                     rounds.multiplied(
                         by: (algorithm as? any CountingAlgorithm)?.stepsPerRound ?? algorithm.exchange.period))
-            } else if ofRound != nil {
+            } else if gradientsPerRound != nil {
                 // A round can be longer than an epoch.
                 steps(epochs: options.epochs)
             } else {

@@ -6,7 +6,7 @@ internal import Platform
 
 /// What a record says about a codec that sent nothing, or more than no codec would.
 struct CodecHarm {
-    /// Lists count as shorter only by more than the error of their estimate.
+    /// The size of lists of nonzeros is an estimate, so the codec's messages must exceed it by this factor.
     private static let listMargin = 1.1
 
     private let plan: RankPlan

@@ -24,7 +24,7 @@ struct ExchangeTally {
         let iterations = Double(state.updates)
         figures.secondsPerIteration = state.seconds / iterations
         let dropped = dropped(in: state.updates)
-        if plan.exchange.mayDrop || plan.counting != nil && dropped > 0 {
+        if plan.exchange.mayDrop || (plan.counting != nil && dropped > 0) {
             let used =
                 plan.counting == nil
                 ? usedGradients(in: state.updates) : Double(plan.work.visited / plan.run.options.batchSize)
@@ -45,8 +45,8 @@ struct ExchangeTally {
         return figures
     }
 
-    /// The rows whose gradients have gone into the first `updates` updates. For an own loop, it is the rows of all
-    /// gradients that it began and did not drop.
+    /// The rows whose gradients have gone into the first `updates` updates. For a `CountingAlgorithm`, these are the
+    /// rows of all gradients that it began and did not drop.
     func samples(in updates: UInt64) -> UInt64 {
         if plan.counting != nil { return UInt64(plan.work.begun) }
         if plan.federation != nil { return UInt64(plan.work.visited) }
@@ -80,9 +80,9 @@ struct ExchangeTally {
     /// The total bytes and messages that all ranks have sent.
     var traffic: (bytes: Int, messages: Int) {
         (0..<plan.rankCount).reduce((0, 0)) { sum, rank in
-            guard let own = group.traffic(of: rank) else { return sum }
+            guard let traffic = group.traffic(of: rank) else { return sum }
             // In shared memory workers access a window in place, so nothing is sent.
-            let all = [own.sent] + (plan.clock.sendsWindows ? [own.pushed, own.pulled] : [])
+            let all = [traffic.sent] + (plan.clock.sendsWindows ? [traffic.pushed, traffic.pulled] : [])
             return (sum.0 + all.reduce(0) { $0 + $1.bytes }, sum.1 + all.reduce(0) { $0 + $1.messages })
         }
     }

@@ -23,12 +23,12 @@ struct PartitionSpread {
         self.partitions = partitions
         evaluators = ranks.evaluators
         self.run = run
-        let most = partitions.counts.max() ?? 1
+        let mostRows = partitions.counts.max() ?? 1
         try MemoryCount.add(RowPartitions.memoryBytes(rowCount: run.problem.rowCount))
         for _ in 0..<min(evaluators.count, partitions.counts.count) {
             // Count the memory for one partition's row indices and for its gradient.
-            try MemoryCount.add(8 * most + 4 * run.problem.parameterCount)
-            sources.append(try run.makeGradients(batchSize: most))
+            try MemoryCount.add(8 * mostRows + 4 * run.problem.parameterCount)
+            sources.append(try run.makeGradients(batchSize: mostRows))
         }
     }
 
@@ -39,12 +39,12 @@ struct PartitionSpread {
         if host?.queue.isCancelled == true { return }
         let rows = max(128, Int(result.samples / 10))
         let sample = host == nil ? nil : SampledSpread(partitions, rows: rows, seed: run.options.seed)
-        let found = try [start, result.parameters].map { x throws(InputError) in
+        let spreads = try [start, result.parameters].map { x throws(InputError) in
             if let sample { sample.varsigmaSquared(at: x, by: sources[0]) } else { try varsigmaSquared(at: x, group) }
         }
         if host?.queue.isCancelled == true { return }
         result.partition = RunRecord.Partition(
-            name: name, rows: partitions.counts, varsigmaSquaredAtStart: found[0], varsigmaSquaredAtKept: found[1])
+            name: name, rows: partitions.counts, varsigmaSquaredAtStart: spreads[0], varsigmaSquaredAtKept: spreads[1])
         result.partition?.values = partitions.values
         guard let count = sample?.rowCount else { return }
         result.figures.append(
@@ -61,10 +61,10 @@ struct PartitionSpread {
         let distances = Locked([Double](repeating: 0, count: counts.count))
         evaluators.run { [sources, partitions] thread in
             guard thread < sources.count else { return }
-            var own = [Float](repeating: 0, count: mean.count)
+            var buffer = [Float](repeating: 0, count: mean.count)
             for worker in stride(from: thread, to: counts.count, by: sources.count) {
                 let rows = partitions.rows(of: worker).map { Int($0) }
-                var gradient = own.mutableSpan
+                var gradient = buffer.mutableSpan
                 _ = sources[thread].gradient(at: x.span, chosen: rows.span, into: &gradient)
                 let weight = partitions.relativeSize(of: worker)
                 var sum = 0.0

@@ -52,9 +52,9 @@ final class RankRecorder {
         let plan = group.local.plan
         var result = result(state, kept: kept, own: own)
         result.figures = plan.algorithm.figures(of: workers)
-        let evaluation = monotonicNanoseconds()
-        let sent = state.updates == 0 ? 0 : Double(exchange.traffic.bytes) / Double(state.updates)
-        result.figures += CodecHarm(group).figures(bytesPerIteration: sent)
+        let evaluationStart = monotonicNanoseconds()
+        let bytesPerIteration = state.updates == 0 ? 0 : Double(exchange.traffic.bytes) / Double(state.updates)
+        result.figures += CodecHarm(group).figures(bytesPerIteration: bytesPerIteration)
         if status != .diverged, status != .interrupted, let passes = ModelPasses(plan, workers).figure {
             result.figures.append(passes)
         }
@@ -68,7 +68,7 @@ final class RankRecorder {
         try partitions?.add(to: &result, start: start, in: group)
         // Skip these evaluations if the run diverged, or after a signal, when the user wants it to end quickly.
         if status != .diverged && status != .interrupted { result.workerLosses = try losses(of: own?.present ?? []) }
-        result.evaluationSeconds = Double(monotonicNanoseconds() - evaluation) / 1e9
+        result.evaluationSeconds = Double(monotonicNanoseconds() - evaluationStart) / 1e9
         if plan.recording.returnsLog {
             // Exclude gradients that were collected for an unfinished update.
             result.updateLog = workers.flatMap { $0.log.dropLast(Int($0.recorder.collected(at: state.updates))) }
@@ -88,8 +88,8 @@ final class RankRecorder {
         let losses = try (0..<count).map { k throws(InputError) in
             // Pick evenly spaced workers. They include the first and the last, whose models differ most if the rows are
             // sorted.
-            let found = try group.evaluate(models[k * (models.count - 1) / (count - 1)], figures)
-            return (found.test ?? found.train)?.loss ?? .nan
+            let evaluation = try group.evaluate(models[k * (models.count - 1) / (count - 1)], figures)
+            return (evaluation.test ?? evaluation.train)?.loss ?? .nan
         }
         return RunRecord.WorkerLosses(losses)
     }

@@ -22,10 +22,10 @@ struct SampledSpread {
         self.partitions = partitions
         var stream = RandomStream(seed: seed)
         samples = counts.indices.map { worker in
-            var own = partitions.rows(of: worker).map { Int($0) }
-            if own.count <= 2 * half { return [own] }
-            for i in 0..<2 * half { own.swapAt(i, i + Int(stream.next(upperBound: UInt64(own.count - i)))) }
-            return [Array(own[..<half]), Array(own[half..<2 * half])]
+            var shuffled = partitions.rows(of: worker).map { Int($0) }
+            if shuffled.count <= 2 * half { return [shuffled] }
+            for i in 0..<2 * half { shuffled.swapAt(i, i + Int(stream.next(upperBound: UInt64(shuffled.count - i)))) }
+            return [Array(shuffled[..<half]), Array(shuffled[half..<2 * half])]
         }
     }
 
@@ -50,10 +50,10 @@ struct SampledSpread {
             // without replacement.
             let noise = 0.25 - 0.5 * Double(parts[0].count) / Double(partitions.counts[worker])
             for i in mean.indices {
-                let own = weight * Double(a[i] + b[i]) / 2
+                let sampleMean = weight * Double(a[i] + b[i]) / 2
                 let difference = weight * Double(a[i] - b[i])
-                mean[i] += share * own
-                squares += share * (own * own - (1 - share) * noise * difference * difference)
+                mean[i] += share * sampleMean
+                squares += share * (sampleMean * sampleMean - (1 - share) * noise * difference * difference)
             }
         }
         let estimate = squares - mean.reduce(0) { $0 + $1 * $1 }

@@ -65,7 +65,7 @@ final class StalenessTally {
         if recording.isOn && sawNone && exchange.isInStep {
             return StalenessSummary(method: .inStep, every: 1, recorders: recorders)
         }
-        if !recording.isOn || sawNone && isMean {
+        if !recording.isOn || (sawNone && isMean) {
             return StalenessSummary(method: .off, every: 0, recorders: recorders)
         }
         let secondsInFlight = computing.flatMap(\.observers).reduce(0) { $0 + $1.secondsInFlight }
@@ -106,9 +106,9 @@ final class StalenessTally {
         }
         if chunks.count > 1 {
             summary.perServer = (0...chunks[chunks.count - 1].server).map { server in
-                let own = chunks.indices.filter { chunks[$0].server == server }
+                let serverChunks = chunks.indices.filter { chunks[$0].server == server }
                 let all = StalenessRecorder(
-                    all: computing.flatMap { worker in own.map { worker.observers[$0].staleness } })
+                    all: computing.flatMap { worker in serverChunks.map { worker.observers[$0].staleness } })
                 var distribution = StalenessSummary.Distribution(all)
                 distribution.server = server
                 return distribution
@@ -136,8 +136,8 @@ final class StalenessTally {
         // Without threads, nothing interrupts a worker.
         guard !ranks.plan.clock.hasThreads || computing.allSatisfy(\.recorder.interrupted.isKnown) else { return nil }
         let total = recorders.reduce((count: UInt64(0), sum: UInt64(0))) {
-            let own = $1.total
-            return ($0.count + own.count, $0.sum + own.sum)
+            let workerTotal = $1.total
+            return ($0.count + workerTotal.count, $0.sum + workerTotal.sum)
         }
         let interrupted = computing.map(\.recorder.interrupted)
         return StalenessParts(

@@ -31,6 +31,7 @@ final class WindowObserver: @unchecked Sendable {
     static func capacity(steps: Int, workers: Int, windows: Int, needsAll: Bool = false) -> Int {
         // If possible, give each worker room for all updates, because a few workers may make nearly all of them. Unused
         // room takes no memory.
+        // An entry of a trace has 8 bytes.
         let room = UpdateOrder.mostBytes / 8 / windows
         let all = steps + 2 * workers + 64
         if needsAll { return min(all, (1 << 31) / workers / windows) }

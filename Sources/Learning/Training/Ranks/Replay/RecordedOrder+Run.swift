@@ -119,13 +119,13 @@ extension RecordedOrder {
 
     /// The facts that may differ in a replay. Evaluations do not change the updates, and the checksum of the data
     /// shows their scales. The step size has a fact of its own.
-    private static let free: Set = ["evaluationsPerEpoch", scalingKey, pilotKey]
+    private static let uncheckedKeys: Set = ["evaluationsPerEpoch", scalingKey, pilotKey]
 
     /// Throws if the run differs from the recorded one.
     func check(_ plan: RunPlan, _ server: GradientServerFacts, _ stepSize: StepSize) throws(InputError) {
-        let own = try Self.facts(of: plan, server, stepSize).filter { !Self.free.contains($0.key) }
-        let facts = facts.filter { !Self.free.contains($0.key) }
-        for (index, fact) in own.enumerated() {
+        let current = try Self.facts(of: plan, server, stepSize).filter { !Self.uncheckedKeys.contains($0.key) }
+        let facts = facts.filter { !Self.uncheckedKeys.contains($0.key) }
+        for (index, fact) in current.enumerated() {
             let recorded = index < facts.count && facts[index].key == fact.key ? facts[index].value : "nothing"
             if recorded != fact.value {
                 throw InputError(
@@ -133,7 +133,7 @@ extension RecordedOrder {
                     expected: "\(fact.key) \(recorded), as in the file")
             }
         }
-        if let missing = facts.dropFirst(own.count).first {
+        if let missing = facts.dropFirst(current.count).first {
             throw InputError(
                 at: .replay, found: "a run without \(missing.key)",
                 expected: "\(missing.key) \(missing.value), as in the file")

@@ -134,6 +134,7 @@ final class LocalRanks: RankGroup {
         }
     }
 
+    /// Whether a rank has stopped early, so that an error in a rank that waits for it is a normal end of the run.
     private var mayStrandPeers: Bool { workers.contains(where: \.mayStrandPeers) }
 
     func collect() {}
@@ -147,8 +148,9 @@ final class LocalRanks: RankGroup {
 
     func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
         var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)
-        let found = try evaluator.evaluate(x.span, wanted, gradient: &gradient)
-        return RowsEvaluation(train: found.train, test: found.test, penalty: found.penalty, gradient: gradient)
+        let evaluation = try evaluator.evaluate(x.span, wanted, gradient: &gradient)
+        return RowsEvaluation(
+            train: evaluation.train, test: evaluation.test, penalty: evaluation.penalty, gradient: gradient)
     }
 
     func end() { run?.cancel() }

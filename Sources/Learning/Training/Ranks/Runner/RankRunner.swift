@@ -64,10 +64,10 @@ final class RankRunner: Runner {
         let schedule = try group.begin(segments: count)
         // Threads keep making updates until all ranks have paused. So they may already have passed the end of this
         // segment during an earlier one.
-        let last = schedule.segmentCount - 1
+        let lastSegment = schedule.segmentCount - 1
         // That cannot happen with a `CountingAlgorithm`: its ranks skip no pause, and its progress is not counted in
         // updates.
-        let mayBePassed = segment < last && plan.counting == nil
+        let mayBePassed = segment < lastSegment && plan.counting == nil
         if mayBePassed && schedule.end(ofSegment: segment) <= state.updates {
             recorder.endSegment(updates: state.updates, hasSteps: isAtProbe)
             isAtProbe = false
@@ -77,7 +77,7 @@ final class RankRunner: Runner {
         let begin = state.seconds
         let start = monotonicNanoseconds()
         func proceed(_ order: Advance) throws -> PauseReason {
-            let standstill = try group.advance(order) {
+            let pauseReason = try group.advance(order) {
                 let done = schedule.done.value.load(ordering: .relaxed)
                 // The counters of a `CountingAlgorithm` may only be read in pauses, so estimate its progress from
                 // `done`.
@@ -91,29 +91,29 @@ final class RankRunner: Runner {
                 progress(state.progress)
             }
             try group.collect()
-            return standstill
+            return pauseReason
         }
         // Free the workers' old models before the new ones are collected.
         own?.dropModels()
-        var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
+        var pauseReason = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
         var seconds: Double?
         // If all updates have been made, or those in flight will be discarded, let the ranks run to their end.
-        while standstill == .paused,
-            hasCutWaitsShort || mayBePassed && modelSource.steps >= schedule.end(ofSegment: last)
+        while pauseReason == .paused,
+            hasCutWaitsShort || (mayBePassed && modelSource.steps >= schedule.end(ofSegment: lastSegment))
         {
             seconds = seconds ?? schedule.reachedSeconds
             // Close the windows, or workers with their own models would make further updates.
-            standstill = try proceed(
-                Advance(segmentsPerEpoch: count, evaluated: last, closesWindows: plan.steps.areUpdates))
+            pauseReason = try proceed(
+                Advance(segmentsPerEpoch: count, evaluated: lastSegment, closesWindows: plan.steps.areUpdates))
         }
         state.seconds = seconds ?? schedule.reachedSeconds
         note(modelSource.steps, in: &state)
         isAtProbe = isProbe(segment)
         if !isAtProbe { recorder.endSegment(updates: state.updates, hasSteps: true) }
         own = nil
-        own = modelSource.ownModels(in: group, atEndOf: standstill == .paused ? segment : nil)
-        if standstill == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
-        return standstill == .ended ? .over : .goesOn
+        own = modelSource.ownModels(in: group, atEndOf: pauseReason == .paused ? segment : nil)
+        if pauseReason == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
+        return pauseReason == .ended ? .over : .goesOn
     }
 
     /// Ends all modelled delays, so that the ranks reach their next step at once and agree to stop. Work in flight is
@@ -150,11 +150,11 @@ final class RankRunner: Runner {
     }
 
     func figures(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
-        let found = try group.evaluate(ofKept ? kept : parameters, wanted)
-        var figures = ModelFigures(train: found.train, test: found.test, penalty: found.penalty)
+        let evaluation = try group.evaluate(ofKept ? kept : parameters, wanted)
+        var figures = ModelFigures(train: evaluation.train, test: evaluation.test, penalty: evaluation.penalty)
         if wanted.contains(.gradient) {
-            figures.gradientNormSquared = Blocks.sum(of: found.gradient.count) {
-                found.gradient[$0].reduce(0) { $0 + $1 * $1 }
+            figures.gradientNormSquared = Blocks.sum(of: evaluation.gradient.count) {
+                evaluation.gradient[$0].reduce(0) { $0 + $1 * $1 }
             }
         }
         if ofKept { return figures }

@@ -12,7 +12,7 @@ extension RankWorker {
         let run = plan.run
         let algorithm = plan.algorithm
         let local = plan.localRanks
-        var made: [RankWorker] = []
+        var workers: [RankWorker] = []
         var places: [(range: Range<Int>, node: Int)] = []
         let start = plan.preparesAtStart ? try run.startParameters() : []
         for rank in 0..<plan.rankCount {
@@ -21,7 +21,7 @@ extension RankWorker {
                 // This rank runs in another process, so it needs no buffers here. The exception is a server that leads
                 // rounds, which reports its model.
                 let floats = plan.hasRounds && partitions.isEmpty ? run.problem.parameterCount : 0
-                made.append(
+                workers.append(
                     try RankWorker(rank: rank, isServer: partitions.isEmpty, samplers: [], floats: floats, plan))
                 continue
             }
@@ -31,26 +31,26 @@ extension RankWorker {
             // pages with other workers' rows.
             if rows == nil, let node {
                 // Rows that several ranks read are placed with the rank whose partition they belong to.
-                let own = zip(partitions, samplers).filter { $0.0 % plan.rankCount == rank }.map(\.1)
-                places += own.flatMap(\.partition.chunks).map { (range: $0, node: node) }
+                let ownedSamplers = zip(partitions, samplers).filter { $0.0 % plan.rankCount == rank }.map(\.1)
+                places += ownedSamplers.flatMap(\.partition.chunks).map { (range: $0, node: node) }
             }
             let worker = try RankWorker(
                 rank: rank, isServer: samplers.isEmpty, samplers: samplers,
-                floats: plan.floats(isServer: samplers.isEmpty), memoryNode: node, first: made.first, plan)
+                floats: plan.floats(isServer: samplers.isEmpty), memoryNode: node, first: workers.first, plan)
             if plan.preparesAtStart { worker.x.begin(at: start) }
             // Count at least `memoryBytes`, which may include buffers that the algorithm allocates during the run.
             try MemoryCount.counting(atLeast: algorithm.memoryBytes(rank: rank)) { () throws(InputError) in
                 try algorithm.prepare(worker)
             }
-            made.append(worker)
+            workers.append(worker)
         }
         run.problem.place(NodeRanges(places))
         if plan.exchange.sharesModel, let placement {
-            made[0].x.place(onNodes: Set(placement.workers.compactMap(\.memoryNode)).sorted())
+            workers[0].x.place(onNodes: Set(placement.workers.compactMap(\.memoryNode)).sorted())
         }
         if plan.exchange.weighsModels, let weights = ModelWeights(run, rows) {
-            for worker in made { worker.modelWeights = weights }
+            for worker in workers { worker.modelWeights = weights }
         }
-        return made
+        return workers
     }
 }

@@ -127,8 +127,9 @@ public final class RankWorker: @unchecked Sendable {
             if let rows = plan.listedRows, plan.federation == nil { try SparseDescent(rows, for: plan.run) } else {
                 nil
             }
+        let makesNoDenseSteps = d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
         optimizer =
-            d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
+            makesNoDenseSteps
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
         hasPlainOptimizer =
             optimizer != nil && !plan.run.options.stepRule.needsOptimizer && !plan.run.keepsRoundingErrors
@@ -275,12 +276,12 @@ public final class RankWorker: @unchecked Sendable {
     /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns whether the computation was
     /// completed.
     public func computeGradient(untilMessageFrom peer: Int) throws -> Bool {
-        let found = try run.communicator.compute(seconds: computeSeconds, untilMessageFrom: peer) {
+        let isFinite = try run.communicator.compute(seconds: computeSeconds, untilMessageFrom: peer) {
             defer { slowdown?.stall(step: begun &- 1) { run.communicator.hasMessage(from: peer) } }
             return nextGradient()
         }
-        if found == false { noteNotFinite() }
-        return found != nil
+        if isFinite == false { noteNotFinite() }
+        return isFinite != nil
     }
 
     /// Modelled seconds for the minibatches of all samplers.

@@ -88,6 +88,8 @@ internal import Synchronization
     func endSoon(after steps: UInt64) {
         if schedule.isReplay { return }
         let latency = schedule.isLedByServer ? 0 : schedule.stopLatency
-        communicator.end(before: asksServer ? Self.stopRequest : latency.map { steps + $0 } ?? 0)
+        // Without a latency, the ranks never wait for each other, so this one can stop at once.
+        let end = asksServer ? Self.stopRequest : (latency.map { steps + $0 } ?? 0)
+        communicator.end(before: end)
     }
 }

@@ -2,8 +2,8 @@
 
 /// Provides the step sizes of one rank. It caches the schedule of the current epoch, so that a step needs no lookup.
 @safe struct StepSizes {
-    /// A changing step size takes a sixth of a short step, because the step waits for its division. So several are
-    /// computed at a time, and their divisions overlap.
+    /// Computing a changing step size takes a sixth of the time of a short step, because the step waits for a division.
+    /// So a block of step sizes is computed at a time, and their divisions overlap.
     private static let longestBlock = 32
 
     private var schedule: Unmanaged<RankSchedule>?

@@ -23,22 +23,22 @@ struct RepeatLength {
         let options = run.options
         let watchesLoss = options.hasTarget || options.patience != nil
         let hasDiverged = record.status == .diverged
-        let isTimeLimited = record.status == .timeLimit || hasDiverged && options.maxSeconds != nil
+        let isTimeLimited = record.status == .timeLimit || (hasDiverged && options.maxSeconds != nil)
         epochParts = options.derived.epochParts
         includesFinishedRun = !watchesLoss && !isTimeLimited
         guard !includesFinishedRun, record.status != .completed else { return }
-        // Early in such a schedule, the run with the larger step would look worse, although it ends as well.
+        // Early in an annealed schedule, the run with the larger step would look worse, although it ends equally well.
         if options.stepSize.annealing != nil && !isTimeLimited { return }
 
-        var wanted = record.points.last?.epoch ?? 1
-        if hasDiverged { wanted = max(2 * wanted, Self.epochsAfterDivergence) }
+        var wantedEpochs = record.points.last?.epoch ?? 1
+        if hasDiverged { wantedEpochs = max(2 * wantedEpochs, Self.epochsAfterDivergence) }
         // In real time, one worker could otherwise take N times the limit.
-        if isTimeLimited && run.hasThreads { wanted = min(wanted, try epochsAloneInTime()) }
-        epochs = Int(min(1e9, max(1, wanted.rounded())))
-        let most = run.problem.mostEpochParts(
+        if isTimeLimited && run.hasThreads { wantedEpochs = min(wantedEpochs, try epochsAloneInTime()) }
+        epochs = Int(min(1e9, max(1, wantedEpochs.rounded())))
+        let mostParts = run.problem.mostEpochParts(
             workers: run.workers, rowsAtOnce: max(options.rowsPerUpdate, RowOrder.blockRows))
-        let parts = Int(min(Double(most), (1 / wanted).rounded()))
-        if parts > epochParts ?? 1 { epochParts = parts }
+        let parts = Int(min(Double(mostParts), (1 / wantedEpochs).rounded()))
+        if parts > (epochParts ?? 1) { epochParts = parts }
     }
 
     /// The updates of a run of this length, if each takes one minibatch.

@@ -1,5 +1,5 @@
-// Measures the price of N workers and its parts, by repeating a run and the runs that it is compared with. Runs on the
-// coordinator's thread.
+// Measures the excess loss of N workers and its parts, by repeating a run and the runs that it is compared with. Runs
+// on the coordinator's thread.
 
 internal import Measurement
 internal import Messaging
@@ -61,6 +61,7 @@ final class RepeatMaker {
 
     // MARK: The run itself
 
+    /// One repeat of the run with N workers, whose gradients can be stale.
     private struct StaleRun {
         let runs: ComparedRuns
         let result: Result
@@ -110,15 +111,15 @@ final class RepeatMaker {
     // MARK: Without twins
 
     /// One timed run of one worker gives both its loss and its speed.
-    private func compareWithOneWorker(_ own: StaleRun) throws -> RunRecord.Repeat {
-        let pass = try passes.make(own.runs.oneWorker(with: own.runs.baseline), epochs: length.epochs) { _ in true }
+    private func compareWithOneWorker(_ stale: StaleRun) throws -> RunRecord.Repeat {
+        let pass = try passes.make(stale.runs.oneWorker(with: stale.runs.baseline), epochs: length.epochs) { _ in true }
         var baseline = result(loss: pass.loss)
         baseline.epochs = pass.epochs
         let isComparable =
-            own.result.hasDiverged || baseline.hasDiverged
-            || RunRecord.areEquallyLong(own.result.epochs ?? 0, pass.epochs)
+            stale.result.hasDiverged || baseline.hasDiverged
+            || RunRecord.areEquallyLong(stale.result.epochs ?? 0, pass.epochs)
         return RunRecord.Repeat(
-            stale: own.result, twin: nil,
+            stale: stale.result, twin: nil,
             oneWorker: Result(loss: nil, hasDiverged: false, rowsPerSecond: hasUsualSpeed ? pass.rowsPerSecond : nil),
             baseline: isComparable ? baseline : nil)
     }
@@ -132,25 +133,25 @@ final class RepeatMaker {
             jobs.append(TwinJob(run: run, order: order))
             return jobs.count - 1
         }
-        let places = staleRuns.map { own in
-            let runs = own.runs
-            let twin = add(runs.run, own.order)
+        let jobIndices = staleRuns.map { stale in
+            let runs = stale.runs
+            let twin = add(runs.run, stale.order)
             let oneWorker =
                 runs.run.workers == 1
-                ? nil : add(runs.oneWorker(with: runs.withSameSteps), own.order.byOneWorker(keepsStepSizes: true))
-            let hasSameSteps = runs.baseline.stepSize == runs.withSameSteps.stepSize && own.order.staleness.isEmpty
+                ? nil : add(runs.oneWorker(with: runs.withSameSteps), stale.order.byOneWorker(keepsStepSizes: true))
+            let hasSameSteps = runs.baseline.stepSize == runs.withSameSteps.stepSize && stale.order.staleness.isEmpty
             let baseline =
                 hasSameSteps
                 ? oneWorker ?? twin
-                : add(runs.oneWorker(with: runs.baseline), own.order.byOneWorker(keepsStepSizes: false))
+                : add(runs.oneWorker(with: runs.baseline), stale.order.byOneWorker(keepsStepSizes: false))
             return (twin: twin, oneWorker: oneWorker, baseline: baseline)
         }
         let results = try passes.finalLosses(of: jobs, mostAtOnce: mostTwins).map(result(loss:))
-        return zip(staleRuns, places).map { own, place in
-            var oneWorker = place.oneWorker.map { results[$0] }
-            oneWorker?.rowsPerSecond = own.rowsPerSecondAlone
+        return zip(staleRuns, jobIndices).map { stale, job in
+            var oneWorker = job.oneWorker.map { results[$0] }
+            oneWorker?.rowsPerSecond = stale.rowsPerSecondAlone
             return RunRecord.Repeat(
-                stale: own.result, twin: results[place.twin], oneWorker: oneWorker, baseline: results[place.baseline])
+                stale: stale.result, twin: results[job.twin], oneWorker: oneWorker, baseline: results[job.baseline])
         }
     }
 
