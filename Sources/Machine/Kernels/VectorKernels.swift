@@ -136,12 +136,12 @@ package func addBoth(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer
 package func addAll(_ vectors: UnsafeBufferPointer<UnsafeMutablePointer<Float>>, count: Int) {
     if vectors.count == 2 { return unsafe addBoth(vectors[0], vectors[1], count: count) }
     guard vectors.count > 2 else { return }
-    let blockCount = 1_024
-    unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: blockCount) { block in
+    let blockLength = 1_024
+    unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: blockLength) { block in
         let sum = block.baseAddress!
         var start = 0
         while start < count {
-            let size = min(blockCount, count - start)
+            let size = min(blockLength, count - start)
             unsafe sum.update(from: vectors[0] + start, count: size)
             for k in 1..<vectors.count { unsafe add(into: sum, from: vectors[k] + start, count: size) }
             for k in 0..<vectors.count { unsafe (vectors[k] + start).update(from: sum, count: size) }

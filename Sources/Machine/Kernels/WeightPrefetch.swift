@@ -72,11 +72,11 @@ package func prefetchWeights(_ model: UnsafeRawPointer, _ indices: UnsafePointer
 /// Prefetches at most the first 256 bytes. From there on the processor's own prefetcher follows.
 @inlinable @inline(__always) package func prefetchWeights(_ model: UnsafeRawPointer, of feature: UInt32, classes: Int) {
     let weights = unsafe model + 4 &* classes &* Int(feature)
-    let last = min(4 &* classes, 256) &- 4
+    let lastOffset = min(4 &* classes, 256) &- 4
     var offset = 0
-    while offset < last {
+    while offset < lastOffset {
         unsafe relaxed_prefetch(weights + offset)
         offset &+= 64
     }
-    unsafe relaxed_prefetch(weights + last)
+    unsafe relaxed_prefetch(weights + lastOffset)
 }

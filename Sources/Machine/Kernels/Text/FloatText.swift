@@ -49,26 +49,26 @@ package enum FloatText {
         to text: inout UnsafeMutablePointer<UInt8>
     ) {
         let powers = unsafe powers
-        let back = hasLastBlank ? 0 : 1
+        let droppedBlanks = hasLastBlank ? 0 : 1
         var p = unsafe text
-        var left = columns
+        var columnsLeft = columns
         @inline(__always) func separate() {
             unsafe p.pointee = UInt8(ascii: " ")
             unsafe p += 1
-            left &-= 1
-            if left > 0 { return }
-            unsafe p -= back
+            columnsLeft &-= 1
+            if columnsLeft > 0 { return }
+            unsafe p -= droppedBlanks
             unsafe p.pointee = UInt8(ascii: "\n")
             unsafe p += 1
-            left = columns
+            columnsLeft = columns
         }
         let scales = UnsafeMutablePointer<Double>.allocate(capacity: batchLength)
         let numbers = UnsafeMutablePointer<UInt32>.allocate(capacity: batchLength)
-        let found = UnsafeMutablePointer<Digits>.allocate(capacity: batchLength)
+        let digitsOfBatch = UnsafeMutablePointer<Digits>.allocate(capacity: batchLength)
         defer {
             unsafe scales.deallocate()
             unsafe numbers.deallocate()
-            unsafe found.deallocate()
+            unsafe digitsOfBatch.deallocate()
         }
         for start in stride(from: 0, to: values.count, by: batchLength) {
             let batch = unsafe values.baseAddress! + start
@@ -83,9 +83,9 @@ package enum FloatText {
             }
             for k in 0..<count { unsafe scales[k] = powers[Int(batch[k].exponentBitPattern)] }
             for k in 0..<count { unsafe numbers[k] = shortest(batch[k], scale: scales[k]) }
-            for k in 0..<count { unsafe found[k] = digits(of: numbers[k]) }
+            for k in 0..<count { unsafe digitsOfBatch[k] = digits(of: numbers[k]) }
             for k in 0..<count {
-                unsafe write(batch[k], number: numbers[k], found[k], to: &p)
+                unsafe write(batch[k], number: numbers[k], digitsOfBatch[k], to: &p)
                 separate()
             }
         }
@@ -126,14 +126,16 @@ package enum FloatText {
         return UInt32(truncatingIfNeeded: (chosen + 0x1p52).bitPattern) | isRare
     }
 
+    /// Splits a number from `shortest` into its digits. A number with 7 or 8 digits is first padded to nine.
     @inline(__always) private static func digits(of number: UInt32) -> Digits {
         let lacksOne = (number &- 100_000_000) &>> 31
         let lacksTwo = (number &- 10_000_000) &>> 31
-        let nine = number &* (1 &+ 9 &* lacksOne &+ 90 &* lacksTwo)
-        let one = nine / 100_000_000
-        let five = nine / 10_000
+        let nineDigits = number &* (1 &+ 9 &* lacksOne &+ 90 &* lacksTwo)
+        let firstDigit = nineDigits / 100_000_000
+        let firstFive = nineDigits / 10_000
         return Digits(
-            middle: fourDigits(five &- 10_000 &* one), last: fourDigits(nine &- 10_000 &* five), first: one,
+            middle: fourDigits(firstFive &- 10_000 &* firstDigit), last: fourDigits(nineDigits &- 10_000 &* firstFive),
+            first: firstDigit,
             padding: lacksOne &+ lacksTwo)
     }
 
@@ -162,6 +164,7 @@ package enum FloatText {
         let exponent = (8 &- Int(digits.padding) &- decimals(field: field)) | (field &- 1) &>> 63
         let rest = UInt64(digits.middle) | UInt64(digits.last) &<< 32
         let restCount = 8 &- rest.leadingZeroBitCount &>> 3
+        // Adding 48, or 0x30, turns a digit into its ASCII character.
         let head = UInt8(truncatingIfNeeded: digits.first &+ 48)
         let tail = rest | 0x3030_3030_3030_3030
         if exponent >= 0 {

@@ -15,14 +15,15 @@ private typealias Eight = SIMD8<Float>
     let first: Int
     let count: Int
     let length: Int
+    /// The lower bound of a result: 0 for a ReLU.
     let floor: Float
 
     @inline(__always) init(of layer: LayerParameters, from first: Int, floor: Float) {
         let count = unsafe lesser(4, layer.outputs &- first)
-        @inline(__always) func own(_ j: Int) -> UnsafePointer<Float> {
+        @inline(__always) func weightRow(_ j: Int) -> UnsafePointer<Float> {
             unsafe UnsafePointer(layer.weights + (first &+ lesser(j, count &- 1)) &* layer.inputs)
         }
-        unsafe weights = (own(0), own(1), own(2), own(3))
+        unsafe weights = (weightRow(0), weightRow(1), weightRow(2), weightRow(3))
         unsafe biases = relaxed_load_first8(firstBias(of: layer) + first, count).lowHalf
         unsafe self.first = first
         unsafe self.count = count
@@ -40,13 +41,16 @@ private typealias Eight = SIMD8<Float>
         if unsafe p < length { unsafe body(p, length & 7) }
     }
 
+    /// Adds the biases, applies the floor, and stores the results in `row`.
     @inline(__always) func write(_ dots: SIMD4<Float>, to row: UnsafeMutablePointer<Float>) {
         let sums = unsafe relaxed_sum_at_least4(dots, biases, floor)
-        let own = unsafe row + first
-        if unsafe count == 4 { return unsafe UnsafeMutableRawPointer(own).storeBytes(of: sums, as: SIMD4<Float>.self) }
-        unsafe own[0] = sums.x
-        if unsafe count > 1 { unsafe own[1] = sums.y }
-        if unsafe count > 2 { unsafe own[2] = sums.z }
+        let target = unsafe row + first
+        if unsafe count == 4 {
+            return unsafe UnsafeMutableRawPointer(target).storeBytes(of: sums, as: SIMD4<Float>.self)
+        }
+        unsafe target[0] = sums.x
+        if unsafe count > 1 { unsafe target[1] = sums.y }
+        if unsafe count > 2 { unsafe target[2] = sums.z }
     }
 }
 
@@ -63,7 +67,8 @@ private struct DotSums {
     }
 }
 
-/// Computes a tile of 1 or 3 rows. Callers pass constants for `rows` and `isHalf`.
+/// Computes a tile: the outputs of 1 or 3 rows of `a`, whose sums are `u`, `v` and `w`. With `isHalf`, it computes only
+/// two outputs. Callers pass constants for `rows` and `isHalf`.
 @inline(__always) private func dotTile(rows: Int, _ a: Matrix, _ outputs: Outputs, isHalf: Bool, into c: Matrix) {
     var u = DotSums()
     var v = DotSums()
@@ -122,8 +127,8 @@ private struct DotSums {
         let second = unsafe isHalf ? first : relaxed_join8(values(outputs.weights.2), values(outputs.weights.3))
         @inline(__always) func addRow(_ r: Int, _ sum: inout StripRow) {
             // The rows are this thread's own. A plain load of them fills both halves without a shuffle.
-            let own = unsafe row(r, of: a)
-            let x = unsafe count == 8 ? UnsafeRawPointer(own + p).loadUnaligned(as: Eight.self) : values(own)
+            let inputRow = unsafe row(r, of: a)
+            let x = unsafe count == 8 ? UnsafeRawPointer(inputRow + p).loadUnaligned(as: Eight.self) : values(inputRow)
             sum.a = relaxed_fma16(relaxed_join8(x, x), first, sum.a)
             sum.b = relaxed_fma16(relaxed_join8(x, x), second, sum.b)
         }

@@ -5,6 +5,7 @@ internal import CPlatformShims
 
 /// C = A B, for A of `rows` x `depth`. Callers pass a constant for `ending`.
 @unsafe private struct Product {
+    /// What is done with the sums before they are stored.
     enum Ending {
         /// C = max(`scalar`, the row `operand` + A B).
         case activation
@@ -84,7 +85,7 @@ internal import CPlatformShims
         }
         var factors = unsafe a + i &* steps.row
         var next = unsafe b.first
-        var left = unsafe depth
+        var depthLeft = unsafe depth
         repeat {
             let values = unsafe strip.load(next)
             @inline(__always) func add(_ r: Int, _ sum: inout StripRow) {
@@ -93,19 +94,20 @@ internal import CPlatformShims
             forEachRow(add)
             unsafe factors += steps.column
             unsafe next += b.stride
-            left &-= 1
-        } while left > 0
+            depthLeft &-= 1
+        } while depthLeft > 0
         @inline(__always) func write(_ r: Int, _ sum: inout StripRow) {
             unsafe strip.store(finished(sum, row: i &+ r, strip), row(i &+ r, of: c))
         }
         forEachRow(write)
     }
 
+    /// Applies `ending` to the sums of row `i`.
     @inline(__always) private func finished(_ sum: StripRow, row i: Int, _ strip: Strip) -> StripRow {
         if unsafe ending == .activation { return unsafe sum.atLeast(scalar) }
         guard let operand = unsafe operand else { return unsafe ending == .step ? sum.times(scalar) : sum }
-        let own = unsafe strip.load(row(i, of: operand))
-        return unsafe ending == .step ? own.adding(scalar, times: sum) : sum.gated(by: own)
+        let operandRow = unsafe strip.load(row(i, of: operand))
+        return unsafe ending == .step ? operandRow.adding(scalar, times: sum) : sum.gated(by: operandRow)
     }
 }
 
@@ -174,7 +176,8 @@ extension LayerKernels {
             operand: gate)
         @inline(__always) func multiplyRow(_ strip: Strip) { unsafe product.multiplyRow(by: weights, strip) }
         if rows == 1 { return unsafe Strip.forEach(of: layer.inputs, multiplyRow) }
-        // The rows of a large layer are far apart, and would evict each other from the first-level cache.
+        // The rows of a large layer are far apart, and would evict each other from the first-level cache. So each strip
+        // is first packed into the scratch space.
         let packed = unsafe rows > 12 && layer.inputs &* layer.outputs > 8_192 ? scratch : nil
         @inline(__always) func multiply(_ strip: Strip) {
             var b = unsafe weights

@@ -43,8 +43,8 @@ extension LayerKernels {
             let dots = relaxed_join4(
                 four(from: j, count: count), four(from: j &+ 4, count: count &- 4),
                 four(from: j &+ 8, count: count &- 8), four(from: j &+ 12, count: count &- 12))
-            let own = unsafe StripRow(a: dots).adding(strip.load(firstBias(of: layer))).atLeast(floor)
-            unsafe Strip(first: j, vectors: 1).store(own, sums)
+            let activations = unsafe StripRow(a: dots).adding(strip.load(firstBias(of: layer))).atLeast(floor)
+            unsafe Strip(first: j, vectors: 1).store(activations, sums)
         }
         unsafe Strip.forEach(of: layer.outputs, isWide: false, write)
     }
@@ -96,31 +96,31 @@ extension LayerKernels {
         let bias = unsafe relaxed_load1(firstBias(of: layer) + 1) - relaxed_load1(firstBias(of: layer))
         @inline(__always) func slope(_ strip: Strip) -> Floats { unsafe slopes(of: layer, strip).a }
         // A score that is not finite makes this a NaN.
-        var check: Float = 0
+        var nanCheck: Float = 0
         var i = 0
         @inline(__always) func advance(by count: Int) {
             let dots = unsafe fourDots((row(i, of: inputs), inputs.stride), count: count, length: layer.inputs, slope)
             var derivatives = SIMD4<Float>()
             for r in 0..<count { derivatives[r] = unsafe sigmoid(dots[r] + bias) - (labels[i &+ r] > 0 ? 1 : 0) }
             @inline(__always) func passBack(_ strip: Strip) {
-                let own = unsafe slopes(of: layer, strip)
+                let stripSlopes = unsafe slopes(of: layer, strip)
                 for r in 0..<count {
-                    let gated = unsafe own.gated(by: strip.load(row(i &+ r, of: inputs)))
+                    let gated = unsafe stripSlopes.gated(by: strip.load(row(i &+ r, of: inputs)))
                     unsafe strip.store(gated.times(derivatives[r]), row(i &+ r, of: earlier))
                 }
             }
             unsafe Strip.forEach(of: layer.inputs, isWide: false, passBack)
             for r in 0..<count {
-                let zero = 0 * (dots[r] + bias)
-                unsafe row(i &+ r, of: scores)[0] = zero - derivatives[r]
+                let zeroOrNaN = 0 * (dots[r] + bias)
+                unsafe row(i &+ r, of: scores)[0] = zeroOrNaN - derivatives[r]
                 unsafe row(i &+ r, of: scores)[1] = derivatives[r]
-                check += zero
+                nanCheck += zeroOrNaN
             }
             i &+= count
         }
         while i &+ 4 <= rows { advance(by: 4) }
         while i < rows { advance(by: 1) }
-        return check == 0
+        return nanCheck == 0
     }
 
     /// target[j] = source[j] / divisor, rounded to the nearest float, for a multiple of 16 bytes. The divisor is an

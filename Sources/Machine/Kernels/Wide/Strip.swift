@@ -43,12 +43,12 @@ struct StripRow {
     @inline(__always) func adding(_ other: StripRow) -> StripRow { map(other) { relaxed_add16($0, $1) } }
 
     @inline(__always) func times(_ factor: Float) -> StripRow {
-        map(self) { own, _ in relaxed_multiply16(Floats(repeating: factor), own) }
+        map(self) { values, _ in relaxed_multiply16(Floats(repeating: factor), values) }
     }
 
     /// With a floor of 0, this is a ReLU. A NaN stays a NaN, so that the run ends as diverged.
     @inline(__always) func atLeast(_ floor: Float) -> StripRow {
-        map(self) { own, _ in relaxed_max16(Floats(repeating: floor), own) }
+        map(self) { values, _ in relaxed_max16(Floats(repeating: floor), values) }
     }
 
     /// Passes derivatives back through ReLUs that had these activations.
@@ -78,27 +78,27 @@ struct Strip {
     }
 
     @inline(__always) func load(_ row: UnsafePointer<Float>) -> StripRow {
-        var own = StripRow()
-        unsafe own.a = relaxed_load_first16(row + first, lanes)
-        if vectors > 1 { unsafe own.b = relaxed_load_first16(row + first + 16, 16) }
+        var values = StripRow()
+        unsafe values.a = relaxed_load_first16(row + first, lanes)
+        if vectors > 1 { unsafe values.b = relaxed_load_first16(row + first + 16, 16) }
         if vectors > 2 {
-            unsafe own.c = relaxed_load_first16(row + first + 32, 16)
-            unsafe own.d = relaxed_load_first16(row + first + 48, 16)
+            unsafe values.c = relaxed_load_first16(row + first + 32, 16)
+            unsafe values.d = relaxed_load_first16(row + first + 48, 16)
         }
-        return own
+        return values
     }
 
-    @inline(__always) func store(_ own: StripRow, _ row: UnsafeMutablePointer<Float>) {
-        unsafe relaxed_store_first16(row + first, own.a, lanes)
-        if vectors > 1 { unsafe relaxed_store_first16(row + first + 16, own.b, 16) }
+    @inline(__always) func store(_ values: StripRow, _ row: UnsafeMutablePointer<Float>) {
+        unsafe relaxed_store_first16(row + first, values.a, lanes)
+        if vectors > 1 { unsafe relaxed_store_first16(row + first + 16, values.b, 16) }
         if vectors > 2 {
-            unsafe relaxed_store_first16(row + first + 32, own.c, 16)
-            unsafe relaxed_store_first16(row + first + 48, own.d, 16)
+            unsafe relaxed_store_first16(row + first + 32, values.c, 16)
+            unsafe relaxed_store_first16(row + first + 48, values.d, 16)
         }
     }
 
-    @inline(__always) func add(_ factor: Float, times own: StripRow, to row: UnsafeMutablePointer<Float>) {
-        unsafe store(load(row).adding(factor, times: own), row)
+    @inline(__always) func add(_ factor: Float, times values: StripRow, to row: UnsafeMutablePointer<Float>) {
+        unsafe store(load(row).adding(factor, times: values), row)
     }
 
     @inline(__always) func prefetch(_ row: UnsafePointer<Float>) {

@@ -1,7 +1,8 @@
 // Multiplies sparse rows with the table that is the first layer of a network, and updates this table. Every worker
 // thread runs this code.
 
-/// A sparse row. `later` has as many features as the row. Their weights are prefetched, so any values will do.
+/// A sparse row. `later` points to `count` features whose weights are prefetched meanwhile. They do not affect the
+/// result.
 @usableFromInline package typealias Nonzeros = (
     features: UnsafePointer<UInt32>, values: UnsafePointer<Float>, count: Int, later: UnsafePointer<UInt32>
 )
@@ -15,21 +16,22 @@ extension LayerKernels {
         @inline(__always) func multiply(_ strip: Strip) {
             let start = unsafe scale == 1 ? strip.load(biases) : strip.load(biases).times(1 / scale)
             for i in 0..<rows {
-                let own = unsafe nonzeros[i]
-                var (sum, other) = (start, StripRow())
+                let sparseRow = unsafe nonzeros[i]
+                var (sum, secondSum) = (start, StripRow())
                 var k = 0
                 @inline(__always) func add(to sum: inout StripRow) {
-                    unsafe strip.prefetch(row(Int(own.later[k]), of: table))
-                    sum = unsafe sum.adding(own.values[k], times: strip.load(row(Int(own.features[k]), of: table)))
+                    unsafe strip.prefetch(row(Int(sparseRow.later[k]), of: table))
+                    sum = unsafe sum.adding(
+                        sparseRow.values[k], times: strip.load(row(Int(sparseRow.features[k]), of: table)))
                     k &+= 1
                 }
                 // A single vector has two partial sums, so that an addition need not wait for the one before it.
-                while unsafe strip.vectors == 1 && k &+ 2 <= own.count {
+                while unsafe strip.vectors == 1 && k &+ 2 <= sparseRow.count {
                     add(to: &sum)
-                    add(to: &other)
+                    add(to: &secondSum)
                 }
-                while unsafe k < own.count { add(to: &sum) }
-                if strip.vectors == 1 { sum = sum.adding(other) }
+                while unsafe k < sparseRow.count { add(to: &sum) }
+                if strip.vectors == 1 { sum = sum.adding(secondSum) }
                 if _slowPath(scale != 1) { sum = sum.times(scale) }
                 unsafe strip.store(sum.atLeast(floor), row(i, of: sums))
             }
@@ -43,10 +45,10 @@ extension LayerKernels {
     ) {
         @inline(__always) func add(_ strip: Strip) {
             for i in 0..<rows {
-                let own = unsafe nonzeros[i]
+                let sparseRow = unsafe nonzeros[i]
                 let steps = unsafe strip.load(row(i, of: derivatives)).times(scale)
-                for k in unsafe Range(uncheckedBounds: (0, own.count)) {
-                    unsafe strip.add(own.values[k], times: steps, to: row(Int(own.features[k]), of: table))
+                for k in unsafe Range(uncheckedBounds: (0, sparseRow.count)) {
+                    unsafe strip.add(sparseRow.values[k], times: steps, to: row(Int(sparseRow.features[k]), of: table))
                 }
             }
         }
