@@ -126,6 +126,7 @@ package struct AtomicFile: ~Copyable {
         _ = try Destination(of: path, option: option)
     }
 
+    /// Creates the new file in the target's folder, without a name if possible. The descriptor is -1 after a failure.
     private static func create(beside target: String, mode: mode_t?, _ permissions: CopyPermissions) -> (
         descriptor: Int32, temporary: String?
     ) {

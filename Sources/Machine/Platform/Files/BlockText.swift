@@ -61,19 +61,20 @@
         let memory = try PageBuffer<UInt8>(count: slots * slotBytes)
         let lengths = try PageBuffer<Int>(count: slots)
         var formatted = 0..<0
-        var goesOn = true
-        while goesOn && formatted.lowerBound < blocks {
+        var wantsMore = true
+        while wantsMore && formatted.lowerBound < blocks {
             let round = formatted.upperBound..<min(blocks, formatted.upperBound + Self.roundBlocks)
-            let takers = formatted.isEmpty ? 0 : 1
-            Blocks.forEach(of: takers + round.count, length: 1) { [formatted] task in
-                if task.lowerBound < takers {
-                    goesOn = formatted.allSatisfy { block in
+            // Task 0 consumes the previous round, if there is one. Each other task formats a block.
+            let consumerTasks = formatted.isEmpty ? 0 : 1
+            Blocks.forEach(of: consumerTasks + round.count, length: 1) { [formatted] task in
+                if task.lowerBound < consumerTasks {
+                    wantsMore = formatted.allSatisfy { block in
                         let start = unsafe memory.pointer + block % slots * slotBytes
                         return unsafe take(UnsafeBufferPointer(start: start, count: lengths.pointer[block % slots]))
                     }
                     return
                 }
-                let block = round.lowerBound + task.lowerBound - takers
+                let block = round.lowerBound + task.lowerBound - consumerTasks
                 let start = unsafe memory.pointer + block % slots * slotBytes
                 var end = unsafe start
                 unsafe format(block * blockLines..<min(lineCount, (block + 1) * blockLines), &end)

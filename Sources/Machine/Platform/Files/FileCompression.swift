@@ -37,6 +37,7 @@ package enum FileCompression: String, CaseIterable {
         }
     }
 
+    /// Whether `head` starts with the magic number of this format.
     private func begins(_ head: [UInt8]) -> Bool {
         switch self {
         case .gzip: return head.starts(with: [0x1F, 0x8B])

@@ -25,19 +25,19 @@ package final class InputFiles: Sendable {
     package static func contents(
         of path: String, expected: String, atMost limit: Int = TextLines.maximumBytes, beginning magic: [UInt8] = []
     ) throws(InputError) -> (name: String, bytes: [UInt8]) {
-        if let found = current?.known.withLock({ $0[path] }), found.bytes.starts(with: magic) { return found }
-        let found = try TextLines.contents(of: path, expected: expected, atMost: limit, beginning: magic)
-        current?.known.withLock { $0[path] = found }
-        return found
+        if let file = current?.known.withLock({ $0[path] }), file.bytes.starts(with: magic) { return file }
+        let file = try TextLines.contents(of: path, expected: expected, atMost: limit, beginning: magic)
+        current?.known.withLock { $0[path] = file }
+        return file
     }
 
     /// Like `contents`, but decompresses the file if it is compressed and the current cache has an `Unpacker`.
     package static func unpackedContents(of path: String, expected: String) throws(InputError) -> (
         name: String, bytes: [UInt8]
     ) {
-        let found = try contents(of: path, expected: expected)
-        let head = Array(found.bytes.prefix(FileCompression.headBytes))
-        guard FileCompression(head: head) != nil, let unpack = current?.unpack else { return found }
-        return (found.name, try unpack(path, expected, TextLines.maximumBytes))
+        let file = try contents(of: path, expected: expected)
+        let head = Array(file.bytes.prefix(FileCompression.headBytes))
+        guard FileCompression(head: head) != nil, let unpack = current?.unpack else { return file }
+        return (file.name, try unpack(path, expected, TextLines.maximumBytes))
     }
 }

@@ -128,8 +128,8 @@ public struct NamedSettings: Sendable {
     /// Throws if a setting was not taken.
     package func finish() throws(InputError) {
         guard let key = values.keys.min() else { return }
-        let own = keys.isEmpty ? "no settings" : "the settings \(keys.sorted().joined(separator: ", "))"
+        let accepted = keys.isEmpty ? "no settings" : "the settings \(keys.sorted().joined(separator: ", "))"
         let nearest = keys.sorted().nearest(to: key).map { "; did you mean \($0)?" } ?? ""
-        throw InputError(at: place, found: "\(name) with the setting \(key)", expected: own + nearest)
+        throw InputError(at: place, found: "\(name) with the setting \(key)", expected: accepted + nearest)
     }
 }

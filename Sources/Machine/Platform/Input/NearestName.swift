@@ -7,7 +7,9 @@ extension Sequence where Element: StringProtocol {
         var best: (name: Element, distance: Int)?
         for name in self {
             let distance = editDistance(letters, Array(name.lowercased()))
-            if distance <= Swift.max(1, name.count / 3), distance < best?.distance ?? .max { best = (name, distance) }
+            guard distance <= Swift.max(1, name.count / 3) else { continue }
+            if let best, best.distance <= distance { continue }
+            best = (name, distance)
         }
         return best?.name
     }
@@ -16,6 +18,7 @@ extension Sequence where Element: StringProtocol {
 /// The edit distance of two texts: the number of insertions, deletions, replacements and swaps of neighbouring letters
 /// between them.
 private func editDistance(_ a: [Character], _ b: [Character]) -> Int {
+    // rows[i][j] is the distance between the first i letters of `a` and the first j letters of `b`.
     var rows = [[Int]](repeating: [Int](repeating: 0, count: b.count + 1), count: a.count + 1)
     for i in 0...a.count { rows[i][0] = i }
     for j in 0...b.count { rows[0][j] = j }

@@ -31,13 +31,14 @@ extension SettingTree: CustomStringConvertible {
                 entries.append(Entry(field.string, nil))
                 continue
             }
-            let inner = syntax.parts[key.string]
-            var keys = inner.flatMap(value.openKeys) ?? []
-            while let next = fields.first, !value.isGroup, keys.contains(next.halves(at: "=").0.string) {
+            let nestedSyntax = syntax.parts[key.string]
+            // A nested part without brackets takes the following fields for as long as it accepts their keys.
+            var nestedKeys = nestedSyntax.flatMap(value.openKeys) ?? []
+            while let next = fields.first, !value.isGroup, nestedKeys.contains(next.halves(at: "=").0.string) {
                 value = rest[value.startIndex..<fields.removeFirst().endIndex]
-                keys = inner.flatMap(next.openKeys) ?? keys
+                nestedKeys = nestedSyntax.flatMap(next.openKeys) ?? nestedKeys
             }
-            entries.append(Entry(key.string, SettingValue(value, inner, depth: depth + 1)))
+            entries.append(Entry(key.string, SettingValue(value, nestedSyntax, depth: depth + 1)))
         }
     }
 
@@ -49,7 +50,8 @@ extension SettingTree: CustomStringConvertible {
         var items: [Letters] = []
         for field in letters.fields(at: [","]) {
             let (key, value) = field.halves(at: "=")
-            if value != nil, !key.contains(":"), !field.isGroup, let last = items.last, last.contains(":") {
+            let isSetting = value != nil && !key.contains(":") && !field.isGroup
+            if isSetting, let last = items.last, last.contains(":") {
                 items[items.count - 1] = letters[last.startIndex..<field.endIndex]
             } else {
                 items.append(field)
@@ -61,15 +63,17 @@ extension SettingTree: CustomStringConvertible {
     /// The tree as text that parses back to the same tree. It uses brackets only where they are needed.
     package var description: String {
         let short = written(isExplicit: false)
-        return entries.isEmpty && joined.isEmpty || SettingTree(parsing: short, syntax) == self
+        let isBareName = entries.isEmpty && joined.isEmpty
+        return isBareName || SettingTree(parsing: short, syntax) == self
             ? short : written(isExplicit: true)
     }
 
+    /// With `isExplicit`, nested parts get brackets, and texts with any special character get quotes.
     fileprivate func written(isExplicit: Bool) -> String {
         let settings = entries.map { $0.key + ($0.value.map { "=" + $0.written(isExplicit: isExplicit) } ?? "") }
         let separator = syntax.plus == .separatesSettings && !isExplicit ? "+" : ","
-        let own = name + (settings.isEmpty ? "" : ":") + settings.joined(separator: separator)
-        return ([own] + joined.map { $0.written(isExplicit: isExplicit) }).joined(separator: "+")
+        let firstPart = name + (settings.isEmpty ? "" : ":") + settings.joined(separator: separator)
+        return ([firstPart] + joined.map { $0.written(isExplicit: isExplicit) }).joined(separator: "+")
     }
 }
 
@@ -78,6 +82,7 @@ extension SettingTree.Entry: CustomStringConvertible {
 }
 
 extension SettingValue: CustomStringConvertible {
+    /// The prefixes that mark a value as the path of a file.
     private static let markers = ["file:path=", "file:", "trace:", "table:"]
     /// The maximum nesting depth. Deeper brackets count as plain text, so that no input can overflow the stack.
     private static let deepest = 8
@@ -125,9 +130,9 @@ extension SettingValue: CustomStringConvertible {
     package var description: String { written(isExplicit: false) }
 
     fileprivate func written(isExplicit: Bool) -> String {
-        func safe(_ text: String, isClear: Bool = true) -> String {
+        func quotedIfNeeded(_ text: String, isUnambiguous: Bool = true) -> String {
             let special = (isExplicit ? ",+;:=[]\"\n" : ",\"\n").unicodeScalars
-            if isClear && !text.unicodeScalars.contains(where: special.contains) { return text }
+            if isUnambiguous && !text.unicodeScalars.contains(where: special.contains) { return text }
             let escaped = text.unicodeScalars.map { scalar -> String in
                 switch scalar {
                 case "\n": "\\n"
@@ -139,9 +144,10 @@ extension SettingValue: CustomStringConvertible {
         }
         switch self {
         case .number(_, let spelled): return spelled
-        case .text(let text): return safe(text, isClear: !text.isEmpty && SettingValue(parsing: text) == self)
+        case .text(let text):
+            return quotedIfNeeded(text, isUnambiguous: !text.isEmpty && SettingValue(parsing: text) == self)
         case .words(let words): return words.map { $0.written(isExplicit: isExplicit) }.joined(separator: ":")
-        case .file(let marker, let path): return marker + safe(path)
+        case .file(let marker, let path): return marker + quotedIfNeeded(path)
         case .part(let tree):
             return isExplicit ? "[\(tree.written(isExplicit: true))]" : tree.written(isExplicit: false)
         }
@@ -151,6 +157,7 @@ extension SettingValue: CustomStringConvertible {
 extension ArraySlice<Unicode.Scalar> {
     fileprivate var string: String { String(String.UnicodeScalarView(self)) }
 
+    /// The text before the first `mark`, and the text after it; the latter is nil if there is no `mark`.
     fileprivate func halves(at mark: Unicode.Scalar) -> (Letters, Letters?) {
         firstIndex(of: mark).map { (self[..<$0], self[($0 + 1)...]) } ?? (self, nil)
     }

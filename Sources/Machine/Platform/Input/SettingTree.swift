@@ -86,6 +86,7 @@ package indirect enum SettingValue: Sendable, Equatable {
 
 /// What the parser must know about a kind of part, such as codecs.
 package struct SettingSyntax: Sendable {
+    /// What a plus sign means.
     package enum Plus: Sendable { case isText, joinsParts, separatesSettings }
 
     package static let plain = SettingSyntax()

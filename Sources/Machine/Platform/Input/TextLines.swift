@@ -83,8 +83,8 @@ public struct TextLines: Sendable {
             if content.count + count > content.capacity {
                 // After the first block, reserves the file's whole size at once. A pipe has no known size, so its
                 // buffer doubles instead.
-                let room = max(
-                    content.count + count, content.count < size && !content.isEmpty ? size : 2 * content.count)
+                let reservesWholeFile = content.count < size && !content.isEmpty
+                let room = max(content.count + count, reservesWholeFile ? size : 2 * content.count)
                 if size > limit && !content.isEmpty { throw refusal("more than \(limit) bytes") }
                 try requireMemory(room, toRead: name)
                 content.reserveCapacity(room)
@@ -111,13 +111,13 @@ public struct TextLines: Sendable {
 
     /// The number of lines, whichever kind of line break the text uses. The count may be too high by one.
     package static func lineCount(of bytes: ArraySlice<UInt8>) -> Int {
-        var feeds = 0
-        var returns = 0
+        var lineFeeds = 0
+        var carriageReturns = 0
         for byte in bytes {
-            feeds &+= byte == 10 ? 1 : 0
-            returns &+= byte == 13 ? 1 : 0
+            lineFeeds &+= byte == 10 ? 1 : 0
+            carriageReturns &+= byte == 13 ? 1 : 0
         }
-        return max(feeds, returns) + 1
+        return max(lineFeeds, carriageReturns) + 1
     }
 
     /// Text from a file in quotes, for errors. Long text is cut off.

@@ -4,28 +4,28 @@ extension Array {
     /// Groups the elements by key. The groups are in the order in which their keys first occur.
     package func grouped<Key: Hashable>(by key: (Element) -> Key) -> [[Element]] {
         var groups: [[Element]] = []
-        var places: [Key: Int] = [:]
+        var groupIndices: [Key: Int] = [:]
         for element in self {
-            let place = places[key(element)] ?? groups.count
-            if place == groups.count {
-                places[key(element)] = place
+            let index = groupIndices[key(element)] ?? groups.count
+            if index == groups.count {
+                groupIndices[key(element)] = index
                 groups.append([])
             }
-            groups[place].append(element)
+            groups[index].append(element)
         }
         return groups
     }
 
     /// Interleaves the lists: the first element of every list, then the second of every list that has one, and so on.
     func inTurn<Item>() -> [Item] where Element == [Item] {
-        var taken: [Item] = []
-        var left = filter { !$0.isEmpty }
+        var interleaved: [Item] = []
+        var unfinished = filter { !$0.isEmpty }
         var index = 0
-        while !left.isEmpty {
-            taken += left.map { $0[index] }
+        while !unfinished.isEmpty {
+            interleaved += unfinished.map { $0[index] }
             index += 1
-            left.removeAll { $0.count == index }
+            unfinished.removeAll { $0.count == index }
         }
-        return taken
+        return interleaved
     }
 }

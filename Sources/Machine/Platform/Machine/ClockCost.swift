@@ -9,7 +9,7 @@ package enum ClockCost {
     /// Whether this machine's clock advances in steps that would round the time of a short operation.
     package static let isCoarse = isCoarse(reading: monotonicNanoseconds)
 
-    /// The same for the clock `now`. It stands still between some readings, and then jumps by 50 ns or more.
+    /// Whether the clock `now` is coarse: some successive readings are equal, and all others differ by 50 ns or more.
     package static func isCoarse(reading now: () -> UInt64) -> Bool {
         let times = (0...256).map { _ in now() }
         let steps = zip(times.dropFirst(), times).map(-)
@@ -19,7 +19,7 @@ package enum ClockCost {
     /// A warning if this machine's clock is slow; otherwise nil.
     package static let warning = warning(reading: monotonicNanoseconds)
 
-    /// The same for the clock `now`. The cost is the fastest of several readings, so that load does not count.
+    /// A warning if the clock `now` is slow. The cost is the fastest of several readings, so that load does not count.
     package static func warning(reading now: () -> UInt64) -> String? {
         let times = (0...64).map { _ in now() }
         let cost = zip(times.dropFirst(), times).map(-).min() ?? 0

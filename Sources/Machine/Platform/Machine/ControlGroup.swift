@@ -29,7 +29,7 @@ struct ControlGroup: Equatable {
             case "cgroup2":
                 let folders = mount.folders(ofGroup: paths.unified ?? paths.cpuset)
                 limitCPUs(files, folders, ["cpuset.cpus.effective", "cpuset.cpus"])
-                limitMemory(files, folders, ["cpuset.mems.effective", "cpuset.mems"])
+                limitMemoryNodes(files, folders, ["cpuset.mems.effective", "cpuset.mems"])
                 noteMissing(files, folders, ["cgroup.events", "cpuset.cpus.effective"])
                 for folder in folders {
                     let path = folder + "/cpu.max"
@@ -44,7 +44,7 @@ struct ControlGroup: Equatable {
                 if mount.options.contains("cpuset") {
                     let folders = mount.folders(ofGroup: paths.byController["cpuset"] ?? paths.cpuset)
                     limitCPUs(files, folders, ["cpuset.effective_cpus", "cpuset.cpus", "cpus"])
-                    limitMemory(files, folders, ["cpuset.effective_mems", "cpuset.mems", "mems"])
+                    limitMemoryNodes(files, folders, ["cpuset.effective_mems", "cpuset.mems", "mems"])
                     noteMissing(files, folders, ["cpuset.effective_cpus", "cpuset.cpus", "cpus"])
                 }
                 if mount.options.contains("cpu") {
@@ -71,7 +71,7 @@ struct ControlGroup: Equatable {
             case "cpuset":
                 let folders = mount.folders(ofGroup: paths.cpuset)
                 limitCPUs(files, folders, ["cpus"])
-                limitMemory(files, folders, ["mems"])
+                limitMemoryNodes(files, folders, ["mems"])
                 noteMissing(files, folders, ["cpus"])
             default: break
             }
@@ -82,13 +82,13 @@ struct ControlGroup: Equatable {
     }
 
     private mutating func limitCPUs(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
-        guard let found = nearest(files, folders, names) else { return }
-        cpus = cpus?.intersection(found) ?? found
+        guard let allowed = nearest(files, folders, names) else { return }
+        cpus = cpus?.intersection(allowed) ?? allowed
     }
 
-    private mutating func limitMemory(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
-        guard let found = nearest(files, folders, names) else { return }
-        memoryNodes = memoryNodes?.intersection(found) ?? found
+    private mutating func limitMemoryNodes(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
+        guard let allowed = nearest(files, folders, names) else { return }
+        memoryNodes = memoryNodes?.intersection(allowed) ?? allowed
     }
 
     /// Applies a quota of CPU time, given as "QUOTA PERIOD" in microseconds; there is no quota if QUOTA equals
@@ -107,10 +107,11 @@ struct ControlGroup: Equatable {
     /// exclude files in tmpfs.
     private static let reclaimable = ["active_file", "inactive_file", "slab_reclaimable"]
 
+    /// Applies a memory limit. The group uses `held` bytes, of which the kernel can reclaim `cached`.
     private mutating func limitBytes(_ limit: Int?, held: Int?, cached: @autoclosure () -> Int) {
         guard let limit, limit >= 0 else { return }
-        let left = limit - min(limit, max(0, max(0, held ?? 0) - cached()))
-        availableBytes = min(availableBytes ?? left, left)
+        let headroom = limit - min(limit, max(0, max(0, held ?? 0) - cached()))
+        availableBytes = min(availableBytes ?? headroom, headroom)
     }
 
     /// The sum of the lines `NAME NUMBER` with one of these names. Ignores numbers above `Int.max / 100`, so that the
@@ -147,12 +148,14 @@ struct ControlGroup: Equatable {
     /// Adds a notice if the group's folder is missing. No notice is needed if one of the files `names` exists higher
     /// up, as in a container where the root of the mount is the group itself.
     private mutating func noteMissing(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
-        guard let own = folders.first, !files.exists(own),
+        guard let groupFolder = folders.first, !files.exists(groupFolder),
             !folders.contains(where: { folder in names.contains { files.exists("\(folder)/\($0)") } })
         else { return }
-        notices.append("control group \(own) was not found: its limits are unknown")
+        notices.append("control group \(groupFolder) was not found: its limits are unknown")
     }
 
+    /// The paths of the process's groups: in the unified hierarchy of version 2, for each controller of version 1, and
+    /// in `/proc/self/cpuset`.
     private struct Paths {
         var unified: String?
         var byController: [String: String] = [:]

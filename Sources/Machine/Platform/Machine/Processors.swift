@@ -17,7 +17,7 @@ struct Processors {
     /// This machine's cores and caches. The result is cached until the set of online CPUs changes, because reading it
     /// takes 20 files per CPU.
     static func ofThisMachine(online: Set<Int>, nodes: [Topology.Node]) -> Processors {
-        if let last = known.withLock({ $0 }), last.online == online { return last }
+        if let cached = known.withLock({ $0 }), cached.online == online { return cached }
         let read = Processors(SysfsReader(MachineFiles(root: "/")), online: online, nodes: nodes)
         known.withLock { $0 = read }
         return read

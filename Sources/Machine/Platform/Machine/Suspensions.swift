@@ -5,11 +5,12 @@ internal import Synchronization
 
 /// Adds up the suspensions between readings of the clocks, which one thread takes about ten times a second.
 ///
-/// SIGCONT shows that a suspension has ended, but nothing shows when it began. So the processor time says for how much of
-/// that interval the threads were running.
+/// SIGCONT shows that a suspension has ended, but nothing shows when it began. So the length of a suspension is
+/// estimated as the time between two readings, minus the processor time per thread.
 package struct Suspensions {
     package struct Reading {
         let seconds, processorSeconds: Double
+        /// The number of SIGCONT signals so far.
         let continuations: Int
 
         package init(seconds: Double, processorSeconds: Double, continuations: Int) {
@@ -38,6 +39,7 @@ package struct Suspensions {
         signal(SIGCONT) { _ in Suspensions.continuations.add(1, ordering: .relaxed) }
     }
 
+    /// The total time for which the process was suspended.
     package private(set) var seconds = 0.0
     private let busyThreads: Int
     private var last: Reading
@@ -48,6 +50,7 @@ package struct Suspensions {
         last = start
     }
 
+    /// Takes the next reading. If the process was continued since the last one, the idle time counts as a suspension.
     package mutating func note(_ now: Reading = .now) {
         let running = (now.processorSeconds - last.processorSeconds) / Double(busyThreads)
         let idle = max(0, now.seconds - last.seconds - running)

@@ -64,26 +64,27 @@ struct SysfsReader {
                 at: place, found: "\(numbers.count) memory nodes",
                 expected: "at most \(Self.mostNodes), the limit of Linux")
         }
-        let named = [files.list(Self.nodeFolder + "/has_memory"), files.list(Self.nodeFolder + "/has_normal_memory")]
-            .compactMap { $0 }
-        var homeless = online
+        let listsWithMemory = ["/has_memory", "/has_normal_memory"].compactMap { files.list(Self.nodeFolder + $0) }
+        var unassigned = online
         var nodes = numbers.enumerated().map { index, number in
             let folder = "\(Self.nodeFolder)/node\(number)"
             let cpus = files.numbers(inLists: [folder + "/cpulist"], masks: [folder + "/cpumap"]) ?? []
             let bytes = files.memoryBytes(folder + "/meminfo")
-            let hasMemory = bytes.map { $0 > 0 } ?? (named.isEmpty || named.contains { $0.contains(number) })
+            let hasMemory =
+                bytes.map { $0 > 0 } ?? (listsWithMemory.isEmpty || listsWithMemory.contains { $0.contains(number) })
             // Several emulated nodes may list the same CPU. It then belongs to the first of them.
-            let own = cpus.filter { homeless.contains($0) }
-            homeless.subtract(own)
+            let nodeCPUs = cpus.filter { unassigned.contains($0) }
+            unassigned.subtract(nodeCPUs)
             return Node(
-                number: number, cpus: own, distances: distances(from: index, of: numbers), bytes: bytes,
+                number: number, cpus: nodeCPUs, distances: distances(from: index, of: numbers), bytes: bytes,
                 hasMemory: hasMemory)
         }
-        nodes[0].cpus.formUnion(homeless)
+        nodes[0].cpus.formUnion(unassigned)
         return nodes
     }
 
-    /// The distances from one node to all nodes. The kernel writes one number per online node.
+    /// The distances from one node to all nodes. The kernel writes one number per online node. If they are unusable,
+    /// the distance is 10 to the node itself and 20 to all others.
     private func distances(from index: Int, of numbers: [Int]) -> [Int] {
         let text = files.text("\(Self.nodeFolder)/node\(numbers[index])/distance") ?? ""
         let row = text.split(separator: " ").compactMap { CPUList.number($0) }
@@ -105,7 +106,7 @@ struct SysfsReader {
         var sameNumbers: [Numbers: Set<Int>] = [:]
         let described = described(online)
         var lists = OnlineLists(files, online: online)
-        let found: [(cpu: Int, numbers: Numbers, siblings: Set<Int>?)] = online.sorted().map { cpu in
+        let cpuFacts: [(cpu: Int, numbers: Numbers, siblings: Set<Int>?)] = online.sorted().map { cpu in
             guard described.contains(cpu) else {
                 return (cpu, Numbers(node: nodeOf[cpu] ?? 0, package: -1, die: 0, core: cpu), [cpu])
             }
@@ -124,7 +125,7 @@ struct SysfsReader {
         // the size of `taken`.
         var taken: Set<Int> = []
         var cores: [Topology.Core] = []
-        for (cpu, numbers, siblings) in found where !taken.contains(cpu) {
+        for (cpu, numbers, siblings) in cpuFacts where !taken.contains(cpu) {
             let cpus = (siblings ?? sameNumbers[numbers] ?? []).union([cpu]).filter { !taken.contains($0) }
             taken.formUnion(cpus)
             cores.append(
@@ -226,9 +227,9 @@ private struct OnlineLists {
         for (paths, parse) in [(lists, MachineFiles.parseList), (masks, CPUList.parseMask)] {
             for text in paths.lazy.compactMap({ [files] in files.text($0) }) {
                 if let known = parsed[text] ?? nil { return known }
-                let found = parse(text)?.filter { online.contains($0) }
-                parsed[text] = .some(found)
-                if let found { return found }
+                let cpus = parse(text)?.filter { online.contains($0) }
+                parsed[text] = .some(cpus)
+                if let cpus { return cpus }
             }
         }
         return nil

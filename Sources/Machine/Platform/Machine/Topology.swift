@@ -138,9 +138,9 @@ public struct Topology: Sendable, Equatable, Codable {
         let reader = SysfsReader(files)
         let status = reader.processStatus()
         // Asks the kernel directly for the affinity. That is correct even in a container whose sysfs is not.
-        let own = isThisMachine ? Set(Affinity.ofCallingThread()) : []
-        let affinity = own.isEmpty ? status.cpus : own
-        guard let cpus = reader.cpus() ?? (own.isEmpty ? nil : (present: own, online: own)) else {
+        let threadCPUs = isThisMachine ? Set(Affinity.ofCallingThread()) : []
+        let affinity = threadCPUs.isEmpty ? status.cpus : threadCPUs
+        guard let cpus = reader.cpus() ?? (threadCPUs.isEmpty ? nil : (present: threadCPUs, online: threadCPUs)) else {
             throw InputError(
                 at: place, found: "no readable folder sys/devices/system/cpu",
                 expected: Self.machineFolder)
@@ -151,10 +151,10 @@ public struct Topology: Sendable, Equatable, Codable {
             cpus.present.contains(cpu) && !cpus.online.contains(cpu)
                 && files.integer("/sys/devices/system/cpu/cpu\(cpu)/online") == 1
         }
-        let online = cpus.online.union(unlisted).union(own)
+        let online = cpus.online.union(unlisted).union(threadCPUs)
         let limits = ControlGroup(of: files)
-        let inAll = [affinity, limits.cpus].compactMap { $0 }.reduce(online) { $0.intersection($1) }
-        let usable = inAll.isEmpty ? own : inAll
+        let allowedByAll = [affinity, limits.cpus].compactMap { $0 }.reduce(online) { $0.intersection($1) }
+        let usable = allowedByAll.isEmpty ? threadCPUs : allowedByAll
         guard !usable.isEmpty else {
             throw InputError(
                 at: place,
@@ -164,9 +164,9 @@ public struct Topology: Sendable, Equatable, Codable {
                 expected: "at least one CPU that is in all three")
         }
 
-        let found = try reader.nodes(online: online, place: place)
-        let numbers = found.map(\.number)
-        nodes = found.enumerated().map { index, node in
+        let sysfsNodes = try reader.nodes(online: online, place: place)
+        let numbers = sysfsNodes.map(\.number)
+        nodes = sysfsNodes.enumerated().map { index, node in
             Node(
                 node: node.number, cpus: node.cpus.sorted(),
                 distances: numbers.indices.map { other in
@@ -184,7 +184,7 @@ public struct Topology: Sendable, Equatable, Codable {
         cpusBySpeed = reader.cpusBySpeed(online: online)
         usableCPUs = usable.sorted()
         let allowed = [status.memoryNodes, limits.memoryNodes, isThisMachine ? NUMA.boundNodes : nil].compactMap { $0 }
-        memoryNodes = found.filter { node in node.hasMemory && allowed.allSatisfy { $0.contains(node.number) } }
+        memoryNodes = sysfsNodes.filter { node in node.hasMemory && allowed.allSatisfy { $0.contains(node.number) } }
             .map(\.number)
         affinityCPUs = affinity?.sorted()
         cgroupCPUs = limits.cpus?.sorted()
@@ -221,8 +221,8 @@ public struct Topology: Sendable, Equatable, Codable {
     /// The CPUs of each last-level cache.
     package var lastCaches: [[Int]] {
         let data = caches.filter { $0.type != "Instruction" }
-        let last = data.map(\.level).max()
-        return data.filter { $0.level == last }.map(\.cpus)
+        let lastLevel = data.map(\.level).max()
+        return data.filter { $0.level == lastLevel }.map(\.cpus)
     }
 
     /// The usable memory node nearest to `node`: `node` itself if possible, and the lowest number among equally near

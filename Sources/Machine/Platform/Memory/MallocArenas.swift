@@ -3,6 +3,7 @@
 internal import CPlatformShims
 internal import Glibc
 
+/// The arenas of malloc: separate heaps that let threads allocate without contention.
 package enum MallocArenas {
     /// The addresses that an arena reserves, however little it holds. By default, each thread gets one.
     private static let reservedBytes: UInt = 64 << 20

@@ -6,6 +6,9 @@ internal import CPlatformShims
 ///
 /// The pages of a `PageBuffer` take no memory until they are touched. So a run first makes all its buffers, which are
 /// counted here, and touches them only if all of them fit.
+///
+/// A thread's count is the C struct `relaxed_memory_count`, in which `most` is the limit on `bytes`. Its `refused` is
+/// `.min` until a request is refused, and its `start` becomes `.min` once `most` has been derived from the free memory.
 package enum MemoryCount {
     /// The `InputError.place` of allocation failures outside `layOut`.
     static let place = "memory"

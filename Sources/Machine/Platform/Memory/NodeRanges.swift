@@ -37,12 +37,12 @@ public struct NodeRanges: Sendable, Equatable {
                 merged.append(Piece(range: range, nodes: [node]))
             }
         }
-        let run = (merged.count + mostPieces - 1) / mostPieces
+        let piecesPerGroup = (merged.count + mostPieces - 1) / mostPieces
         pieces =
-            run <= 1
+            piecesPerGroup <= 1
             ? merged
-            : stride(from: 0, to: merged.count, by: run).map { first in
-                let together = merged[first..<min(merged.count, first + run)]
+            : stride(from: 0, to: merged.count, by: piecesPerGroup).map { first in
+                let together = merged[first..<min(merged.count, first + piecesPerGroup)]
                 return Piece(
                     range: merged[first].range.lowerBound..<merged[together.endIndex - 1].range.upperBound,
                     nodes: Set(together.flatMap(\.nodes)).sorted())

@@ -27,8 +27,8 @@ extension PageBuffer {
         }
         // A huge page lies on a single node, so it cannot follow a boundary between two pieces. Huge pages are
         // therefore allowed only if the pieces are long, so that few huge pages straddle a boundary.
-        let turns = pieces.reduce(0) { $0 + $1.nodes.count }
-        let isLong = last.pages.upperBound - first.pages.lowerBound >= 16 * Page.hugeBytes * turns
+        let nodesOfAllPieces = pieces.reduce(0) { $0 + $1.nodes.count }
+        let isLong = last.pages.upperBound - first.pages.lowerBound >= 16 * Page.hugeBytes * nodesOfAllPieces
         if !isLong { unsafe madvise(UnsafeMutableRawPointer(base), byteCount, MADV_NOHUGEPAGE) }
         var copied = RangeSet<Int>()
         for piece in pieces {
@@ -82,6 +82,7 @@ extension PageBuffer {
         while page < residency.count {
             // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be
             // dropped.
+            // Bit 0 of a page's entry says whether it is resident. `run` has the next pages that agree in this bit.
             let run = residency[page...].prefix { ($0 & 1 != 0) == (residency[page] & 1 != 0) }
             defer { page = run.endIndex }
             if run[page] & 1 == 0 { continue }
@@ -100,7 +101,7 @@ extension PageBuffer {
     /// The number of touched pages of `range` on each memory node, as the kernel reports; empty without NUMA.
     package func pageCounts(in range: Range<Int>) -> [Int: Int] {
         let pages = pageRange(of: range)
-        var found: [Int: Int] = [:]
+        var counts: [Int: Int] = [:]
         for chunk in stride(from: pages.lowerBound, to: pages.upperBound, by: 1024 * Page.bytes) {
             let end = min(pages.upperBound, chunk + 1024 * Page.bytes)
             let pageCount = (end - chunk) / Page.bytes
@@ -110,9 +111,9 @@ extension PageBuffer {
             var status = [Int32](repeating: -1, count: pageCount)
             guard unsafe move_pages(0, UInt(pageCount), &addresses, nil, &status, 0) == 0 else { return [:] }
             // A negative status means that the page has not been touched yet.
-            for node in status where node >= 0 { found[Int(node), default: 0] += 1 }
+            for node in status where node >= 0 { counts[Int(node), default: 0] += 1 }
         }
-        return found
+        return counts
     }
 
     /// The byte offsets of the elements in `range`, extended to whole pages.

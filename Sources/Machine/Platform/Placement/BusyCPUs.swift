@@ -14,14 +14,14 @@ package enum BusyCPUs {
     }
 
     /// Like `now`, but reads `files`, which may be copies from another machine.
-    package static func count(_ files: MachineFiles, exceptProcess own: Int) -> [Int: Int] {
+    package static func count(_ files: MachineFiles, exceptProcess ownProcess: Int) -> [Int: Int] {
         // The file has the form "0.10 0.20 0.30 RUNNING/ALL LAST". If RUNNING is 1, only this thread is running.
         let load = (files.text("/proc/loadavg") ?? "").split(separator: " ")
         if load.count > 3, let running = load[3].split(separator: "/").first, let running = Int(running), running <= 1 {
             return [:]
         }
         var counts: [Int: Int] = [:]
-        for process in files.numbers(inFolder: "/proc", prefix: "", upTo: .max) ?? [] where process != own {
+        for process in files.numbers(inFolder: "/proc", prefix: "", upTo: .max) ?? [] where process != ownProcess {
             for thread in files.numbers(inFolder: "/proc/\(process)/task", prefix: "", upTo: .max) ?? [] {
                 guard let text = files.text("/proc/\(process)/task/\(thread)/stat"), let cpu = runningCPU(text) else {
                     continue

@@ -11,8 +11,8 @@ struct FreeCores {
     /// `taken` has all CPUs of the cores that other programs use. Without `usesSiblings`, each core gets one worker.
     init(on topology: Topology, taken: Set<Int>, usesSiblings: Bool) {
         let usable = UsableCore.all(on: topology)
-        let fastest = topology.cpusBySpeed?.map(Set.init).first { cpus in usable.contains { cpus.contains($0.cpus[0]) }
-        }
+        func hasUsableCore(_ cpus: Set<Int>) -> Bool { usable.contains { cpus.contains($0.cpus[0]) } }
+        let fastest = topology.cpusBySpeed?.map(Set.init).first(where: hasUsableCore)
         let cacheOf = topology.lastCacheOfCPU
         let cores = usable.filter { !taken.contains($0.cpus[0]) && fastest?.contains($0.cpus[0]) != false }
         local = cores.filter { !topology.hasRemoteMemory(on: $0.node) }
@@ -25,8 +25,8 @@ struct FreeCores {
     /// other program uses. Cores with remote memory take only the remaining workers. Nil if too few cores are free.
     func closestCPUs(for workers: Int) -> [Int]? {
         guard room(on: local + remote) >= workers else { return nil }
-        let near = min(workers, room(on: local))
-        return closestCPUs(for: near, among: local) + closestCPUs(for: workers - near, among: remote)
+        let localWorkers = min(workers, room(on: local))
+        return closestCPUs(for: localWorkers, among: local) + closestCPUs(for: workers - localWorkers, among: remote)
     }
 
     private func closestCPUs(for workers: Int, among cores: [UsableCore]) -> [Int] {
@@ -35,6 +35,7 @@ struct FreeCores {
         return Array(chosen.flatMap { usesSiblings ? $0.cpus : [$0.cpus[0]] }.prefix(workers))
     }
 
+    /// The number of workers that fit on these cores.
     private func room(on cores: [UsableCore]) -> Int { cores.reduce(0) { $0 + (usesSiblings ? $1.cpus.count : 1) } }
 
     /// Narrows `cores` down, level by level. It tries each part that has room for all workers. If there is no such

@@ -82,10 +82,10 @@ public struct Placement: Sendable, Equatable, Encodable {
     /// order is rotated so that worker 0 gets a free CPU.
     package func startingAtFreeCPU(on topology: Topology) throws(InputError) -> Placement {
         guard claim == nil else { return self }
-        let one = try Placement(rule, workers: 1, on: topology)
-        let first = workers.firstIndex { $0.cpu == one.workers[0].cpu } ?? 0
+        let single = try Placement(rule, workers: 1, on: topology)
+        let first = workers.firstIndex { $0.cpu == single.workers[0].cpu } ?? 0
         var moved = first == 0 ? self : try Placement(rule, workers: workers.count, after: first, on: topology)
-        moved.claim = one.claim
+        moved.claim = single.claim
         return moved
     }
 
@@ -152,6 +152,7 @@ public struct Placement: Sendable, Equatable, Encodable {
             let sharing = cores.grouped { $0?.cpus.first }.filter { $0.count > 1 }.joined().count
             if sharing > 0 { notices.append("\(sharing) of \(count) workers share a core with another worker (SMT)") }
         }
+        // `usual` has the CPUs that the workers would get on an idle machine.
         if rule.gathersWorkers, earlier == nil, case let usual = try rule.order(on: topology).prefix(count),
             !usual.elementsEqual(order.prefix(count)),
             let excess = CPUSpan(of: pinned, on: topology).excess(over: CPUSpan(of: usual, on: topology))
@@ -165,20 +166,22 @@ public struct Placement: Sendable, Equatable, Encodable {
                     + CPUList.format(topology.memoryNodes))
         }
         let usable = topology.usableCoreCount
-        if workers == nil, !rule.hasOwnCPUs, count < usable, count == topology.grantedCPUs {
+        let isDefaultCapped = workers == nil && !rule.hasOwnCPUs && count < usable
+        if isDefaultCapped, count == topology.grantedCPUs {
             notices.append("SLURM_CPUS_PER_TASK sets the default number of workers to \(count)")
-        } else if workers == nil, !rule.hasOwnCPUs, count < usable, let quota = topology.cpuQuota {
+        } else if isDefaultCapped, let quota = topology.cpuQuota {
             notices.append(
                 "the control group limits CPU time to \(quota) CPUs: \(count) worker\(count == 1 ? "" : "s") by default, "
                     + "although \(usable) cores are usable")
         } else if let quota = topology.cpuQuota, quota < Double(min(count, usedCPUs)) {
             notices.append("the control group limits CPU time to \(quota) CPUs, which \(count) workers share")
         }
-        let bySpeed = (topology.cpusBySpeed ?? []).map(Set.init).map { cpus in pinned.count(where: cpus.contains) }
-            .filter { $0 > 0 }
-        if bySpeed.count > 1 {
+        let speedClasses = (topology.cpusBySpeed ?? []).map(Set.init)
+        let workersBySpeed = speedClasses.map { cpus in pinned.count(where: cpus.contains) }.filter { $0 > 0 }
+        if workersBySpeed.count > 1 {
             notices.append(
-                "the cores differ in speed: \(bySpeed[0]) of \(count) workers have fast ones, and the others will lag")
+                "the cores differ in speed: \(workersBySpeed[0]) of \(count) workers have fast ones, and the others will lag"
+            )
         }
         self.notices = notices
     }

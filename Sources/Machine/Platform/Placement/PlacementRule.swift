@@ -111,9 +111,9 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
 
     /// Returns the total load of every `window` consecutive CPUs in `order`.
     private static func sums(of load: [Int: Int], in order: [Int], window: Int) -> [Int] {
-        var before = [0]
-        for cpu in order { before.append(before[before.count - 1] + load[cpu, default: 0]) }
-        return zip(before, before.dropFirst(window)).map { $1 - $0 }
+        var prefixSums = [0]
+        for cpu in order { prefixSums.append(prefixSums[prefixSums.count - 1] + load[cpu, default: 0]) }
+        return zip(prefixSums, prefixSums.dropFirst(window)).map { $1 - $0 }
     }
 }
 

@@ -9,10 +9,10 @@ package struct ProcessCPUs: Sendable, BitwiseCopyable {
 
     /// `all` has the usable CPUs of every process on this machine, including those of `topology`.
     package init(on topology: Topology, among all: [[Int]]) {
-        let own = Set(topology.usableCPUs)
-        cpus = own.count
+        let usable = Set(topology.usableCPUs)
+        cpus = usable.count
         cores = topology.usableCoreCount
-        processes = all.count(where: own.isSuperset)
+        processes = all.count(where: usable.isSuperset)
     }
 
     /// A note if the ranks of several processes must share cores; nil otherwise.

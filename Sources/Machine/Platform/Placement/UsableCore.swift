@@ -28,9 +28,8 @@ struct UsableCore {
             }
             return cachesBySocket.inTurn().inTurn()
         }
-        return [false, true].flatMap { isOutside in spread(cores.filter { ($0.cache == nil) == isOutside }) }.map(
-            \.cpus
-        ).inTurn()
+        let ordered = spread(cores.filter { $0.cache != nil }) + spread(cores.filter { $0.cache == nil })
+        return ordered.map(\.cpus).inTurn()
     }
 }
 

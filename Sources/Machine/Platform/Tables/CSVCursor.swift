@@ -114,6 +114,7 @@ internal import Glibc
         return unsafe CSVField(text: UnsafeBufferPointer(start: first, count: q - first))
     }
 
+    /// Reads the field whose opening quote is at `p`. Errors point to `start`.
     @usableFromInline mutating func quotedField(_ start: UnsafePointer<UInt8>) throws(CSVFault) -> CSVField {
         let first = unsafe p + 1
         var q = unsafe first
@@ -122,19 +123,19 @@ internal import Glibc
             guard let quote = unsafe memchr(q, 0x22, end - q) else {
                 throw unsafe fault(start, "a quoted field without a closing quote")
             }
-            let last = unsafe UnsafePointer(quote.assumingMemoryBound(to: UInt8.self))
-            if unsafe last + 1 < end && last[1] == UInt8(ascii: "\"") {
+            let quoteAt = unsafe UnsafePointer(quote.assumingMemoryBound(to: UInt8.self))
+            if unsafe quoteAt + 1 < end && quoteAt[1] == UInt8(ascii: "\"") {
                 hasQuotes = true
-                unsafe q = unsafe last + 2
+                unsafe q = unsafe quoteAt + 2
                 continue
             }
-            unsafe p = unsafe last + 1
+            unsafe p = unsafe quoteAt + 1
             unsafe skipBlanks()
             if unsafe !Self.endsField(&p, end, separator) {
                 throw unsafe fault(start, "text after the closing quote of a field")
             }
             return unsafe CSVField(
-                text: UnsafeBufferPointer(start: first, count: last - first), isQuoted: true, hasQuotes: hasQuotes)
+                text: UnsafeBufferPointer(start: first, count: quoteAt - first), isQuoted: true, hasQuotes: hasQuotes)
         }
     }
 

@@ -8,6 +8,7 @@ package struct TableColumns: Sendable {
     private let text: TextLines
     /// The names in the header, as they are written.
     private let names: [String]
+    /// The index in a row of each requested column that the header has.
     private let places: [Int]
     private let lacksOptional: Bool
 
@@ -35,30 +36,31 @@ package struct TableColumns: Sendable {
         // The required names must be among the first `width` names, where `width` is the number of fields in a row.
         // This rules out a title such as "Edges from A to B".
         let width = max(2, first.fields.count)
-        var found: [Int?]
+        var positions: [Int?]
         if let known = headers.last(where: { places(in: $0).prefix(2).allSatisfy { ($0 ?? width) < width } }) {
             names = known
-            found = places(in: known)
+            positions = places(in: known)
         } else {
             let lines = above.compactMap { line -> [String]? in
                 let names = text.fields(of: line)
                 guard names.count == width, names.count(where: { !$0.isEmpty }) > 1 else { return nil }
-                return line.contains { ",;\t".contains($0) } || names[0].dropLast() == names[1].dropLast() ? names : nil
+                let hasSeparator = line.contains { ",;\t".contains($0) }
+                return hasSeparator || names[0].dropLast() == names[1].dropLast() ? names : nil
             }
             guard acceptsOtherNames, let other = lines.last else { return nil }
             names = other
-            found = places(in: other)
-            for role in 0..<2 where found[role] == nil {
+            positions = places(in: other)
+            for role in 0..<2 where positions[role] == nil {
                 let free = other.indices.first {
-                    !found.contains($0) && !["", "id", "index"].contains(Self.key(other[$0]))
+                    !positions.contains($0) && !["", "id", "index"].contains(Self.key(other[$0]))
                 }
                 guard let free else { return nil }
-                found[role] = free
+                positions[role] = free
             }
         }
         self.text = text
-        self.places = found.compactMap(\.self)
-        lacksOptional = found.contains(nil)
+        self.places = positions.compactMap(\.self)
+        lacksOptional = positions.contains(nil)
     }
 
     /// The names of the columns that are left out.
@@ -73,6 +75,7 @@ package struct TableColumns: Sendable {
         var all = row.fields
         // Drops R's row name, which is a quoted first field that has no name in the header.
         if all.count == names.count + 1, line.first == "\"", line.last != "\"" { all.removeFirst() }
+        // The columns of numbers without a name, which stand in for missing optional ones.
         let nameless = all.indices.dropFirst(places.min() ?? 0).filter { k in
             lacksOptional && (k >= names.count || names[k].isEmpty) && all[k].contains(where: \.isNumber)
         }
@@ -81,5 +84,6 @@ package struct TableColumns: Sendable {
         return TextLines.Row(line: row.line, fields: fields)
     }
 
+    /// A column's name in the form in which names are compared.
     private static func key(_ name: String) -> String { name.lowercased().filter { $0.isLetter || $0.isNumber } }
 }

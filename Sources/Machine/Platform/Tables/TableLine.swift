@@ -18,6 +18,7 @@ package struct TableLine {
         self.number = number
     }
 
+    /// The lines of a text. A line ends with a line feed (10), a carriage return (13), or both.
     package static func all(in text: ArraySlice<UInt8>) -> some Sequence<TableLine> {
         sequence(state: (rest: text, count: 0)) { state -> TableLine? in
             if state.rest.isEmpty { return nil }

@@ -33,6 +33,7 @@ package struct Backoff: Sendable {
     private static let nanosecondsPerYield: UInt64 = 100_000
     private static let longSpinYields = 20
 
+    /// The number of pauses so far, which selects the phase: spinning, yielding or sleeping. `extendSpin` sets it back.
     private var round: Int
     /// How many more times a long spin yields before it ends.
     private var yieldsLeft: Int

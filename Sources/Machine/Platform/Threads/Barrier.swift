@@ -45,19 +45,19 @@ internal import Synchronization
         self.count = count
         self.groupSize = groupSize
         self.spinning = spinning
-        var all: [(size: Int, parent: Int?)] = []
+        var layout: [(size: Int, parent: Int?)] = []
         var members = count
         repeat {
             let groups = (members + groupSize - 1) / groupSize
-            let above = all.count + groups
-            all += (0..<groups).map {
-                (min(groupSize, members - $0 * groupSize), groups > 1 ? above + $0 / groupSize : nil)
+            let nextLevelStart = layout.count + groups
+            layout += (0..<groups).map {
+                (min(groupSize, members - $0 * groupSize), groups > 1 ? nextLevelStart + $0 / groupSize : nil)
             }
             members = groups
         } while members > 1
-        groupCount = all.count
-        unsafe groups = .allocate(capacity: all.count)
-        for (index, group) in all.enumerated() {
+        groupCount = layout.count
+        unsafe groups = .allocate(capacity: layout.count)
+        for (index, group) in layout.enumerated() {
             unsafe (groups + index).initialize(to: Group(size: UInt64(group.size), parent: group.parent))
         }
     }
@@ -97,11 +97,12 @@ internal import Synchronization
         var backoff = Backoff(spinning)
         // Acquires all threads' writes: pairs with the store of the last thread to arrive. The loop waits for this
         // thread's own round, because the previous round may not have been marked as complete in this group yet.
-        while case let found = unsafe completed.pointee.load(ordering: .acquiring), Int32(bitPattern: found &- end) < 0
+        while case let latest = unsafe completed.pointee.load(ordering: .acquiring),
+            Int32(bitPattern: latest &- end) < 0
         {
             if backoff.pauseBriefly() { continue }
             unsafe group.pointee.sleepers.value.add(1, ordering: .sequentiallyConsistent)
-            unsafe Futex.wait(on: completed, while: found)
+            unsafe Futex.wait(on: completed, while: latest)
             // Relaxed: a count that is too high only costs a needless wake.
             unsafe group.pointee.sleepers.value.subtract(1, ordering: .relaxed)
         }

@@ -215,12 +215,12 @@ public import Synchronization
         let slot = unsafe slot(ticket)
         // Relaxed: the compare-and-swap alone decides whether the ticket is taken or skipped. `nowServing` orders
         // everything else.
-        var found = unsafe slot.pointee.value.load(ordering: .relaxed)
-        while found <= ticket &<< 2 | Self.pending {
+        var current = unsafe slot.pointee.value.load(ordering: .relaxed)
+        while current <= ticket &<< 2 | Self.pending {
             let marked = unsafe slot.pointee.value.compareExchange(
-                expected: found, desired: ticket &<< 2 | state, ordering: .relaxed)
+                expected: current, desired: ticket &<< 2 | state, ordering: .relaxed)
             if marked.exchanged { return true }
-            found = marked.original
+            current = marked.original
         }
         return false
     }
@@ -358,12 +358,12 @@ public import Synchronization
     /// The first compare-and-swap guesses `likelyValue`, because loading the bell first would fetch its cache line
     /// twice.
     @inline(__always) private func raiseBell(of owner: UInt64, to ticket: UInt64, from likelyValue: UInt64) {
-        var found = likelyValue
-        while found < ticket {
+        var current = likelyValue
+        while current < ticket {
             let rung = unsafe bell(owner).pointee.compareExchange(
-                expected: found, desired: ticket, ordering: .releasing)
+                expected: current, desired: ticket, ordering: .releasing)
             if rung.exchanged { return }
-            found = rung.original
+            current = rung.original
         }
     }
 

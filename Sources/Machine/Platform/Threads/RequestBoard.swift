@@ -14,22 +14,25 @@ public import Synchronization
 
 /// Room for one request and one answer of each thread. See `DelegationTurn`.
 ///
-/// Each of them has cache lines of its own, and begins with its number. So a waiting thread polls a line that only its
-/// answer changes, and the cost of a request does not grow with the number of threads.
+/// Each of them has cache lines of its own, and begins with its sequence number. So a waiting thread polls a line that
+/// only its answer changes, and the cost of a request does not grow with the number of threads.
 ///
 /// The server takes the threads in groups. It fetches all requests of a group, applies them, and then publishes all their
 /// answers, so that the transfers of these cache lines overlap.
 package final class RequestBoard: Sendable {
+    /// `group` is the number of threads in a group.
     private let threads, group, requestBytes, answerBytes: Int
     private let memory: PageBuffer<UInt8>
 
     package init(threads: Int, requestBytes: Int, answerBytes: Int) throws(InputError) {
         self.threads = threads
+        // Each has 8 bytes for its number, and is rounded up to a pair of cache lines.
         self.requestBytes = (8 + requestBytes + 127) & ~127
         self.answerBytes = (8 + answerBytes + 127) & ~127
         // While the server works on one group, the others need time for their next requests.
         group = max(1, min(8, threads / 4))
-        // Only the holder of the lock uses the rest: the drafts of a group's answers, and the state of the server.
+        // Only the holder of the lock uses the rest: the drafts of a group's answers, and the state of the server,
+        // which is its rank (8 bytes) and a `Client` for each thread (24 bytes).
         let bytes = threads.multiplied(by: self.requestBytes + self.answerBytes + 24) + group * self.answerBytes + 8
         memory = try PageBuffer(count: bytes)
     }
@@ -126,14 +129,14 @@ package final class RequestBoard: Sendable {
             fetchRequests()
         }
         let client = unsafe clients + other
-        var left = unsafe client.pointee.isAbsent || other == rank ? 0 : Self.pausesForTurn
+        var pausesLeft = unsafe client.pointee.isAbsent || other == rank ? 0 : Self.pausesForTurn
         // Acquires the request: pairs with the release in `post`.
         while unsafe requestNumber(other).pointee.load(ordering: .acquiring) == client.pointee.servedCount {
-            if left == 0 {
+            if pausesLeft == 0 {
                 unsafe client.pointee.isAbsent = true
                 return false
             }
-            left &-= 1
+            pausesLeft &-= 1
             relaxed_pause()
         }
         return true

@@ -31,7 +31,9 @@ internal import Synchronization
     /// The number of unclaimed tasks, as the bits of an Int64. It becomes negative when threads try to claim a task and
     /// none is left.
     private let unclaimed = PaddedCounter()
+    /// The number of tasks that have not been reported as finished. The caller sleeps on it.
     private let unfinished = Futex(0)
+    /// The number of loops so far. Idle helpers sleep on it.
     private let generation = Futex(0)
 
     /// The maximum number of threads for a loop that this thread starts, including this thread.
@@ -148,6 +150,8 @@ extension Topology {
     ///
     /// Under `ulimit -v`, the threads' stacks and malloc arenas may take at most an eighth of the free address space.
     package var affordableHelperCount: Int {
-        max(1, min(defaultWorkerCount, (availableAddressBytes() ?? .max) / 8 / (72 << 20)))
+        // A stack of 8 MiB, and an arena of 64 MiB.
+        let addressBytesPerThread = 72 << 20
+        return max(1, min(defaultWorkerCount, (availableAddressBytes() ?? .max) / 8 / addressBytesPerThread))
     }
 }
