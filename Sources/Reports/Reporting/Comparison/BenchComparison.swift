@@ -112,8 +112,9 @@ package struct BenchComparison: Sendable {
                 expected: "the \(old.clock) clock, as in \(oldRecord.path)")
         }
         // If a record has the same operation and size several times, the occurrences are paired in order.
-        var waiting = Dictionary(grouping: old.timings.reversed(), by: \.subject)
-        let pairs = new.timings.compactMap { timing in waiting[timing.subject]?.popLast().map { (old: $0, new: timing) }
+        var unpaired = Dictionary(grouping: old.timings.reversed(), by: \.subject)
+        let pairs = new.timings.compactMap { timing in
+            unpaired[timing.subject]?.popLast().map { (old: $0, new: timing) }
         }
         guard !pairs.isEmpty else {
             throw InputError(
@@ -154,15 +155,15 @@ package struct BenchComparison: Sendable {
         let doubtful = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 + threshold }.max {
             $0.timeRatio < $1.timeRatio
         }
-        let isBlind = limit.ratio > 1 + threshold + 1e-9 && shift != .faster
+        let couldHideShift = limit.ratio > 1 + threshold + 1e-9 && shift != .faster
         if verdicts.contains(.slower) {
             conclusion = .slower
             reason = nil
-        } else if isBlind || doubtful != nil {
-            let (ratio, source) = isBlind ? limit : (doubtful?.noiseRatio ?? 1, doubtful?.noiseSource)
+        } else if couldHideShift || doubtful != nil {
+            let (ratio, source) = couldHideShift ? limit : (doubtful?.noiseRatio ?? 1, doubtful?.noiseSource)
             conclusion = .inconclusive
             reason =
-                "noise could hide a factor of \(Quantity.number(ratio, digits: 3)) in \(isBlind ? "all rows" : "a row"), "
+                "noise could hide a factor of \(Quantity.number(ratio, digits: 3)) in \(couldHideShift ? "all rows" : "a row"), "
                 + "because " + Self.explanation(source ?? .floor)
         } else {
             conclusion = verdicts.contains(.faster) ? .faster : .same
@@ -180,7 +181,7 @@ package struct BenchComparison: Sendable {
         warnings =
             [methods].compactMap(\.self) + (oldRecord.content.warnings ?? []).map { "in the old record, " + $0 }
             + (newRecord.content.warnings ?? []).map { "in the new record, " + $0 }
-        let vanished = old.timings.map(\.subject).distinct.filter { waiting[$0]?.isEmpty == false }
+        let vanished = old.timings.map(\.subject).distinct.filter { unpaired[$0]?.isEmpty == false }
         changes = pairs.flatMap(Self.changes) + vanished.map { "\($0.nameAndSize) has vanished" }
     }
 

@@ -108,9 +108,9 @@ struct BenchNoise {
             freedom: scatter == nil ? Double(pairs.count - 1) : Double(pairs.count) / 3)
         // The rounds' error was estimated from means over the rows. `shift` is a median over the rows, which is less
         // precise.
-        let both = RatioError.Part(
+        let ofRounds = RatioError.Part(
             source: .rounds, standardError: Self.medianFactor * rounds.standardError, freedom: rounds.freedom)
-        return RatioError(parts: [both, rows] + common(copy: log(copyTimeRatio ?? 1)))
+        return RatioError(parts: [ofRounds, rows] + common(copy: log(copyTimeRatio ?? 1)))
     }
 
     /// The parts of the error that all rows share: drift and floor. If a reference time, such as that of memcpy, has
@@ -132,12 +132,12 @@ struct BenchNoise {
     private func outlier(_ row: Int) -> Double {
         let (old, new) = pairs[row]
         let change = changes[row]
-        let shape = Self.ratio(new.minimumSeconds, old.minimumSeconds).map { abs(change - log($0)) / 2 } ?? 0
-        guard let scatter else { return shape }
-        let support = relatives[row].map { change > 0 ? changes[$0] : -changes[$0] }.max().map { max($0, 0) }
+        let medianOnlyChange = Self.ratio(new.minimumSeconds, old.minimumSeconds).map { abs(change - log($0)) / 2 } ?? 0
+        guard let scatter else { return medianOnlyChange }
+        let neighboursChange = relatives[row].map { change > 0 ? changes[$0] : -changes[$0] }.max().map { max($0, 0) }
         let hasRounds = !old.roundSeconds.isEmpty && !new.roundSeconds.isEmpty
-        let alone = hasRounds ? 0 : support.map { abs(change) / 2 - $0 } ?? 0
-        return min(max(shape, alone), 10 * scatter)
+        let isolatedChange = hasRounds ? 0 : neighboursChange.map { abs(change) / 2 - $0 } ?? 0
+        return min(max(medianOnlyChange, isolatedChange), 10 * scatter)
     }
 
     /// The error of the difference between the medians of two runs. `runs` has the logarithms of each run's round

@@ -25,10 +25,13 @@ struct BenchTimes: Decodable, Sendable {
     /// Two reference times that hardly depend on our code: a cache line transfer, and a round trip of 8 bytes.
     let cacheLineSeconds: Double?
     let pingPongSeconds: Double?
-    /// The settings on which times depend, by name. The first five describe the machine and its CPUs.
+    /// The settings on which times depend, by name.
     let settings: [(name: String, value: String?)]
     /// The given options, by name; nil if the record has no such list.
     private let options: [String: String]?
+
+    /// The number of leading `settings` that describe the machine and its CPUs.
+    private static let machineSettingCount = 5
 
     private struct Record: Decodable {
         struct Place: Decodable { let policy: String? }
@@ -139,15 +142,17 @@ struct BenchTimes: Decodable, Sendable {
     /// The settings and options that the rows do not show, such as `latency 50 us`, apart from those of the machine.
     var circumstances: [String] {
         let usual = ["build": "release", "ports": "occupied", "computation": Quantity.seconds(0)]
-        let own = ([settings[1]] + settings.dropFirst(5)).compactMap { name, value in
-            value.flatMap { usual[name] == $0 || name == "placement" && clock == "virtual" ? nil : "\(name) \($0)" }
+        let placement = settings[1]
+        let unusual = ([placement] + settings.dropFirst(Self.machineSettingCount)).compactMap { name, value in
+            let isIrrelevant = name == "placement" && clock == "virtual"
+            return value.flatMap { usual[name] == $0 || isIrrelevant ? nil : "\(name) \($0)" }
         }
         let others = (options ?? [:]).filter { !Self.shownOptions.contains($0.key) }.sorted { $0.key < $1.key }
-        return own + others.map { [Self.spelledOut[$0] ?? $0, $1].filter { !$0.isEmpty }.joined(separator: " ") }
+        return unusual + others.map { [Self.spelledOut[$0] ?? $0, $1].filter { !$0.isEmpty }.joined(separator: " ") }
     }
 
     func usesSameCPUs(as other: BenchTimes) -> Bool {
-        zip(settings, other.settings).prefix(5).allSatisfy { $0.value == $1.value }
+        zip(settings, other.settings).prefix(Self.machineSettingCount).allSatisfy { $0.value == $1.value }
     }
 }
 

@@ -59,15 +59,15 @@ extension ReportFigures {
         let series = Dictionary(grouping: rows, by: \.subject.series)
         var seen: Set<String> = []
         var curves = rows.map(\.subject.series).filter { seen.insert($0).inserted }.enumerated().map { index, name in
-            let own = series[name, default: []]
-            let points = own.map { row in
+            let seriesRows = series[name, default: []]
+            let points = seriesRows.map { row in
                 // The error is relative, so its bar is symmetric on the logarithmic axis.
                 let factor = exp(min(row.standardError / row.timeRatio, 3))
                 return Figure.Point(
                     Double(row.subject.bytes), row.timeRatio, low: row.timeRatio / factor, high: row.timeRatio * factor)
             }
             var curve = Figure.Curve(
-                name, points, style: own.contains { $0.subject.tensor != nil } ? .points : .line,
+                name, points, style: seriesRows.contains { $0.subject.tensor != nil } ? .points : .line,
                 color: Figure.Curve.color(ofSeries: index))
             curve.hasErrorBars = true
             return curve
@@ -78,7 +78,8 @@ extension ReportFigures {
         let hasOneSize = first == last && curves.count > 1
         if !hasOneSize {
             curves.append(
-                Figure.Curve("no change", [.init(first / 2, 1), .init(2 * last, 1)], color: 7, isDashed: true))
+                Figure.Curve(
+                    "no change", [.init(first / 2, 1), .init(2 * last, 1)], color: Figure.Curve.grey, isDashed: true))
         }
         var y = Figure.Axis("time, \(files[1]) / \(files[0])", .logarithmic)
         let widest = curves.flatMap(\.points).map { max($0.high ?? 1, 1 / ($0.low ?? 1)) }.max() ?? 1

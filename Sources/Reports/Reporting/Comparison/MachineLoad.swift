@@ -32,8 +32,8 @@ package struct MachineLoad: Sendable {
         self.worst = worst
     }
 
-    /// Each probe has the share that each of the same cores has lost. A core's median counts, so that a single
-    /// interruption does not.
+    /// `probes[p][c]` is the share of its time that core c lost during probe p. Each core counts with its median, so
+    /// that a single interruption has no effect.
     package init(probes: [[Double]]) {
         let cores = (probes.first ?? []).indices.compactMap { core in probes.map { $0[core] }.median }
         self.init(mean: cores.isEmpty ? 0 : Double.mean(of: cores), worst: cores.max() ?? 0)
@@ -42,12 +42,12 @@ package struct MachineLoad: Sendable {
     /// The load during runs that differ only in their seeds. Workers that share cores interrupt each other, so they
     /// show no load.
     init(during runs: [RunRecord]) {
-        let telling = runs.filter { run in
+        let longEnough = runs.filter { run in
             let wakeUps = Double(run.settings.workers) * Double(max(1, run.settings.epochs))
             return run.seconds >= Self.shortestBusySeconds
                 || Double(run.staleness.parts?.interruptedUpdates ?? 0) > 3 * wakeUps
         }
-        let shares = runs.contains(where: \.workersTookTurns) ? [] : telling.compactMap(\.staleness.interruptedShare)
+        let shares = runs.contains(where: \.workersTookTurns) ? [] : longEnough.compactMap(\.staleness.interruptedShare)
         self.init(
             mean: SampleMean(runs.compactMap(\.loadOfOthers))?.value ?? 0, worst: Estimate(any: shares)?.mean ?? 0)
     }

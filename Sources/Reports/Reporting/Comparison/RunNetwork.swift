@@ -27,10 +27,11 @@ struct RunNetwork: Hashable {
 
     /// The properties in which `all` networks differ, such as `bandwidth 1.00 Gbps`.
     func name(among all: [RunNetwork]) -> String {
-        let own = properties
-        let differing = own.indices.filter { index in all.contains { $0.properties[index] != own[index] } }
-            .compactMap { own[$0] }
-        return (differing.isEmpty ? own.compactMap(\.self) : differing).joined(separator: " and ")
+        let ownProperties = properties
+        let differing = ownProperties.indices
+            .filter { index in all.contains { $0.properties[index] != ownProperties[index] } }
+            .compactMap { ownProperties[$0] }
+        return (differing.isEmpty ? ownProperties.compactMap(\.self) : differing).joined(separator: " and ")
     }
 
     /// The names of the options that describe a network; empty unless `runs` have several networks.

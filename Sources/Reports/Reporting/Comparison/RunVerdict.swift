@@ -38,15 +38,16 @@ package struct RunVerdict: Encodable, Sendable {
     }
 
     init?(_ all: [Contestant]) {
-        let heats = all.grouped { RunNetwork(of: $0.summary.runs[0]) }
-        let conditions = heats.compactMap { RunNetwork(of: $0[0].summary.runs[0]) }
-        guard conditions.count > 1 else {
+        let byNetwork = all.grouped { RunNetwork(of: $0.summary.runs[0]) }
+        let distinctNetworks = byNetwork.compactMap { RunNetwork(of: $0[0].summary.runs[0]) }
+        guard distinctNetworks.count > 1 else {
             self.init(onOneNetwork: all)
             return
         }
-        let verdicts = heats.compactMap { heat -> RunVerdict? in
-            var verdict = RunVerdict(onOneNetwork: heat)
-            verdict?.network = RunNetwork(of: heat[0].summary.runs[0])?.name(among: conditions) ?? "no modelled network"
+        let verdicts = byNetwork.compactMap { contestants -> RunVerdict? in
+            var verdict = RunVerdict(onOneNetwork: contestants)
+            verdict?.network =
+                RunNetwork(of: contestants[0].summary.runs[0])?.name(among: distinctNetworks) ?? "no modelled network"
             return verdict
         }
         if verdicts.isEmpty { return nil }
@@ -62,9 +63,9 @@ package struct RunVerdict: Encodable, Sendable {
 
     private init?(onOneNetwork all: [Contestant]) {
         guard all.count > 1, let first = all.first?.summary.runs[0], first.points[0].loss.isFinite else { return nil }
-        let whole = all.filter { $0.summary.runs[0].status != .interrupted }
-        let isCutShort = whole.count < all.count || first.unfinished != nil
-        let usable = whole.filter { $0.summary.loss.mean.isFinite }
+        let uninterrupted = all.filter { $0.summary.runs[0].status != .interrupted }
+        let isCutShort = uninterrupted.count < all.count || first.unfinished != nil
+        let usable = uninterrupted.filter { $0.summary.loss.mean.isFinite }
         let runs = usable.flatMap(\.summary.runs)
         let isByTime = runs.contains { $0.secondsToTarget != nil }
         if isByTime && Set(runs.map { [$0.settings.targetLoss, $0.targetAccuracy] }).count > 1 {
@@ -98,13 +99,14 @@ package struct RunVerdict: Encodable, Sendable {
             text = result + "; no winner, because runs were interrupted"
         } else if let work, work.favoursBest {
             text = result + "; no winner, because " + work.text
-        } else if whole.contains(where: { $0.summary.runs.count < 2 }) {
+        } else if uninterrupted.contains(where: { $0.summary.runs.count < 2 }) {
             text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
         } else if case let close = scores.filter({ !Self.leads(best.values, $0.least) }), !close.isEmpty {
             text = result + "; " + Self.doubt(about: best, against: close) + remark
-        } else if !isByTime, let rival = scores.first, rival.mean - best.mean < Self.errorOfPilots(in: runs) {
+        } else if !isByTime, let runnerUp = scores.first, runnerUp.mean - best.mean < Self.errorOfPilots(in: runs) {
             text =
-                result + "; undecided against \(rival.label), within the precision of the default step sizes, so try "
+                result
+                + "; undecided against \(runnerUp.label), within the precision of the default step sizes, so try "
                 + "\(Setting("tune")) step-size" + remark
         } else {
             let reason = scores.isEmpty ? "as the only one to get there" : "by more than the noise of the seeds"
@@ -120,14 +122,14 @@ package struct RunVerdict: Encodable, Sendable {
         return comparesAlgorithms && runs.contains { $0.pilot != nil } ? 0.01 * abs(runs[0].points[0].loss) : 0
     }
 
-    /// Names the rivals that `best` does not clearly lead. A test that finds no lead has not shown a tie, so that word is
-    /// for rivals that have the same result with every seed.
-    private static func doubt(about best: Score, against rivals: [Score]) -> String {
-        let shown = rivals.prefix(3).map(\.label) + (rivals.count > 3 ? ["\(rivals.count - 3) more"] : [])
+    /// Names the alternatives that `best` does not clearly lead. A test that finds no lead has not shown a tie, so that
+    /// word is for alternatives that have the same result with every seed.
+    private static func doubt(about best: Score, against others: [Score]) -> String {
+        let shown = others.prefix(3).map(\.label) + (others.count > 3 ? ["\(others.count - 3) more"] : [])
         let names = shown.joined(separator: " and ")
-        let isBound = rivals.contains(where: \.isBound)
-        let areEqual = rivals.allSatisfy { rival in
-            rival.canWin && rival.values.elementsEqual(best.values) { abs($0 - $1) <= 1e-4 * abs($1) }
+        let isBound = others.contains(where: \.isBound)
+        let areEqual = others.allSatisfy { other in
+            other.canWin && other.values.elementsEqual(best.values) { abs($0 - $1) <= 1e-4 * abs($1) }
         }
         if areEqual && !isBound { return "a tie with \(names), seed by seed" }
         return "undecided against \(names), within the noise of the seeds"

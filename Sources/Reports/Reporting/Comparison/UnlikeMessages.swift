@@ -28,6 +28,7 @@ struct UnlikeMessages {
             + parts.map(\.option).listed("and")
     }
 
+    /// The warning that one algorithm omits zeros from its messages, and others do not.
     private var onZeros: (fact: String, option: String)? {
         let names = Set(dense.map(\.settings.algorithmName))
         // Look for sparse messages only in other algorithms. Within a sweep of one algorithm, the table already shows
@@ -42,9 +43,11 @@ struct UnlikeMessages {
     private var onServer: (fact: String, option: String)? {
         func servers(_ run: RunRecord) -> String? { run.settings.algorithmSettings?["servers"] }
         let hasDefault = runs.compactMap(servers).allSatisfy { $0 == "1" }
-        let hasRival = runs.contains { !$0.has(.hasServer) && $0.exchange?.messagesPerIteration ?? 0 > 0 }
+        let hasServerlessRun = runs.contains { !$0.has(.hasServer) && $0.exchange?.messagesPerIteration ?? 0 > 0 }
         let served = dense.filter { servers($0) != nil }.map(\.settings)
-        guard hasDefault, hasRival, let largest = served.max(by: { $0.workers < $1.workers }) else { return nil }
+        guard hasDefault, hasServerlessRun, let largest = served.max(by: { $0.workers < $1.workers }) else {
+            return nil
+        }
         let name = largest.algorithmName
         return ("\(name) sends everything through one server", "\(name):servers=\(largest.workers)")
     }

@@ -44,18 +44,19 @@ struct DrawingProgram {
         for number in 0..<3 { unsafe posix_spawn_file_actions_adddup2(&actions, fileno(files[number]), Int32(number)) }
         let variables = environment.map { "\($0.key)=\($0.value)" }
         var process = pid_t()
-        let refusal = unsafe Self.withCStrings([name] + arguments) { arguments in
+        let spawnError = unsafe Self.withCStrings([name] + arguments) { arguments in
             unsafe Self.withCStrings(variables) { variables in
                 unsafe posix_spawnp(&process, name, &actions, nil, arguments, variables)
             }
         }
-        let isMissing = InputError(
+        let notInstalled = InputError(
             at: name, found: "no such program", expected: "\(name) on the PATH: \(installation)")
-        guard refusal == 0 else { throw isMissing }
+        guard spawnError == 0 else { throw notInstalled }
         var status: Int32 = 0
         while unsafe waitpid(process, &status, 0) < 0 && errno == EINTR {}
         guard status == 0 else {
-            if status == 127 << 8 { throw isMissing }
+            // Exit code 127 means that the program could not be executed.
+            if status == 127 << 8 { throw notInstalled }
             let message = String(decoding: unsafe Self.content(of: files[2]), as: UTF8.self)
             throw FileWriteError(path: "\(name)'s drawing", reason: message.printable)
         }

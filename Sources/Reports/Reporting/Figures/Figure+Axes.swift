@@ -19,6 +19,7 @@ extension Figure {
 
     /// The extra height below the plot for slanted labels on the horizontal axis; 0 if the labels fit side by side.
     func heightOfSlantedTics(width: Double) -> Double {
+        // In pixels, at about 7.5 for a character.
         let longest = 7.5 * Double((x.ticNames.map(\.count).max() ?? 0) + 1)
         let isCrowded = Double(min(x.ticNames.count, Axis.mostTics)) * longest > width - (heatMap == nil ? 110 : 170)
         return isCrowded && !x.ticNames.isEmpty ? 0.65 * longest : 0
@@ -93,6 +94,7 @@ extension Figure.Axis {
         guard scale == .logarithmic, let least, let most else { return "set ytics \(step / unit)\n" }
         // List the labels. Given a factor, gnuplot 6 draws none within one decade, and gnuplot 5 loops over all small
         // marks, even if they are turned off.
+        // The exponents of the axis's two ends, and of the ratio between labels.
         let powers = [least, most, step].map { Int(log10($0).rounded()) }
         let factors: [Double] = powers[1] - powers[0] > 2 ? [1] : [1, 2, 5]
         let values = stride(from: powers[0], through: powers[1], by: powers[2]).flatMap { power in

@@ -4,32 +4,32 @@ import Glibc
 internal import Platform
 
 extension Figure {
-    /// The gnuplot commands that set the ranges of both axes, so that the histograms `own` and their fitted lines fit.
-    /// `marks` is the maximum number of labels on a linear axis, not counting the first label.
-    func ranges(ofBars own: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
-        let right = max(2.5, (sharesRanges ? curves : own).map(\.rightEnd).max() ?? 0)
+    /// The gnuplot commands that set the ranges of both axes, so that the histograms `panel` and their fitted lines
+    /// fit. `marks` is the maximum number of labels on a linear axis, not counting the first label.
+    func ranges(ofBars panel: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
+        let right = max(2.5, (sharesRanges ? curves : panel).map(\.rightEnd).max() ?? 0)
         // Labels of one or two digits need less room.
         let step = max(1, Axis.step(to: right, marks: right < 100 ? max(5, marks.x) : marks.x))
-        let last =
+        let xEnd =
             x.scale == .linear
             ? Axis.end(above: right - 0.5, step: step) + 0.5 : max(right, Axis.decade(above: right - 0.5))
-        var script = "set xrange [-0.5:\(last)]\n"
+        var script = "set xrange [-0.5:\(xEnd)]\n"
         if y.scale == .logarithmic {
-            let least = own.filter(\.isHistogram).flatMap(\.points).map(\.y).min() ?? 1
+            let least = panel.filter(\.isHistogram).flatMap(\.points).map(\.y).min() ?? 1
             let decades = 1 - Int(log10(least).rounded(.up))
             let gap = max(1, (decades + marks.y - 1) / marks.y)
             let labels = stride(from: 0, through: -decades, by: -gap).map { "1e\($0)" }.joined(separator: ", ")
             return script + "set yrange [1e\(-decades):1]\nset ytics (\(labels))\n"
         }
-        let top = commonTop ?? Self.top(ofBars: own)
+        let top = commonTop ?? Self.top(ofBars: panel)
         let gap = Axis.step(to: top, marks: marks.y)
-        let end = Axis.end(above: top, step: gap)
-        script += "set yrange [0:\(end)]\nset xtics \(step)\nset ytics \(gap)\n"
-        for curve in own where curve.isHistogram {
+        let yEnd = Axis.end(above: top, step: gap)
+        script += "set yrange [0:\(yEnd)]\nset xtics \(step)\nset ytics \(gap)\n"
+        for curve in panel where curve.isHistogram {
             // A bar that is cut off at the top of the panel is labelled with its height.
-            guard let peak = curve.points.max(by: { $0.y < $1.y }), peak.y > end else { continue }
+            guard let peak = curve.points.max(by: { $0.y < $1.y }), peak.y > yEnd else { continue }
             let side =
-                peak.x < 0.6 * last
+                peak.x < 0.6 * xEnd
                 ? "\(peak.x + 0.5), graph 1 offset 0.3" : "\(peak.x - 0.5), graph 1 right offset -0.3"
             script += "set label '↑\(Quantity.number(peak.y, digits: 2))' at first \(side),-0.5 front "
             script += "textcolor rgb '\(curve.color(in: colors))'\n"
@@ -46,13 +46,13 @@ extension Figure {
 
     /// The top of a panel's vertical axis. A nearly constant delay makes one very high bar, which would flatten the
     /// other histograms. Such a bar is cut off.
-    static func top(ofBars own: [Curve]) -> Double {
-        let histograms = own.filter(\.isHistogram)
-        guard let broad = histograms.filter({ !$0.isSpike }).map(\.peak).max(),
-            histograms.contains(where: { $0.peak > 2 * broad })
-        else { return own.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1 }
+    static func top(ofBars panel: [Curve]) -> Double {
+        let histograms = panel.filter(\.isHistogram)
+        guard let highestBroadPeak = histograms.filter({ !$0.isSpike }).map(\.peak).max(),
+            histograms.contains(where: { $0.peak > 2 * highestBroadPeak })
+        else { return panel.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1 }
         // Leave room for the label of the cut-off bar, and for a fitted line.
-        return 1.25 * broad
+        return 1.25 * highestBroadPeak
     }
 }
 

@@ -16,7 +16,7 @@ extension Figure {
             let line = [Point(first, target), Point(last, target)]
             let dots = curves.contains { !$0.reachedAt.isEmpty } ? " (big dots: met)" : ""
             curves.append(
-                Curve("target \(Quantity.shortest(target, digits: 5))" + dots, line, color: 7, isDashed: true))
+                Curve("target \(Quantity.shortest(target, digits: 5))" + dots, line, color: Curve.grey, isDashed: true))
             figure.content = .curves(curves, marks: marks)
             figure.y.least = y.least.map { min($0, target) }
             figure.y.most = y.most.map { max($0, target) }

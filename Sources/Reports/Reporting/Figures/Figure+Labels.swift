@@ -10,16 +10,19 @@ extension Figure {
     /// Reference curves keep their labels. The figure's CSV keeps the full labels, because it has no caption for the
     /// shared text.
     var withShortLabels: (figure: Figure, shared: String?) {
-        let lists = curves.filter { !$0.isDashed && $0.points.contains(where: isDrawn) }
+        let partsOfLabels = curves.filter { !$0.isDashed && $0.points.contains(where: isDrawn) }
             .map(\.label).distinct.map { $0.split(separator: Self.separator) }
         // Do not shorten if a curve was renamed, because the text that the other labels share may not apply to it.
-        guard lists.count > 1, !hasSeparatePanels, !curves.contains(where: \.isRenamed) else { return (self, nil) }
-        var shared = lists[0].filter { part in lists.allSatisfy { $0.contains(part) } }
-        if lists.contains(where: { $0.allSatisfy(shared.contains) }) { shared = Array(shared.dropFirst()) }
+        guard partsOfLabels.count > 1, !hasSeparatePanels, !curves.contains(where: \.isRenamed) else {
+            return (self, nil)
+        }
+        var shared = partsOfLabels[0].filter { part in partsOfLabels.allSatisfy { $0.contains(part) } }
+        // No label may become empty.
+        if partsOfLabels.contains(where: { $0.allSatisfy(shared.contains) }) { shared = Array(shared.dropFirst()) }
         if shared.isEmpty { return (self, nil) }
         let short = withCurves { curve in
-            let own = curve.label.split(separator: Self.separator).filter { !shared.contains($0) }
-            if !own.isEmpty { curve.label = own.joined(separator: Self.separator) }
+            let unshared = curve.label.split(separator: Self.separator).filter { !shared.contains($0) }
+            if !unshared.isEmpty { curve.label = unshared.joined(separator: Self.separator) }
         }
         return (short, shared.joined(separator: Self.separator))
     }
@@ -55,7 +58,7 @@ extension Figure {
             if curve.isPrediction && hasPredictions && !curve.isRenamed { curve.label = "predicted" }
             guard hasMinor, !curve.isDashed else { return }
             let isGrey = curve.isMinor && !curve.isRenamed
-            curve.color = isGrey ? 7 : colors.next() ?? 0
+            curve.color = isGrey ? Curve.grey : colors.next() ?? 0
             guard isGrey else { return }
             curve.label = curve.minorGroup.label
             curve.dash = curve.minorGroup.dash

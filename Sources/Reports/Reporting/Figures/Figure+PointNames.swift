@@ -23,10 +23,11 @@ extension Figure {
         func span(_ values: [Double]) -> Double { max(1, log((values.max() ?? 1) / (values.min() ?? 1))) }
         let width = 1.2 * span(points.map(\.x))
         let height = 1.4 * span(points.map(\.y))
+        // Positions are fractions of the plot's size, too.
         func place(_ point: Point) -> (x: Double, y: Double) { (log(point.x) / width, log(point.y) / height) }
-        var taken = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
+        var occupied = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
         let segments = curves.filter { !$0.isMinor }.flatMap { zip($0.points, $0.points.dropFirst()) }
-        let onLines = segments.flatMap { first, second in
+        let samplesOfLines = segments.flatMap { first, second in
             let (a, b) = (place(first), place(second))
             return stride(from: 0, to: 1, by: 0.02).map { (x: a.x + $0 * (b.x - a.x), y: a.y + $0 * (b.y - a.y)) }
         }
@@ -42,14 +43,14 @@ extension Figure {
                 // Curves fall, so a label has room above the point at its right, or below the point at its left.
                 let (start, middle) = point.x < edge ? (x + letter, y + line / 2) : (x - letter - length, y - line / 2)
                 let box = (x: start..<start + length, y: middle)
-                let isCrossed = onLines.contains { box.x.contains($0.x) && abs($0.y - box.y) < 0.4 * line }
+                let isCrossed = samplesOfLines.contains { box.x.contains($0.x) && abs($0.y - box.y) < 0.4 * line }
                 let isOutside = !room.contains(start) || !room.contains(start + length)
                 if isOutside || isCrossed
-                    || taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line })
+                    || occupied.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line })
                 {
                     curves[curve].pointNames[index] = ""
                 } else {
-                    taken.append(box)
+                    occupied.append(box)
                 }
             }
         }

@@ -6,12 +6,13 @@ import Writers
 extension Figure {
     /// The share of the plot's height for one row of the crosses that mark diverged runs.
     private static let crossHeight = 0.04
+    private static let mostCrossRows = 8
 
     /// The top of a vertical axis for values from `low` to `high`, with room above them for the crosses of diverged
     /// runs.
     static func top(of y: Axis, from low: Double, to high: Double, curves: [Curve]) -> Double {
-        let lines = min(8, curves.count { !$0.divergedAt.isEmpty })
-        return y.value(at: 1.1 / (1 - crossHeight * Double(lines)), from: low, to: high)
+        let crossRows = min(mostCrossRows, curves.count { !$0.divergedAt.isEmpty })
+        return y.value(at: 1.1 / (1 - crossHeight * Double(crossRows)), from: low, to: high)
     }
 
     /// The gnuplot commands that draw the figure, or only `panel`. The caller must first set the terminal, which is
@@ -47,7 +48,7 @@ extension Figure {
         for (index, curve) in diverged.enumerated() {
             for place in curve.divergedAt {
                 script +=
-                    "set label at first \(place / units.x.size), graph \(0.98 - Self.crossHeight * Double(index % 8)) front "
+                    "set label at first \(place / units.x.size), graph \(0.98 - Self.crossHeight * Double(index % Self.mostCrossRows)) front "
                 script +=
                     "point pointtype 2 linewidth 2 linecolor rgb '\(curve.color(in: colors))'\n"
             }
@@ -56,8 +57,8 @@ extension Figure {
             let ink = "textcolor rgb '\(colors.ink)'"
             for (index, mark) in marks.enumerated() {
                 let x = mark.x / units.x.size
-                let last = curves.flatMap(\.points).map(\.x).max() ?? mark.x
-                let side = mark.x > 0.7 * last ? "right offset -0.6,0" : "offset 0.6,0"
+                let rightmost = curves.flatMap(\.points).map(\.x).max() ?? mark.x
+                let side = mark.x > 0.7 * rightmost ? "right offset -0.6,0" : "offset 0.6,0"
                 script += """
                     set arrow from first \(x), graph 0 to first \(x), graph 1 nohead linecolor rgb '\(colors.ink)' dashtype 3
                     set label \(Gnuplot.text(mark.label)) at first \(x), graph \(0.06 + 0.07 * Double(index % 4)) \
@@ -94,17 +95,17 @@ extension Figure {
         if single == nil { script += "set multiplot layout \(rows),\(columns) \(title)\n" }
         var named: Set<String> = []
         for panel in panels where single == nil || panel == single {
-            let own = curves.filter { $0.panel == panel }
+            let panelCurves = curves.filter { $0.panel == panel }
             if hasSeparatePanels {
                 script +=
-                    "unset label\nset label 1 \(Gnuplot.text(panel)) at graph -0.2, graph 1.05 offset 1,\(Double(own.count) + 0.7) "
-                script += "\(ink)\n" + ranges(ofBars: own, colors)
+                    "unset label\nset label 1 \(Gnuplot.text(panel)) at graph -0.2, graph 1.05 offset 1,\(Double(panelCurves.count) + 0.7) "
+                script += "\(ink)\n" + ranges(ofBars: panelCurves, colors)
             } else {
                 let lift = single == nil ? Double(Set(curves.map(\.label)).count) - 0.3 : 0
                 script += "set title \(Gnuplot.text(panel)) offset 0,\(lift) \(ink)\n"
             }
-            script += self.script(of: own, colors, withoutNames: named)
-            if !hasSeparatePanels { named.formUnion(own.map(\.label)) }
+            script += self.script(of: panelCurves, colors, withoutNames: named)
+            if !hasSeparatePanels { named.formUnion(panelCurves.map(\.label)) }
         }
         return script + (single == nil ? "unset multiplot\n" : "")
     }
@@ -192,6 +193,7 @@ extension Figure {
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"
     }
 
+    /// The commands that plot a square matrix of workers or CPUs, with row 0 at the top.
     private static func script(of rows: [[Double]], _ colors: FigurePalette) -> String {
         // With more than 10 workers, label only the multiples of a power of two. Caches and sockets usually begin
         // there.

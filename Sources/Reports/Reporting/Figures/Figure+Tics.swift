@@ -24,6 +24,7 @@ extension Figure.Axis {
     static func roundNumbers(from low: Double, to high: Double, marks: Int) -> [Double] {
         let first = Int(floor(log10(low) + 1e-9))
         let last = max(first + 1, Int(ceil(log10(high) - 1e-9)))
+        // Tries ever coarser series of round numbers. The terms 1e-9 allow for rounding errors.
         for factors in [[1, 1.5, 2, 3, 5, 7], [1, 2, 5], [1, 3], [1]] {
             let all = (first...last).flatMap { power in factors.map { $0 * pow(10, Double(power)) } }
             let start = all.lastIndex { $0 <= low * (1 + 1e-9) } ?? 0
@@ -52,7 +53,8 @@ extension Figure.Axis {
         return "set ytics (\(list(of: powers.map { pow(10, Double($0)) })))\n"
     }
 
-    /// Labels for these values, in gnuplot's list syntax. If one is too large for a letter, none gets a letter.
+    /// Labels for these values, in gnuplot's list syntax. If one is too large for the suffixes k, M and G, none gets a
+    /// suffix.
     func list(of values: [Double]) -> String {
         let isHuge = !isTime && values.contains { $0 >= 1e12 }
         return values.map { value in
@@ -60,6 +62,7 @@ extension Figure.Axis {
         }.joined(separator: ", ")
     }
 
+    /// A text such as `1.5e12`.
     private static func scientific(_ value: Double) -> String {
         let power = floor(log10(value) + 1e-9)
         return "\(Quantity.shortest(value / pow(10, power), digits: 4))e\(Int(power))"

@@ -124,6 +124,9 @@ package struct Figure: Sendable {
             self.isDashed = isDashed
         }
 
+        /// The colour of reference curves and minor curves.
+        static let grey = 7
+
         /// The colour of the series with this index. Every eighth colour is reserved for reference curves.
         static func color(ofSeries index: Int) -> Int { index / 7 * 8 + index % 7 }
     }

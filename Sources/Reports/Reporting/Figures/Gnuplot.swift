@@ -23,9 +23,9 @@ package enum Gnuplot {
     ///
     /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk
     /// is full.
-    package static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
-        if DotChart(whole, width: 600) != nil { return try draw(whole, as: format, theme: theme, size: .usual) }
-        let figure = whole.withoutCaption
+    package static func draw(_ original: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
+        if DotChart(original, width: 600) != nil { return try draw(original, as: format, theme: theme, size: .usual) }
+        let figure = original.withoutCaption
         let palette = FigurePalette.of(theme)
         let (width, height) = figure.size
         let terminal =
@@ -42,9 +42,10 @@ package enum Gnuplot {
     /// Draws a figure of this size, with text of 7.5 points. A PNG has 300 pixels per inch.
     ///
     /// Throws as `draw(_:as:theme:)` does, and `InputError` if the figure does not fit.
-    package static func draw(_ whole: Figure, as format: Format, theme: FigureTheme, size: FigureSize) throws -> [UInt8]
+    package static func draw(_ original: Figure, as format: Format, theme: FigureTheme, size: FigureSize) throws
+        -> [UInt8]
     {
-        let figure = whole.withoutCaption
+        let figure = original.withoutCaption
         let dots = DotChart(
             figure, width: (size.width * Sheet.pixelsPerInch).rounded(),
             height: size.height.map { $0 * Sheet.pixelsPerInch })
@@ -62,7 +63,7 @@ package enum Gnuplot {
                     + "fontscale 3.125 linewidth 2.1 pointscale 2.1"
             }
         let drawing = try file(
-            layout.script(palette), terminal: terminal + " background '\(palette.paper)'", title: whole.title,
+            layout.script(palette), terminal: terminal + " background '\(palette.paper)'", title: original.title,
             as: format)
         if format != .svg { return drawing }
         let inches = "width=\"\(Quantity.shortest(width))in\" height=\"\(Quantity.shortest(height))in\""
@@ -70,6 +71,7 @@ package enum Gnuplot {
         return Array(text.replacing(/width="\d+" height="\d+"/, with: inches, maxReplacements: 1).utf8)
     }
 
+    /// Runs a script for this terminal, and returns the drawing. An SVG gets `title`.
     private static func file(_ script: String, terminal: String, title: String, as format: Format) throws -> [UInt8] {
         let drawing = try run("set terminal \(terminal)\n" + script, as: format)
         if format != .svg { return drawing }
@@ -188,7 +190,7 @@ extension Figure {
             let shape = "<path d=\"\(curve.marker.path)\" fill=\"\(color)\"/>"
             let line =
                 "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
-            let sign =
+            let sample =
                 if curve.hasMarkers || curve.style == .points {
                     shape
                 } else if curve.round > 0 {
@@ -200,7 +202,7 @@ extension Figure {
             let label = HTML.escaped(curve.label).replacing(",", with: ",<wbr>")
             return """
                 <li><label><input type="checkbox" class="k\(place)" checked>\
-                <svg width="28" height="10" aria-hidden="true"\(["", " opacity=\"0.6\"", " opacity=\"0.35\""][curve.shade])>\(sign)</svg><span>\(label)</span></label></li>
+                <svg width="28" height="10" aria-hidden="true"\(["", " opacity=\"0.6\"", " opacity=\"0.35\""][curve.shade])>\(sample)</svg><span>\(label)</span></label></li>
                 """
         }
         return lines.isEmpty ? "" : "<ul class=\"key\">" + lines.joined() + "</ul>"

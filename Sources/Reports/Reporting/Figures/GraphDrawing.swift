@@ -11,12 +11,6 @@ package struct GraphDrawing: Sendable {
         let from: Int
         let to: Int
         let weight: Double
-
-        init(from: Int, to: Int, weight: Double) {
-            self.from = from
-            self.to = to
-            self.weight = weight
-        }
     }
 
     private let ranks: Int
@@ -56,13 +50,13 @@ package struct GraphDrawing: Sendable {
             }
             return ([title] + lines).map { $0.padded(to: max(title.count, digits + 1 + ranks)) }
         }
-        let each = (blocks.first?.first?.count ?? 0) + 3
-        let beside = max(1, min(blocks.count, ((width ?? 100) + 3) / max(1, each)))
+        let blockWidth = (blocks.first?.first?.count ?? 0) + 3
+        let blocksPerBand = max(1, min(blocks.count, ((width ?? 100) + 3) / max(1, blockWidth)))
         var text = ""
-        for start in stride(from: 0, to: blocks.count, by: beside) {
-            let band = blocks[start..<min(blocks.count, start + beside)]
+        for start in stride(from: 0, to: blocks.count, by: blocksPerBand) {
+            let band = blocks[start..<min(blocks.count, start + blocksPerBand)]
             for line in 0...ranks { text += band.map { $0[line] }.joined(separator: "   ").trimmedAtEnd + "\n" }
-            if start + beside < blocks.count { text += "\n" }
+            if start + blocksPerBand < blocks.count { text += "\n" }
         }
         return text
     }
@@ -83,12 +77,13 @@ package struct GraphDrawing: Sendable {
             <style>.edge { stroke: #4a90d9; fill: none } .rank { fill: #fff; stroke: #333 }</style>
             """)
         let grid = gridColumns.map { (columns: $0, rows: ranks / $0, gap: 280 / Double(max($0, ranks / $0))) }
-        let dot = ranks > 40 || grid?.gap ?? 40 < 40 ? 4.0 : 12.0
-        func place(_ value: Double) -> String { "\((value * 100).rounded() / 100)" }
+        let isCrowded = ranks > 40 || grid.map { $0.gap < 40 } == true
+        let dotRadius = isCrowded ? 4.0 : 12.0
+        func number(_ value: Double) -> String { "\((value * 100).rounded() / 100)" }
         for (round, edges) in rounds.enumerated() {
             let x0 = size * (Double(round % columns) + 0.5)
             let y0 = (top + size) * Double(round / columns) + top + size / 2
-            func at(_ rank: Int) -> (x: Double, y: Double) {
+            func centre(_ rank: Int) -> (x: Double, y: Double) {
                 if let grid {
                     let (row, column) = rank.quotientAndRemainder(dividingBy: grid.columns)
                     return (
@@ -101,14 +96,14 @@ package struct GraphDrawing: Sendable {
             }
             if rounds.count > 1 {
                 svg +=
-                    "<text x=\"\(place(x0))\" y=\"\(place(y0 - size / 2 + 4))\" text-anchor=\"middle\">round \(round)</text>\n"
+                    "<text x=\"\(number(x0))\" y=\"\(number(y0 - size / 2 + 4))\" text-anchor=\"middle\">round \(round)</text>\n"
             }
             let pairs = Set(edges.map { $0.from * ranks + $0.to })
             for edge in edges {
                 let isBothWays = pairs.contains(edge.to * ranks + edge.from)
                 if isBothWays && edge.from > edge.to { continue }
-                let a = at(edge.from)
-                let b = at(edge.to)
+                let a = centre(edge.from)
+                let b = centre(edge.to)
                 let length = ((b.x - a.x) * (b.x - a.x) + (b.y - a.y) * (b.y - a.y)).squareRoot()
                 let tooltip =
                     "<title>\(edge.from) \(isBothWays ? "–" : "→") \(edge.to): \(Quantity.plain(edge.weight))</title>"
@@ -116,26 +111,27 @@ package struct GraphDrawing: Sendable {
                 if let gap = grid?.gap, length > 1.5 * gap {
                     let (dx, dy) = (0.5 * gap * (b.x - a.x) / length, 0.5 * gap * (b.y - a.y) / length)
                     svg += """
-                        <path class="edge" d="M\(place(a.x)) \(place(a.y)) l\(place(-dx)) \(place(-dy)) \
-                        M\(place(b.x)) \(place(b.y)) l\(place(dx)) \(place(dy))" stroke-dasharray="3 2" \
-                        stroke-width="\(place(0.5 + 3 * edge.weight))">\(tooltip)</path>
+                        <path class="edge" d="M\(number(a.x)) \(number(a.y)) l\(number(-dx)) \(number(-dy)) \
+                        M\(number(b.x)) \(number(b.y)) l\(number(dx)) \(number(dy))" stroke-dasharray="3 2" \
+                        stroke-width="\(number(0.5 + 3 * edge.weight))">\(tooltip)</path>
 
                         """
                     continue
                 }
-                let cut = isBothWays || length == 0 ? 0 : dot / length
+                // The share by which a one-way edge is shortened, so that its arrow ends at the receiver's circle.
+                let cut = isBothWays || length == 0 ? 0 : dotRadius / length
                 svg += """
-                    <line class="edge" x1="\(place(a.x))" y1="\(place(a.y))" x2="\(place(b.x - cut * (b.x - a.x)))" \
-                    y2="\(place(b.y - cut * (b.y - a.y)))" stroke-width="\(place(0.5 + 3 * edge.weight))"\
+                    <line class="edge" x1="\(number(a.x))" y1="\(number(a.y))" x2="\(number(b.x - cut * (b.x - a.x)))" \
+                    y2="\(number(b.y - cut * (b.y - a.y)))" stroke-width="\(number(0.5 + 3 * edge.weight))"\
                     \(isBothWays ? "" : " marker-end=\"url(#arrow)\"")>\(tooltip)</line>
 
                     """
             }
             for rank in 0..<ranks {
-                let p = at(rank)
-                svg += "<circle class=\"rank\" cx=\"\(place(p.x))\" cy=\"\(place(p.y))\" r=\"\(place(dot))\"/>"
-                if dot > 4 {
-                    svg += "<text x=\"\(place(p.x))\" y=\"\(place(p.y + 4))\" text-anchor=\"middle\">\(rank)</text>"
+                let p = centre(rank)
+                svg += "<circle class=\"rank\" cx=\"\(number(p.x))\" cy=\"\(number(p.y))\" r=\"\(number(dotRadius))\"/>"
+                if !isCrowded {
+                    svg += "<text x=\"\(number(p.x))\" y=\"\(number(p.y + 4))\" text-anchor=\"middle\">\(rank)</text>"
                 }
                 svg += "\n"
             }

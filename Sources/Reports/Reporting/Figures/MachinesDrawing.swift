@@ -23,6 +23,7 @@ extension Timeline {
         let servers = ranks - workers
         let width = max(560, 170 * max(workers, servers) + 20)
         let top = servers > 0 ? 150 : 45
+        // The length of a link, and the height of a box.
         let link = 65
         let box = 40
         func machine(_ text: String, x: Int, y: Int, width: Int, style: String) -> String {

@@ -37,6 +37,7 @@ enum PageDrawing {
         text = text.replacing(#/ id="gnuplot[^"]*"/#, with: "")
         // Half of gnuplot's output is empty groups.
         text = text.replacing(/<g [^>]*>\s*<\/g>\n?/, with: "")
+        // Replaces the colours of `FigurePalette.placeholder` by CSS variables.
         text = text.replacing(/rgb\(\s*1,\s*3,\s*(\d+)\s*\)'/) {
             "var(--heat)' fill-opacity='\(Timeline.hundredths(Double($0.1)! / 255))'"
         }

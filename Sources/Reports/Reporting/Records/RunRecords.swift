@@ -29,8 +29,8 @@ public struct RunRecords: Encodable, Sendable {
     package init(byWorkers table: [RunRecord], summary: [RunSummary]? = nil) {
         var lines: [Int] = []
         for (index, run) in table.enumerated() {
-            let isSeed = index > 0 && run.identity?.series == table[index - 1].identity?.series
-            lines.append((lines.last ?? 0) + (isSeed ? 0 : 1))
+            let isFurtherSeed = index > 0 && run.identity?.series == table[index - 1].identity?.series
+            lines.append((lines.last ?? 0) + (isFurtherSeed ? 0 : 1))
         }
         let order = table.indices.sorted { (table[$0].settings.workers, $0) < (table[$1].settings.workers, $1) }
         self.init(order.map { table[$0] }, summary: summary, isList: true)
@@ -38,19 +38,19 @@ public struct RunRecords: Encodable, Sendable {
     }
 
     public func encode(to encoder: any Encoder) throws {
-        let all = StalenessFindings(runs)
-        let findings = all.sentences
-        let bestSteps = all.bestSteps.map(LineBestSteps.init)
+        let studyFindings = StalenessFindings(runs)
+        let findings = studyFindings.sentences
+        let bestSteps = studyFindings.bestSteps.map(LineBestSteps.init)
         let lines = StudiedLine.all(of: runs)
-        let ofRuns = lines.filter { !$0.isRival }
-        let rivals = lines.filter(\.isRival).map(StudyRow.init)
-        let costs = ofRuns.compactMap(LineCost.init)
-        let speedUps = ofRuns.compactMap(LineSpeedUp.init)
+        let studied = lines.filter { !$0.isRival }
+        let alternatives = lines.filter(\.isRival).map(StudyRow.init)
+        let costs = studied.compactMap(LineCost.init)
+        let speedUps = studied.compactMap(LineSpeedUp.init)
         let list: JSONObject = [
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
             "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,
-            "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? ofRuns.map(StudyRow.init) : nil,
-            "rivals": rivals.isEmpty ? nil : rivals,
+            "speedUps": speedUps.isEmpty ? nil : speedUps, "study": runs.areOfStudy ? studied.map(StudyRow.init) : nil,
+            "rivals": alternatives.isEmpty ? nil : alternatives,
             "bestSteps": bestSteps.isEmpty ? nil : bestSteps, "unfinished": runs.lazy.compactMap(\.unfinished).first,
         ]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)

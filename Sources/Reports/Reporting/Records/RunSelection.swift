@@ -34,8 +34,8 @@ package struct RunSelection {
         let chosen = records.map { record in
             var record = record
             record.runs = record.runs.filter { run in
-                let own = Self.values(of: run)
-                return conditions.allSatisfy { own[$0.name]?.contains(where: $0.values.contains) == true }
+                let runValues = Self.values(of: run)
+                return conditions.allSatisfy { runValues[$0.name]?.contains(where: $0.values.contains) == true }
             }
             return record
         }.filter { !$0.runs.isEmpty }
@@ -43,13 +43,13 @@ package struct RunSelection {
         return chosen
     }
 
-    /// An algorithm matches by its name alone, or with its settings.
+    /// The values by which a run can be selected. An algorithm matches by its name alone, or with its settings.
     private static func values(of run: RunRecord) -> [String: [String]] {
         let settings = run.settings
-        let own = [
+        let basic = [
             "algorithm": [settings.algorithmName, settings.algorithm], "workers": ["\(settings.workers)"],
             "seed": ["\(settings.seed)"],
         ]
-        return own.merging((run.varied ?? [:]).mapValues { [$0] }) { own, _ in own }
+        return basic.merging((run.varied ?? [:]).mapValues { [$0] }) { basic, _ in basic }
     }
 }

@@ -9,16 +9,16 @@ extension ReportFigures {
         let all = BenchSweep.all(records)
         // One figure has all bandwidths. The others show only the highest.
         let highest = all.compactMap(\.rows[0].bitsPerSecond).max()
-        let hasSeveral = all.grouped(by: \.file).contains { Set($0.map(\.rows[0].bitsPerSecond)).count > 1 }
-        var sweeps = all.filter { !hasSeveral || $0.rows[0].bitsPerSecond ?? highest == highest }
+        let hasSeveralBandwidths = all.grouped(by: \.file).contains { Set($0.map(\.rows[0].bitsPerSecond)).count > 1 }
+        var sweeps = all.filter { !hasSeveralBandwidths || $0.rows[0].bitsPerSecond ?? highest == highest }
         if highest != nil, !Self.hasCodecOnSeveralCollectives(all) { sweeps = sweeps.map(\.namedByCodec) }
         func rate(
             _ name: String, _ title: String, _ caption: String, ofCodecs: Bool,
             _ bytesPerSecond: (StoredRecord.BenchRow) -> Double?
         ) -> Figure {
-            let own = sweeps.filter { ($0.rows[0].codec != nil && $0.rows[0].algorithm == nil) == ofCodecs }
+            let shown = sweeps.filter { ($0.rows[0].codec != nil && $0.rows[0].algorithm == nil) == ofCodecs }
             return Self.figure(
-                name, title: title, caption: caption, y: "GB/s", own,
+                name, title: title, caption: caption, y: "GB/s", shown,
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
         }
         return [
@@ -60,7 +60,9 @@ extension ReportFigures {
         let bytes = all.compactMap(\.rows.last?.bytes).max()
         let largest = all.flatMap { sweep in sweep.rows.map { (file: sweep.file, row: $0) } }
             .filter { $0.row.workers == workers && $0.row.bytes == bytes }
-        let hasFiles = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains { $0.count > 1 }
+        let namesFiles = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains {
+            $0.count > 1
+        }
         let coded = largest.filter { $0.row.isAllReduce && $0.row.codec != nil }
         let namesCollectives = hasCodecOnSeveralCollectives(all)
         // Codecs are compared with the fastest plain AllReduce at each bandwidth.
@@ -68,27 +70,29 @@ extension ReportFigures {
             "\($0.file) \($0.row.bitsPerSecond ?? 0)"
         }
         .compactMap { $0.min { $0.row.time ?? .infinity < $1.row.time ?? .infinity } }
-        func name(_ own: (file: String, row: StoredRecord.BenchRow)) -> String {
-            let codec = namesCollectives && own.row.codec != nil ? own.row.contestant : own.row.codec
-            let isNamedByCodec = !coded.isEmpty && own.row.isAllReduce
-            return (isNamedByCodec ? codec ?? "no codec" : own.row.contestant) + (hasFiles ? " (\(own.file))" : "")
+        func name(_ entry: (file: String, row: StoredRecord.BenchRow)) -> String {
+            let codec = namesCollectives && entry.row.codec != nil ? entry.row.contestant : entry.row.codec
+            let isNamedByCodec = !coded.isEmpty && entry.row.isAllReduce
+            return (isNamedByCodec ? codec ?? "no codec" : entry.row.contestant)
+                + (namesFiles ? " (\(entry.file))" : "")
         }
         let others = largest.filter { !$0.row.isAllReduce }
         let contestants = (coded.isEmpty ? largest : plain + coded + others).grouped(by: name)
-        let curves = contestants.enumerated().compactMap { index, own -> Figure.Curve? in
-            let points = own.compactMap { _, row in
+        let curves = contestants.enumerated().compactMap { index, entries -> Figure.Curve? in
+            let points = entries.compactMap { _, row in
                 row.time.map { Figure.Point((row.bitsPerSecond ?? 0) / 1e9, $0) }
             }
             guard points.count > 1 else { return nil }
-            let first = own[0].row
+            let first = entries[0].row
             let isExcluded = first.isWithinErrorLimit == false
             var curve = Figure.Curve(
-                name(own[0]) + first.markOfError, points.sorted { $0.x < $1.x },
+                name(entries[0]) + first.markOfError, points.sorted { $0.x < $1.x },
                 color: Figure.Curve.color(ofSeries: index))
             let isBaseline =
                 first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") }
                 ?? (!coded.isEmpty && first.isAllReduce)
-            curve.isMinor = isExcluded || !isBaseline && !own.contains { $0.row.relativeTime ?? .infinity <= 1.05 }
+            let winsOrTies = entries.contains { $0.row.relativeTime.map { $0 <= 1.05 } == true }
+            curve.isMinor = isExcluded || !(isBaseline || winsOrTies)
             if isExcluded { curve.minorGroup = ("error too large", dash: 2) }
             return curve
         }
@@ -103,8 +107,8 @@ extension ReportFigures {
         return figure
     }
 
-    /// Whether a codec competes with itself. Otherwise it makes one curve, although its collective may depend on N and on
-    /// the bandwidth.
+    /// Whether a codec was timed with several collectives at the same N and bandwidth. Otherwise it makes one curve,
+    /// although its collective may depend on N and on the bandwidth.
     private static func hasCodecOnSeveralCollectives(_ sweeps: [BenchSweep]) -> Bool {
         sweeps.map { $0.rows[0] }.filter { $0.codec != nil }
             .grouped { "\($0.codec ?? "") \($0.workers ?? 0) \($0.bitsPerSecond ?? 0)" }
@@ -116,33 +120,34 @@ extension ReportFigures {
         let timed = sweeps.filter { $0.rows[0].seconds != nil && $0.rows[0].workers != nil }
         let bytes = timed.compactMap(\.rows.last?.bytes).filter { $0 > 0 }.min() ?? 0
         // Records that differ only in N make one curve. Only the same contestant at the same N needs the file's name.
-        let hasFiles = timed.grouped(by: \.name).contains { Set($0.map(\.file)).count > 1 }
+        let namesFiles = timed.grouped(by: \.name).contains { Set($0.map(\.file)).count > 1 }
         let namesCollectives = hasCodecOnSeveralCollectives(timed)
         let rates = timed.map { $0.rows[0].bitsPerSecond.map(Quantity.bitRate) }.distinct
         // The plain AllReduce that codecs must beat depends on N.
-        let hasRivals = rates != [nil] && !namesCollectives && timed.contains { $0.rows[0].isWithinErrorLimit != nil }
-        func isPlainRival(_ sweep: BenchSweep) -> Bool {
-            hasRivals && sweep.rows[0].codec == nil && sweep.rows[0].isAllReduce
+        let comparesWithPlain =
+            rates != [nil] && !namesCollectives && timed.contains { $0.rows[0].isWithinErrorLimit != nil }
+        func isPlainAllReduce(_ sweep: BenchSweep) -> Bool {
+            comparesWithPlain && sweep.rows[0].codec == nil && sweep.rows[0].isAllReduce
         }
         func name(_ sweep: BenchSweep) -> String {
             let row = sweep.rows[0]
-            let collective = isPlainRival(sweep) ? "no codec" : row.algorithm
+            let collective = isPlainAllReduce(sweep) ? "no codec" : row.algorithm
             return [
                 row.codec == nil || namesCollectives ? collective : nil, row.codec, row.distance,
                 rates.count > 1 ? row.bitsPerSecond.map(Quantity.bitRate) : nil,
-                hasFiles ? "(\(sweep.file))" : nil,
+                namesFiles ? "(\(sweep.file))" : nil,
             ].compactMap(\.self).joined(separator: " ")
         }
-        let curves = timed.grouped(by: name).enumerated().compactMap { index, own -> Figure.Curve? in
-            var points = own.compactMap { sweep in
+        let curves = timed.grouped(by: name).enumerated().compactMap { index, series -> Figure.Curve? in
+            var points = series.compactMap { sweep in
                 sweep.rows.last { $0.bytes == bytes || $0.bytes == 0 }
                     .flatMap { row in row.time.map { Figure.Point(Double(row.workers ?? 1), $0) } }
             }
-            if isPlainRival(own[0]) { points = points.grouped(by: \.x).compactMap { $0.min { $0.y < $1.y } } }
+            if isPlainAllReduce(series[0]) { points = points.grouped(by: \.x).compactMap { $0.min { $0.y < $1.y } } }
             guard Set(points.map(\.x)).count > 1 else { return nil }
-            let mark = own.compactMap(\.rows.last?.markOfError).min() ?? ""
+            let mark = series.compactMap(\.rows.last?.markOfError).min() ?? ""
             return CurveLook(color: Figure.Curve.color(ofSeries: index), dash: 0)
-                .curve(name(own[0]) + mark, points.sorted { $0.x < $1.x })
+                .curve(name(series[0]) + mark, points.sorted { $0.x < $1.x })
         }
         var x = Figure.Axis("workers N", .logarithmic)
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
@@ -166,10 +171,8 @@ extension ReportFigures {
         isPrediction: Bool = false
     ) -> Figure {
         let sweeps = sweeps.filter { !$0.points(value).isEmpty }
-        var files: [String] = []
-        for sweep in sweeps where !files.contains(sweep.file) { files.append(sweep.file) }
-        var names: [String] = []
-        for sweep in sweeps where !names.contains(sweep.name) { names.append(sweep.name) }
+        let files = sweeps.map(\.file).distinct
+        let names = sweeps.map(\.name).distinct
         let operations = sweeps.map { $0.rows[0].operation }.distinct
         let distances = sweeps.compactMap { $0.rows[0].distance }.distinct
         var curves: [Figure.Curve] = []
@@ -192,7 +195,7 @@ extension ReportFigures {
             curves.append(
                 Figure.Curve(
                     isPrediction ? sweep.name + file + ", predicted" : "memcpy" + file, limits,
-                    color: isPrediction || files.count > 1 ? color : 7, isDashed: true))
+                    color: isPrediction || files.count > 1 ? color : Figure.Curve.grey, isDashed: true))
             curves[curves.count - 1].isPrediction = isPrediction
         }
         let dashed = isPrediction ? " Dashed: the switch model's prediction." : " Dashed: memcpy, for comparison."

@@ -20,6 +20,7 @@ struct BenchTable {
         }
     }
 
+    /// `subject` is what all lines have in common, for the caption.
     private typealias Layout = (lines: [[Row]], columns: [Column], subject: String?)
 
     private let record: StoredRecord
@@ -37,8 +38,8 @@ struct BenchTable {
     func paperTable(from file: String) -> PaperTable {
         let (lines, all, subject) = layout
         let columns = all.filter { column in lines.contains { column.cell($0) != nil } }
-        let isModel = times.clock == "virtual" || times.clock == "wall"
-        let place = isModel ? "a modelled network" : record.content.machine?.processor ?? "real threads"
+        let isModelled = times.clock == "virtual" || times.clock == "wall"
+        let place = isModelled ? "a modelled network" : record.content.machine?.processor ?? "real threads"
         let circumstances = times.circumstances.isEmpty ? "" : " (\(times.circumstances.joined(separator: ", ")))"
         let origin = [file, record.content.startedAt].compactMap(\.self).joined(separator: ", ")
         let sentences =
@@ -86,6 +87,7 @@ struct BenchTable {
         return (ofLargestSize.map { [$0] }, columns, subject(of: ofLargestSize))
     }
 
+    /// A line for each codec or plain collective, with its times at a few bandwidths.
     private var exchanges: Layout {
         let rows = ofLargestSize
         // The collective of a codec may change with the bandwidth. It is named only if the user has compared several.
@@ -115,10 +117,11 @@ struct BenchTable {
         let columns: [Column] = [
             .last("graph") { String($0.contestant.trimmingPrefix("gossip:topology=")) }, workers, bandwidth,
             .last("messages", "Messages are those of a worker in a round") { row in
-                guard row.rho != nil, let bus = row.busBytesPerSecond, let own = row.algorithmBytesPerSecond else {
+                guard row.rho != nil, let bus = row.busBytesPerSecond, let algorithmRate = row.algorithmBytesPerSecond
+                else {
                     return nil
                 }
-                return Quantity.plain(bus / own, digits: 3)
+                return Quantity.plain(bus / algorithmRate, digits: 3)
             },
             .last("round") { $0.time.map(Quantity.seconds) },
             .last("rho", "rho is the factor by which a round shrinks the workers' disagreement, in the long run") {
@@ -133,8 +136,8 @@ struct BenchTable {
 
     /// The smallest and the largest size of each operation.
     private var distances: Layout {
-        let lines = self.lines(of: rows).flatMap { own in
-            let bySize = own.grouped(by: \.bytes)
+        let lines = self.lines(of: rows).flatMap { line in
+            let bySize = line.grouped(by: \.bytes)
             return bySize.evenlySpacedIndices(atMost: 2).map { bySize[$0] }
         }
         let all = rows.map(\.distance).distinct
@@ -161,12 +164,12 @@ struct BenchTable {
         let sizes = all.max { ($0.count, $0[0].bytes) < ($1.count, $1[0].bytes) }?.map(\.bytes) ?? []
         let sweeps = all.filter { sizes.contains($0[0].bytes) }
         // A barrier and a one-slot mailbox have a single size of their own.
-        let apart = all.joined().filter { !sizes.contains($0.bytes) }.compactMap { row in
+        let ofOtherSizes = all.joined().filter { !sizes.contains($0.bytes) }.compactMap { row in
             row.time.map {
                 "\(row.contestant)\(row.workers.map { " with N = \($0)" } ?? "") takes \(Quantity.seconds($0))"
             }
         }
-        let notes = (sizes.count > 1 ? ["The last columns are for the largest size"] : []) + apart
+        let notes = (sizes.count > 1 ? ["The last columns are for the largest size"] : []) + ofOtherSizes
         let names = Column.last(
             areMailboxes ? "mailbox" : "collective", notes.isEmpty ? nil : notes.joined(separator: "; "), \.contestant)
         var ofLargest = hasCodecs ? [Self.ratio, Self.error] : [Self.predicted, Self.busBandwidth]
@@ -183,6 +186,7 @@ struct BenchTable {
         let widths = columns.compactMap { column in
             lines.compactMap(column.cell).map(\.count).max().map { max($0, column.head.count) }
         }
+        // Two spaces separate the columns.
         return widths.reduce(-2) { $0 + 2 + $1 }
     }
 

@@ -6,13 +6,13 @@ internal import Platform
 extension ReportFigures {
     /// The error of each codec in records of `bench codecs`: for all tensors, or for the largest vector.
     var codecError: Figure {
-        let found = zip(records, StoredRecord.shortNames(of: records)).map { ($0.codecFamilies, $1) }
+        let benchmarks = zip(records, StoredRecord.shortNames(of: records)).map { ($0.codecFamilies, $1) }
             .filter { !$0.0.isEmpty }
         var curves: [Figure.Curve] = []
-        for (families, file) in found {
+        for (families, file) in benchmarks {
             for (name, named) in families {
                 var curve = Figure.Curve(
-                    name + (found.count > 1 ? " (\(file))" : ""), named.map(\.point),
+                    name + (benchmarks.count > 1 ? " (\(file))" : ""), named.map(\.point),
                     color: Figure.Curve.color(ofSeries: curves.count))
                 curve.hasMarkers = true
                 curve.pointNames = named.count > 1 ? named.map(\.name) : []
@@ -22,8 +22,8 @@ extension ReportFigures {
         // A family matters if no other codec has both fewer bits and a smaller error than one of its points.
         let points = curves.flatMap(\.points)
         for index in curves.indices where curves.count > Figure.Curve.mostInKey {
-            curves[index].isMinor = curves[index].points.allSatisfy { own in
-                points.contains { $0.x <= 1.02 * own.x && $0.y < 0.98 * own.y } || own.y > 1
+            curves[index].isMinor = curves[index].points.allSatisfy { point in
+                points.contains { $0.x <= 1.02 * point.x && $0.y < 0.98 * point.y } || point.y > 1
             }
         }
         let bits = curves.flatMap(\.points).map(\.x)
@@ -31,12 +31,13 @@ extension ReportFigures {
         if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
             // Draw the reference curve 2^(-2 bits) a little past the points on both sides. End it early if it would
             // fall far below the lowest error.
-            let first = least / 1.25
-            let last = min(most * 1.25, max(2 * first, -log2(lowest / 100) / 2))
-            let limit = (0...48).map { first * pow(last / first, Double($0) / 48) }
+            let leftEnd = least / 1.25
+            let rightEnd = min(most * 1.25, max(2 * leftEnd, -log2(lowest / 100) / 2))
+            let limit = (0...48).map { leftEnd * pow(rightEnd / leftEnd, Double($0) / 48) }
             curves.append(
                 Figure.Curve(
-                    "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: 7, isDashed: true))
+                    "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: Figure.Curve.grey,
+                    isDashed: true))
         }
         Figure.dropCrowdedNames(of: &curves)
         return Figure(

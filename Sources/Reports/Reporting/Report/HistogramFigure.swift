@@ -13,15 +13,15 @@ extension ReportFigures {
         func hasDistribution(_ run: RunRecord) -> Bool {
             let staleness = run.staleness
             // Concurrent threads are shown even if their tau was always 0, because that is a result, too.
-            let isRace = run.settings.workers > 1 && run.variesBy == .threads && staleness.all.count > 0
-            return staleness.countsTau && (staleness.all.max > 0 || isRace && staleness.fit != nil)
+            let isConcurrent = run.settings.workers > 1 && run.variesBy == .threads && staleness.all.count > 0
+            return staleness.countsTau && (staleness.all.max > 0 || isConcurrent && staleness.fit != nil)
         }
         let groups = groups.compactMap { $0.filter(hasDistribution) }
         // The panels are ordered so that the first swept setting changes along each row.
         let settings = SweptSetting.all(in: groups)
         let series = groups.series(without: Set(settings.map(\.name)))
-        var entries = series.enumerated().flatMap { number, own in
-            own.groups.map { group in
+        var entries = series.enumerated().flatMap { number, oneSeries in
+            oneSeries.groups.map { group in
                 let place = settings.reversed().map { $0.index(of: group) ?? -1 }
                 let values = settings.compactMap { setting in
                     group.name.values[setting.name].map { SeriesName.text(setting.name, $0) }
@@ -33,7 +33,7 @@ extension ReportFigures {
                     pace: Self.pace(of: group),
                     order: series.count > 2 ? [number] + place : place + [number], number: number, run: pooled,
                     seed: group.runs.count == 1 ? "\(pooled.settings.seed)" : "",
-                    panel: (series.count > 2 ? [own.name] + values : values).joined(separator: ", ")
+                    panel: (series.count > 2 ? [oneSeries.name] + values : values).joined(separator: ", ")
                 )
             }
         }
@@ -44,11 +44,11 @@ extension ReportFigures {
         let hues = series.map { $0.groups[0].hue }
         var curves: [Figure.Curve] = []
         var table = CSVRow.text(["series", "panel", "seed", "firstTau", "lastTau", "share", "fittedShare", "law"])
-        for (panel, own) in panels.map({ panel in (panel, entries.filter { $0.panel == panel }) }) {
-            let tookTurns = own.contains { $0.run.workersTookTurns }
+        for (panel, panelEntries) in panels.map({ panel in (panel, entries.filter { $0.panel == panel }) }) {
+            let tookTurns = panelEntries.contains { $0.run.workersTookTurns }
             let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
-            let bins = TauBins(for: own.map(\.run.staleness.all), isGeometric: hasLongTail)
-            for (pace, _, number, run, seed, _) in own {
+            let bins = TauBins(for: panelEntries.map(\.run.staleness.all), isGeometric: hasLongTail)
+            for (pace, _, number, run, seed, _) in panelEntries {
                 let name = series[number].name
                 let fit = run.staleness.fit
                 let shares = bins.shares(of: run.staleness.all)
@@ -64,9 +64,9 @@ extension ReportFigures {
                 let look = CurveLook(color: hues[number], dash: place, shade: place)
                 var drawn = bins.curves(of: name + run.delayLabel, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
-                let isAmbiguous = own.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
+                let isAmbiguous = panelEntries.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
                 let subject: String? =
-                    if own.count == 1 { nil } else if isAmbiguous { name } else { run.settings.algorithmName }
+                    if panelEntries.count == 1 { nil } else if isAmbiguous { name } else { run.settings.algorithmName }
                 drawn[0].note = Self.note(on: subject, pace: pace, fit: fit)
                 drawn[0].label += pace.isEmpty ? "" : ": " + pace.joined(separator: ", ")
                 curves += drawn
@@ -134,11 +134,11 @@ struct TauBins {
     /// Chooses the bins. Geometric bins each grow by a third and cover all updates. Otherwise there are at most 300
     /// equal bins, which cover 99.5% of the updates.
     init(for distributions: [StalenessSummary.Distribution], isGeometric: Bool) {
-        let last = distributions.map { Self.quantile(isGeometric ? 1 : 0.995, of: $0) }.max() ?? 0
+        let lastTau = distributions.map { Self.quantile(isGeometric ? 1 : 0.995, of: $0) }.max() ?? 0
         var ranges: [ClosedRange<Int>] = []
         var first = 0
-        while first <= last + 1 {
-            let width = isGeometric ? max(1, first / 3) : (last + 1) / 300 + 1
+        while first <= lastTau + 1 {
+            let width = isGeometric ? max(1, first / 3) : (lastTau + 1) / 300 + 1
             ranges.append(first...first + width - 1)
             first += width
         }

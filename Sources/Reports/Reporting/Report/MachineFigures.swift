@@ -6,16 +6,16 @@ import Writers
 extension ReportFigures {
     /// A matrix for each record with latencies: `latency`, then `latency-2` and so on.
     var latencies: [Figure] {
-        let found = zip(records, StoredRecord.shortNames(of: records)).compactMap { record, file in
+        let measured = zip(records, StoredRecord.shortNames(of: records)).compactMap { record, file in
             record.content.latency.map { (latency: $0, file: file) }
         }
-        return found.enumerated().map { index, part in
+        return measured.enumerated().map { index, part in
             let cpus = part.latency.cpus
             let seconds = part.latency.seconds
             let axis = cpus.elementsEqual(cpus.indices) ? "CPU" : "rank in the placement"
             var figure = Figure(
                 index == 0 ? "latency" : "latency-\(index + 1)",
-                title: "Latency between cores" + (found.count > 1 ? " (\(part.file))" : ""),
+                title: "Latency between cores" + (measured.count > 1 ? " (\(part.file))" : ""),
                 caption: "Nanoseconds that a cache line takes from one CPU to another. "
                     + "Blocks along the diagonal are CPUs that share an L3 cache or a socket.",
                 x: .init(axis + " (colour: nanoseconds)"), y: .init(axis), .matrix(seconds.map { $0.map { 1e9 * $0 } }))

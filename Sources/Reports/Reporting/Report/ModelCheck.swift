@@ -6,6 +6,7 @@ import Writers
 
 /// A group of modelled runs and a group of real ones. They can be compared if they differ only in their clocks.
 struct ModelCheck {
+    /// The settings in which a modelled run and a real one may differ.
     static let ofClocks: [Setting] = [
         .clock, .ranksPerProcess, .compute, .fetchTime, .updateTime, .straggler, .codecTime, .ports, .network, .latency,
         .transferPerMb, .seed, "placement", RunIdentity.files,
@@ -17,9 +18,10 @@ struct ModelCheck {
     private static func pairs(in groups: [RunGroup]) -> [ModelCheck] {
         func on(_ clocks: String?...) -> [RunGroup] { groups.filter { clocks.contains($0.runs[0].identity?[.clock]) } }
         let real = on("mpi")
-        return on("virtual", "wall").flatMap { own in real.map { ModelCheck(modelled: own, measured: $0) } }
+        return on("virtual", "wall").flatMap { modelled in real.map { ModelCheck(modelled: modelled, measured: $0) } }
     }
 
+    /// The pairs that can be compared.
     static func all(in groups: [RunGroup]) -> [ModelCheck] { pairs(in: groups).filter(\.differences.isEmpty) }
 
     /// The settings in which the two groups differ, apart from the clock. It does not matter whether a step size was

@@ -39,8 +39,8 @@ struct PageLayout {
         let loss = result + [ProgressMeasure.loss, .accuracy, .r2].map(progress)
         let others = [progress(.gradientNorm)] + (stopsAtTarget ? [] : sweep("accuracy") + sweep("seconds-to-target"))
         let speed = sweep("updates-per-second")
-        let matrices = report.delays.dropFirst(Self.mostMatrices).map(\.name)
-        let training = report.training.filter { !matrices.contains($0.name) }.map { [$0] }
+        let surplusMatrices = report.delays.dropFirst(Self.mostMatrices).map(\.name)
+        let training = report.training.filter { !surplusMatrices.contains($0.name) }.map { [$0] }
 
         /// Drops figures with too many curves to read. The heat maps and the table of a large sweep show the same
         /// results.

@@ -53,7 +53,8 @@ package struct ReportFigures: Sendable {
             + networkFigures
     }
 
-    /// How much sooner N workers arrive, their price, the cost of staleness, the mean tau against N, and its distribution.
+    /// How much sooner N workers arrive, their excess loss, the cost of staleness, the mean tau against N, and its
+    /// distribution.
     var staleness: [Figure] {
         ([sooner] + prices + otherStalenessCosts + [
             stalenessCost, stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail,
@@ -67,6 +68,7 @@ package struct ReportFigures: Sendable {
         ProgressAxis.allCases.map { figure(measure, against: $0) }.filter { !$0.isEmpty }
     }
 
+    /// The figures on tuning, speed-ups, consensus, delays and predicted times.
     var training: [Figure] {
         let ofDelays = [stalenessDistribution, mergeDelay, stalenessPerServer, stalenessOverTime] + delays
         return ([tuning, speedUp, speedUpToLoss, consensus] + ofDelays + [predictions]).filter { !$0.isEmpty }
@@ -75,9 +77,9 @@ package struct ReportFigures: Sendable {
     /// The figure with this name. If there is none, the error lists all names.
     package func figure(named name: String, at option: String) throws(InputError) -> Figure {
         let all = all
-        if let found = all.first(where: { $0.name == name }) { return found }
+        if let figure = all.first(where: { $0.name == name }) { return figure }
         let transposed = results.lazy.flatMap { heatMaps(of: $0, isTransposed: true) }
-        if let found = transposed.first(where: { $0.name == name }) { return found }
+        if let figure = transposed.first(where: { $0.name == name }) { return figure }
         if name == sooner.name {
             throw InputError(
                 at: option, found: "fewer than two worker counts with a time to the target",
@@ -106,13 +108,14 @@ package struct ReportFigures: Sendable {
 }
 
 extension RunRecord {
+    /// Why the losses of two runs cannot be compared; nil if they can.
     fileprivate func difference(from other: RunRecord) -> (found: String, expected: String)? {
         func rows(_ data: Data) -> String { "\(data.name) (\(Quantity.grouped(data.rows)) rows)" }
         func testRows(_ run: RunRecord) -> String { run.test.map { "test rows \(rows($0))" } ?? "no test rows" }
         // Compare the data by checksum, because the same rows may have different file names. A problem from C or Python
         // has the checksum 0, which proves nothing.
         let checksum = identity?[RunIdentity.data]
-        let hasSameRows = checksum ?? "0" != "0" && checksum == other.identity?[RunIdentity.data]
+        let hasSameRows = checksum != nil && checksum != "0" && checksum == other.identity?[RunIdentity.data]
         let ofRows = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
         // The objective of a neural network names its loss, and then its layers. These do not change what the loss
         // means.
@@ -125,6 +128,7 @@ extension RunRecord {
 }
 
 extension StoredRecord {
+    /// Rebuilds the timeline of a record of `simulate`. Throws if its events are impossible.
     fileprivate func timeline(of events: [Event]) throws(InputError) -> Timeline {
         var cost = try NetworkCost(
             latencySeconds: content.latencySeconds ?? 0, secondsPerMegabyte: content.secondsPerMegabyte ?? 0,

@@ -80,12 +80,12 @@ extension ReportFigures {
     /// The warnings about results on the page that could mislead. Groups with the same warning share a line.
     var warnings: [String] {
         let lines = RunWarnings.lines(groups.map { ($0.label, $0.summary.warnings ?? []) })
-        let kept = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
+        let ofRecords = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
             (record.content.warnings ?? []).map { (records.count > 1 ? file + ": " : "") + $0 }
         }
         // A survey compares each algorithm only with itself.
         let isSurvey = records.allSatisfy { $0.content.survey != nil }
-        return kept + (isSurvey ? [] : RunWarnings.unfairDefaults(of: groups.map { $0.runs[0] }))
+        return ofRecords + (isSurvey ? [] : RunWarnings.unfairDefaults(of: groups.map { $0.runs[0] }))
             + lines
     }
 
@@ -100,6 +100,7 @@ extension ReportFigures {
         return list(warnings, "warnings") + list(notes + units.distinct, "notes")
     }
 
+    /// A figure with its caption, as HTML.
     static func element(_ whole: Figure) throws -> String {
         let (figure, shared) = whole.framed.withShortLabels
         let caption = figure.caption + (shared.map { " All curves: \($0)." } ?? "")
@@ -126,6 +127,7 @@ extension ReportFigures {
         return text + "</section>\n"
     }
 
+    /// A table for each record, with its command, machine, toolchain and start time.
     private var environments: String {
         records.map(\.content).enumerated().map { index, content in
             let machine = content.machine.map {

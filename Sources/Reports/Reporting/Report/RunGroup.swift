@@ -40,6 +40,7 @@ enum ProgressAxis: String, CaseIterable {
     }
 }
 
+/// A mean with its standard error.
 typealias Estimate = RunSummary.Figure
 
 /// Runs that differ only in their seeds.
@@ -87,17 +88,18 @@ struct RunGroup {
         let bySeed = Dictionary(grouping: runs.indices) {
             "\(series[$0]) \(runs[$0].settings.workers) \(runs[$0].settings.seed)"
         }
-        let repeated = Set(bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
+        let repeatedAcrossFiles = Set(
+            bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
         var members: [[Int]] = []
         var pools: [Pool: Int] = [:]
         var seeds: [Pool: Set<UInt64>] = [:]
         for (number, run) in runs.enumerated() {
-            if repeated.contains(series[number]) { names[number].file = files[number] }
+            if repeatedAcrossFiles.contains(series[number]) { names[number].file = files[number] }
             let algorithm = names[number].text(without: [Setting.workers.name])
-            let known = SeriesKey(run, settings[number])
-            let named = SeriesKey(named: algorithm, workers: run.settings.workers)
-            var pool = Pool(series: known ?? named, file: names[number].file)
-            while known != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
+            let key = SeriesKey(run, settings[number])
+            let keyFromName = SeriesKey(named: algorithm, workers: run.settings.workers)
+            var pool = Pool(series: key ?? keyFromName, file: names[number].file)
+            while key != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
             let index = pools[pool] ?? pools.count
             pools[pool] = index
             if index == members.count { members.append([]) }
@@ -126,7 +128,7 @@ struct RunGroup {
         for (number, members) in series.enumerated() {
             let variants = series.indices.filter { seriesHues[$0] == seriesHues[number] }
             for index in members {
-                let count = counts.firstIndex(of: groups[index].workers) ?? 0
+                let countIndex = counts.firstIndex(of: groups[index].workers) ?? 0
                 groups[index].hue = hues[index]
                 groups[index].seriesLine = seriesLines[number]
                 // There are 7 colours, 5 dash patterns and 3 shades. Where these are enough, give each worker count its
@@ -134,9 +136,9 @@ struct RunGroup {
                 groups[index].line =
                     switch (keepsHues, series.count, counts.count) {
                     case (true, _, 2...5) where variants.count <= 3:
-                        CurveLook(color: hues[index], dash: count, shade: variants.firstIndex(of: number) ?? 0)
-                    case (false, 2...7, ...5): CurveLook(color: number, dash: count)
-                    case (false, ...5, ...7): CurveLook(color: count, dash: number)
+                        CurveLook(color: hues[index], dash: countIndex, shade: variants.firstIndex(of: number) ?? 0)
+                    case (false, 2...7, ...5): CurveLook(color: number, dash: countIndex)
+                    case (false, ...5, ...7): CurveLook(color: countIndex, dash: number)
                     default: lines[index]
                     }
             }
@@ -213,8 +215,8 @@ struct RunGroup {
 
     /// The mean position on `axis` at which the runs first reached `loss`, and how many did; nil if none did.
     func untilLoss(_ loss: Double, _ axis: ProgressAxis) -> (estimate: Estimate, runs: Int, isBound: Bool)? {
-        let found = crossings(of: loss, .loss, axis)
-        return Estimate(any: found.map(\.place)).map { ($0, found.count, found.contains(where: \.isBound)) }
+        let reached = crossings(of: loss, .loss, axis)
+        return Estimate(any: reached.map(\.place)).map { ($0, reached.count, reached.contains(where: \.isBound)) }
     }
 
     /// The position on `axis` at which each run first reached `target`, if it did.

@@ -12,7 +12,7 @@ extension ReportFigures {
             ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
     }
 
-    /// Whether a study has a target of its own. A second one would confuse.
+    /// Whether a study has a target of its own. The page then adds no second target, which would confuse readers.
     var hasRace: Bool { groups.contains { $0.runs.contains { $0.race?.target != nil } } }
 
     /// A table with one line per group of runs.
@@ -50,6 +50,7 @@ extension ReportFigures {
         return (head, rows, "Means over seeds ± their standard errors." + note)
     }
 
+    /// The table of runs as HTML.
     func runsTable(_ targetLoss: Double?) -> String {
         let (head, rows, note) = runsCells(targetLoss)
         return HTML.table(head, rows) + "<p>\(HTML.escaped(note))</p>\n"
@@ -119,8 +120,8 @@ extension ReportFigures {
                 numbers += [time?.estimate.mean, time?.estimate.standardError]
                 reached.append((time?.runs ?? 0, time?.isBound ?? false))
             }
-            let own = group.runs.compactMap(\.targetCrossing)
-            if hasOwnTarget { reached.append((own.count, own.contains(where: \.isBound))) }
+            let crossings = group.runs.compactMap(\.targetCrossing)
+            if hasOwnTarget { reached.append((crossings.count, crossings.contains(where: \.isBound))) }
             var values: [any CSVValue] = [group.algorithm, group.knownWorkers]
             values += counts as [any CSVValue]
             values += numbers as [any CSVValue]

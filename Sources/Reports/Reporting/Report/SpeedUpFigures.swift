@@ -6,8 +6,6 @@ import Platform
 extension ReportFigures {
     /// With more worker counts than this, the axis has its usual tics instead of one for each count.
     private static let mostWorkerTics = 12
-    /// The colour of the dashed line that marks a speed-up of 1.
-    private static let baselineColor = 7
 
     /// The rows per second over those of one worker, against N. Empty unless the runs have such a baseline.
     var speedUp: Figure {
@@ -40,7 +38,7 @@ extension ReportFigures {
         let curves = series.compactMap { Self.speedUpCurve(of: $0.groups, point: point) }
         let workerCounts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         let baseline = Figure.Curve(
-            "one worker", workerCounts.map { Figure.Point($0, 1) }, color: Self.baselineColor, isDashed: true)
+            "one worker", workerCounts.map { Figure.Point($0, 1) }, color: Figure.Curve.grey, isDashed: true)
 
         var x = Figure.Axis("workers N", .logarithmic)
         if workerCounts.count <= Self.mostWorkerTics { x.tics = workerCounts }

@@ -32,15 +32,15 @@ extension ReportFigures {
         var drawn: Set<String> = []
         for first in groups where drawn.insert(first.algorithm).inserted {
             if !stale.isEmpty && !stale.contains(first.algorithm) { continue }
-            let own = groups.filter { $0.algorithm == first.algorithm }.sorted { $0.workers < $1.workers }
+            let series = groups.filter { $0.algorithm == first.algorithm }.sorted { $0.workers < $1.workers }
             for tookTurns in [false, true] {
-                let points = own.filter { $0.runs[0].workersTookTurns == tookTurns }.compactMap { group in
+                let points = series.filter { $0.runs[0].workersTookTurns == tookTurns }.compactMap { group in
                     group.mean(\.staleness.all.mean).map { mean in
                         let error = mean.standardError ?? group.runs[0].staleness.parts?.total.standardErrorUpdates
                         return Figure.Point(Double(group.workers), mean.mean, error: error)
                     }
                 }
-                let unit = own.last?.runs[0].delayLabel ?? ""
+                let unit = series.last?.runs[0].delayLabel ?? ""
                 var curve = first.seriesCurve(
                     points, label: first.algorithm + unit + (tookTurns ? Self.turnsLabel : ""))
                 curve.dash = curve.dash + (tookTurns ? 1 : 0)
@@ -49,14 +49,16 @@ extension ReportFigures {
             }
         }
         let reference = counts.map { Figure.Point(Double($0), Double($0 - 1)) }
-        curves.append(Figure.Curve("N - 1", reference, color: 7, isDashed: true))
+        curves.append(Figure.Curve("N - 1", reference, color: Figure.Curve.grey, isDashed: true))
         // Check for a wide range of worker counts. On a linear axis, its powers of two would crowd at the left end.
-        let isWide = counts.count <= 12 && counts.last ?? 0 >= 32 * (counts.first ?? 1)
+        let labelsEachCount = counts.count <= 12
+        let mostWorkers = counts.last ?? 0
+        let isWide = labelsEachCount && mostWorkers >= 32 * (counts.first ?? 1)
         var axis =
             isWide
             ? Figure.Axis("workers N", .logarithmic)
-            : Figure.Axis("workers N", least: counts.first.map { Double($0) - 0.02 * Double((counts.last ?? 0) - $0) })
-        axis.tics = counts.count <= 12 ? counts.map(Double.init) : []
+            : Figure.Axis("workers N", least: counts.first.map { Double($0) - 0.02 * Double(mostWorkers - $0) })
+        axis.tics = labelsEachCount ? counts.map(Double.init) : []
         var figure = Figure(
             "staleness-workers", title: "Mean staleness against the number of workers",
             caption: "The mean number of updates that a gradient missed."
@@ -64,7 +66,7 @@ extension ReportFigures {
                     ? " Error bars are ± one standard error: across seeds, or within the run if there is only one."
                     : ""),
             x: axis, y: .init("mean " + tauLabel, isWide ? .logarithmicFromZero : .linear, least: 0),
-            .curves(counts.last ?? 0 > 1 ? curves : []))
+            .curves(mostWorkers > 1 ? curves : []))
         figure.table = table(more: ["standardError"]) { staleness in
             [[staleness.all.mean, staleness.all.count, staleness.parts?.total.standardErrorUpdates]]
         }
@@ -135,13 +137,14 @@ extension ReportFigures {
         return figure
     }
 
-    /// The distribution of tau for many N in little room.
+    /// The distribution of tau / (N - 1), which shows many N in one panel.
     var scaledStaleness: Figure { scaled("staleness-scaled", "tau", of: \.all) }
 
     /// The same for the overlap. Empty unless some workers have no lock.
     var scaledOverlap: Figure { scaled("overlap", "overlap", of: \.overlap) }
 
-    /// A panel for each algorithm, with the distribution function of a count over N - 1 for each N.
+    /// A panel for each algorithm, with the distribution function of `count` / (N - 1) for each N. `count` names the
+    /// quantity, and `part` selects its histogram.
     private func scaled(_ name: String, _ count: String, of part: (StalenessSummary) -> StalenessSummary.Distribution?)
         -> Figure
     {
@@ -245,24 +248,25 @@ extension ReportFigures {
     /// For the first run of each group, a matrix of which workers delayed which, as means per update. A group is left
     /// out if its first run has no such matrix, or has more than 256 workers.
     var delays: [Figure] {
-        let known = groups.compactMap { group in
+        let matrices = groups.compactMap { group in
             group.runs.first { $0.staleness.counts == .staleness }.flatMap { run in
                 (2...256).contains(run.staleness.delayedBy?.count ?? 0) ? (group.label, run.staleness) : nil
             }
         }
-        return known.enumerated().map { index, run in
+        return matrices.enumerated().map { index, run in
             let (label, staleness) = run
             let rows = (staleness.delayedBy ?? []).map { $0.map { Double($0) } }
             let count = Double(staleness.all.count)
             let covered = staleness.delayedByShare
             let means = rows.enumerated().map { rank, row in
-                let own = staleness.perWorker.indices.contains(rank) ? Double(staleness.perWorker[rank].count) : nil
-                let updates = (own ?? count / Double(rows.count)) * covered
+                let workerUpdates =
+                    staleness.perWorker.indices.contains(rank) ? Double(staleness.perWorker[rank].count) : nil
+                let updates = (workerUpdates ?? count / Double(rows.count)) * covered
                 return row.map { updates > 0 ? $0 / updates : 0 }
             }
             func figure(_ rows: [[Double]]) -> Figure {
                 Figure(
-                    known.count > 1 ? "delays-\(index + 1)" : "delays", title: "Who delayed whom: " + label,
+                    matrices.count > 1 ? "delays-\(index + 1)" : "delays", title: "Who delayed whom: " + label,
                     caption:
                         "Row i, column j: the mean number of worker j's updates that a gradient of worker i missed.",
                     x: .init("delaying worker"), y: .init("delayed worker"), .matrix(rows))

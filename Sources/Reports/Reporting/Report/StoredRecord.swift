@@ -43,7 +43,7 @@ package struct StoredRecord: Decodable, Sendable {
         let isWithinErrorLimit, isUnbiased: Bool?
         let bitsPerValue, trainingError: Double?
         let iterations: Int?
-        /// How the row compares with the fastest rival; nil if it has none.
+        /// How the row compares with the fastest alternative; nil if it has none.
         let standing: String?
         let relativeTime, relativeTimeLow, relativeTimeHigh: Double?
 

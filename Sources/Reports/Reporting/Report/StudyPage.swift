@@ -5,12 +5,12 @@ import Platform
 import Writers
 
 extension ReportFigures {
-    /// The lines of all runs, under the names that the figures give them.
+    /// The configurations of all runs, under the names that the figures give them.
     var studiedLines: [StudiedLine] {
-        let named = groups.grouped(by: \.algorithm).flatMap { own in
-            StudiedLine.byWorkers(own.flatMap(\.runs)).map { line in
+        let named = groups.grouped(by: \.algorithm).flatMap { series in
+            StudiedLine.byWorkers(series.flatMap(\.runs)).map { line in
                 var line = line
-                line.nameInReport = own[0].algorithm
+                line.nameInReport = series[0].algorithm
                 return line
             }
         }
@@ -25,6 +25,7 @@ extension ReportFigures {
         return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
     }
 
+    /// The paragraph that explains the terms of a study.
     static var wordsOfStudy: String {
         let sentences = [
             "The staleness tau is the number of updates that a gradient has missed, and N is the number of workers.",

@@ -94,7 +94,8 @@ extension ReportFigures {
         let series = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])
         let looks = CurveLook.all(hues: series.map { $0.groups[0].hue })
         let curves = zip(series, looks).map { series, look in
-            let placed = series.groups.compactMap { group in setting.index(of: group).map { (index: $0, group: group) }
+            let placed = series.groups.compactMap { group in
+                setting.index(of: group).map { (index: $0, group: group) }
             }
             .sorted { $0.index < $1.index }
             for (index, group) in placed {

@@ -24,22 +24,22 @@ struct SweptSetting {
     /// `values` must be distinct, and there must be at least two.
     init(_ name: String, values: [String]) {
         self.name = name
-        let (before, after) = Self.frame(of: values)
-        let found = values.compactMap { Double($0.dropFirst(before.count).dropLast(after.count)) }.filter(\.isFinite)
-        if found.count == values.count {
-            let sorted = zip(found, values).sorted { $0 < $1 }
+        let (prefix, suffix) = Self.affixes(of: values)
+        let parsed = values.compactMap { Double($0.dropFirst(prefix.count).dropLast(suffix.count)) }.filter(\.isFinite)
+        if parsed.count == values.count {
+            let sorted = zip(parsed, values).sorted { $0 < $1 }
             numbers = sorted.map(\.0)
             self.values = sorted.map(\.1)
-            let isUnit = before.isEmpty && after.hasPrefix(" ")
+            let isUnit = prefix.isEmpty && suffix.hasPrefix(" ")
             let detail =
                 if isUnit {
-                    " (\(after.dropFirst()))"
-                } else if (before + after).isEmpty {
+                    " (\(suffix.dropFirst()))"
+                } else if (prefix + suffix).isEmpty {
                     ""
                 } else {
-                    " \(before)x\(after)"
+                    " \(prefix)x\(suffix)"
                 }
-            label = Self.labels[name + (before + after == "" ? "" : " " + before + after)] ?? name + detail
+            label = Self.labels[name + (prefix + suffix == "" ? "" : " " + prefix + suffix)] ?? name + detail
         } else {
             numbers = nil
             self.values = values
@@ -89,14 +89,14 @@ struct SweptSetting {
     }
 
     /// The prefix and the suffix that all values have around their number, such as `constant:` in `constant:8`.
-    private static func frame(of values: [String]) -> (before: String, after: String) {
+    private static func affixes(of values: [String]) -> (prefix: String, suffix: String) {
         func common(_ texts: [[Character]]) -> [Character] {
             texts.reduce(texts[0]) { shared, text in zip(shared, text).prefix { $0 == $1 }.map(\.0) }
         }
         // Cut the common prefix back to a separator, so that shared leading digits stay with the numbers.
-        let before = common(values.map(Array.init)).reversed().drop { !":=*".contains($0) }.reversed()
-        let after = common(values.map { Array($0.dropFirst(before.count).reversed()) }).reversed()
-        return (String(before), String(after.drop { !" :,/*%".contains($0) }))
+        let prefix = common(values.map(Array.init)).reversed().drop { !":=*".contains($0) }.reversed()
+        let suffix = common(values.map { Array($0.dropFirst(prefix.count).reversed()) }).reversed()
+        return (String(prefix), String(suffix.drop { !" :,/*%".contains($0) }))
     }
 }
 

@@ -85,7 +85,8 @@ extension ReportFigures {
     private static func end(of curves: [Figure.Curve], sign: Double) -> Double? {
         let drawn = curves.map(\.points).filter { $0.count > 1 }
         let trained = drawn.flatMap { $0.dropFirst() }.flatMap { [sign * ($0.low ?? $0.y), sign * ($0.high ?? $0.y)] }
-        guard drawn.count > 1, drawn.allSatisfy({ 10 * $0[1].x <= $0[$0.count - 1].x }),
+        let hidesLittle = drawn.allSatisfy { 10 * $0[1].x <= $0[$0.count - 1].x }
+        guard drawn.count > 1, hidesLittle,
             let low = trained.min(), let high = trained.max(), high - low > 1e-4 * abs(high),
             drawn.contains(where: { sign * $0[0].y > 2 * high - low })
         else { return nil }
@@ -126,7 +127,7 @@ extension ReportFigures {
         let all = curves.flatMap(\.points).flatMap { [$0.x, $0.y] }.filter { $0 > 0 }
         if let least = all.min(), let most = all.max() {
             let line = [least / 1.2, most * 1.2].map { Figure.Point($0, $0) }
-            curves.append(Figure.Curve("as predicted", line, color: 7, isDashed: true))
+            curves.append(Figure.Curve("as predicted", line, color: Figure.Curve.grey, isDashed: true))
         }
         return Figure(
             "predictions", title: "Seconds per iteration, predicted and measured",

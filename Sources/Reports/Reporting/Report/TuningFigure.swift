@@ -25,6 +25,7 @@ extension ReportFigures {
         var x = Figure.Axis("step size", .logarithmic)
         var y = Figure.Axis("final " + loss)
         let sizes = tuned.flatMap(\.search.trials).map(\.stepSize).filter { $0.isNormal && $0 > 0 }
+        // The labels are powers of two, about eight of them.
         if let least = sizes.min()?.exponent, let most = sizes.max()?.nextDown.exponent {
             let gap = (most - least) / 8 + 1
             x.tics = stride(from: least, through: most + gap, by: gap).map {

@@ -1,4 +1,4 @@
-// Computes how much sooner each line of a study reaches the target than the best single worker.
+// Computes how much sooner each configuration of a study reaches the target than the best single worker.
 
 import Glibc
 import Measurement
@@ -12,6 +12,8 @@ struct MeasuredRatio {
     private(set) var value = 1.0
     /// The standard error of its logarithm, and half the width of that logarithm's 95% and 99% intervals.
     private var errors = [0.0, 0, 0]
+    private var halfWidth95: Double { errors[1] }
+    private var halfWidth99: Double { errors[2] }
 
     /// A ratio whose logarithm has this standard error, estimated from `count` repeats.
     init(_ value: Double = 1, error: Double? = nil, count: Int = 1) {
@@ -40,42 +42,45 @@ struct MeasuredRatio {
 
     var standardError: Double { value * errors[0] }
     /// The 95% interval.
-    var interval: ClosedRange<Double> { value / exp(errors[1])...value * exp(errors[1]) }
+    var interval: ClosedRange<Double> { value / exp(halfWidth95)...value * exp(halfWidth95) }
 
     /// The factor between the ends of that interval.
-    var uncertainty: Double { exp(2 * errors[1]) }
+    var uncertainty: Double { exp(2 * halfWidth95) }
 
     /// The percent by which the ends of the interval differ from 1 at most: 10, 15, 20 and so on.
     var boundInPercent: Int {
-        let steps = (20 * (exp(abs(log(value)) + errors[1]) - 1)).rounded(.up)
+        let steps = (20 * (exp(abs(log(value)) + halfWidth95) - 1)).rounded(.up)
         return 5 * Int(steps < 1e6 ? max(2, steps) : 1e6)
     }
 
-    /// Whether that bound is the answer: it is 10 percent, or up to 20 for a ratio that is within 5 percent of 1.
+    /// Whether the ratio counts as equal to 1: `boundInPercent` is 10, or up to 20 for a ratio within 5 percent of 1.
     var isNearOne: Bool { boundInPercent <= (abs(log(value)) <= log(Self.leastDifference) ? 20 : 10) }
 
     /// Whether the ratio differs from 1 by over 5 percent, and its interval excludes 1. A lead needs the 99% interval,
-    /// because a study compares many lines with its baseline, and reports the best.
-    var isClear: Bool { abs(log(value)) > max(errors[value > 1 ? 2 : 1], log(Self.leastDifference)) }
+    /// because a study compares many configurations with its baseline, and reports the best.
+    var isClear: Bool { abs(log(value)) > max(value > 1 ? halfWidth99 : halfWidth95, log(Self.leastDifference)) }
 }
 
-/// How one line compares with the baseline: the single worker, of any algorithm, that reaches the target first.
+/// How one configuration compares with the baseline: the single worker, of any algorithm, that reaches the target
+/// first.
 struct Arrival {
-    /// A rival's single worker is not shown, so it must be this much faster to become the baseline.
+    /// An alternative's single worker is not shown, so it must be this much faster to become the baseline.
     private static let handicapOfRivals = 1.05
 
     let target: RaceTarget
     /// The name of the baseline's algorithm.
     let baseline: String
+    /// The rows that this configuration and the baseline need to reach the target.
     let own, ofBaseline: RowsToTarget
     /// The baseline's time to the target.
     let baselineSeconds: Double?
     /// The rows to the target, over those of the baseline. It is a lower bound if `own` is one.
     let rowsNeeded: MeasuredRatio
-    /// The baseline's time to the target, over that of this line. It is an upper bound if `own` is a lower one.
+    /// The baseline's time to the target, over that of this configuration. It is an upper bound if `own` is a lower
+    /// one.
     let sooner: MeasuredRatio?
 
-    /// For each line, the one whose single worker is its baseline; nil where no search has found one.
+    /// For each configuration, the one whose single worker is its baseline; nil where no search has found one.
     static func baselines(of lines: [StudiedLine]) -> [StudiedLine?] {
         let races = lines.map(\.race)
         var baselines = [StudiedLine?](repeating: nil, count: lines.count)
@@ -85,8 +90,8 @@ struct Arrival {
                 let handicap = lines[index].isRival ? Self.handicapOfRivals : 1
                 return lines[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
             }
-            guard let first = times.min(by: { $0.seconds < $1.seconds }) else { continue }
-            for index in racing { baselines[index] = lines[first.index] }
+            guard let fastest = times.min(by: { $0.seconds < $1.seconds }) else { continue }
+            for index in racing { baselines[index] = lines[fastest.index] }
         }
         return baselines
     }
@@ -117,7 +122,7 @@ struct Arrival {
         return MeasuredRatio(rows.value / alone.value, error: total, count: error?.seeds ?? 1)
     }
 
-    /// The rows per second of a line, over those of the baseline's single worker.
+    /// The rows per second of a configuration, over those of the baseline's single worker.
     static func speed(of line: StudiedLine, over baseline: StudiedLine) -> MeasuredRatio? {
         if let own = line.timings?.own, let single = baseline.timings?.single {
             return MeanRatio(zip(own, single).map(/)).map(MeasuredRatio.init)

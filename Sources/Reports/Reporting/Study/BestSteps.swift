@@ -10,14 +10,14 @@ struct BestSteps {
 
     /// The algorithm with its other swept values.
     let name: String
-    /// The lines in order of their step sizes. There are at least two.
+    /// The configurations in order of their step sizes. There are at least two.
     let lines: [StudiedLine]
 
     /// One for each algorithm and N whose repeats were made with several step sizes.
     static func all(of lines: [StudiedLine]) -> [BestSteps] {
         let swept = lines.filter { $0.hasBaselines && $0.record.varied?[Setting.stepSize.name] != nil }
-        return swept.grouped { "\($0.nameWithoutStepSize) \($0.workers)" }.filter { $0.count > 1 }.map { own in
-            BestSteps(name: own[0].nameWithoutStepSize, lines: own.sorted { $0.firstStepSize < $1.firstStepSize })
+        return swept.grouped { "\($0.nameWithoutStepSize) \($0.workers)" }.filter { $0.count > 1 }.map { sweep in
+            BestSteps(name: sweep[0].nameWithoutStepSize, lines: sweep.sorted { $0.firstStepSize < $1.firstStepSize })
         }
     }
 
@@ -36,18 +36,18 @@ struct BestSteps {
         }
     }
 
-    /// The line in which N workers end at the lowest loss; nil if they diverged with every step size, or if the
-    /// losses cannot be compared.
+    /// The configuration in which N workers end at the lowest loss; nil if they diverged with every step size, or if
+    /// the losses cannot be compared.
     var best: StudiedLine? { lowest(\.stale.loss) }
-    /// The line in whose repeats one worker ends at the lowest loss.
+    /// The configuration in whose repeats one worker ends at the lowest loss.
     var bestOfOneWorker: StudiedLine? { lowest(\.baseline?.loss) }
 
     private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedLine? {
         guard areEquallyLong else { return nil }
-        let means = lines.compactMap { own -> (line: StudiedLine, loss: Double)? in
-            let losses = own.repeats.compactMap(loss)
-            guard losses.count == own.repeats.count else { return nil }
-            return (own, MeanRatio(losses)?.value ?? .mean(of: losses))
+        let means = lines.compactMap { line -> (line: StudiedLine, loss: Double)? in
+            let losses = line.repeats.compactMap(loss)
+            guard losses.count == line.repeats.count else { return nil }
+            return (line, MeanRatio(losses)?.value ?? .mean(of: losses))
         }
         return means.min { $0.loss < $1.loss }?.line
     }
@@ -62,7 +62,10 @@ struct BestSteps {
 
     /// The number of step sizes, from the smallest on, at which staleness is harmless.
     private var harmlessCount: Int {
-        lines.prefix { $0.cost?.ratio.interval?.upperBound ?? .infinity < 1 + Self.harmlessCost }.count
+        lines.prefix { line in
+            guard let interval = line.cost?.ratio.interval else { return false }
+            return interval.upperBound < 1 + Self.harmlessCost
+        }.count
     }
 
     /// The largest step size up to which staleness is harmless; nil unless the list has a larger one, too.
@@ -72,6 +75,7 @@ struct BestSteps {
 
     var text: String { [onPrice, onStaleness].compactMap(\.self).joined(separator: " ") }
 
+    /// The sentences on the best step sizes, and on the excess loss at them.
     private var onPrice: String {
         let doubt = lines.contains(where: \.lackedCores) ? " that lacked cores" : ""
         let subject = workers > 1 ? "With \(workers) workers\(doubt), \(name)" : name
@@ -87,7 +91,7 @@ struct BestSteps {
 
     /// What can be said if a stop rule has given the step sizes different lengths.
     private func onTarget(of subject: String) -> String {
-        let reached = lines.compactMap { own in own.updatesToTarget.map { (line: own, updates: $0) } }
+        let reached = lines.compactMap { line in line.updatesToTarget.map { (line: line, updates: $0) } }
         guard let first = reached.min(by: { $0.updates < $1.updates }) else {
             return "\(subject) trained longer at some step sizes than at others, so their losses cannot be compared."
         }
@@ -101,6 +105,7 @@ struct BestSteps {
         return best.stepSizeText + (areOrdered ? ends[best.name] ?? "" : "")
     }
 
+    /// The sentence on the step size up to which staleness is harmless.
     private var onStaleness: String? {
         guard areOrdered, lines[0].repeats[0].twin != nil else { return nil }
         let limit = LossPercent.percent(Self.harmlessCost)

@@ -10,7 +10,8 @@ extension StudyTable {
 
     static let titleOfLaws = "Which law tau follows"
 
-    /// A row for each line whose gradients were stale, with the distance of each law.
+    /// A row for each configuration whose gradients were stale, with the distance of each law (a family of probability
+    /// distributions) from the histogram of tau.
     init(lawsOf lines: [StudiedLine]) {
         let stale = lines.filter { $0.maxTau ?? 0 > 0 && $0.runs.allSatisfy(\.staleness.countsTau) }
         let families = DelayDistribution.Family.allCases

@@ -1,4 +1,4 @@
-// Defines what the record of a staleness study says about each line.
+// Defines what the record of a staleness study says about each configuration.
 
 import Measurement
 
@@ -9,7 +9,7 @@ package struct LineSpeedUp: Codable {
     let inRowsPerSecond: Double
     let standardError: Double?
 
-    /// Nil if the line has no baseline.
+    /// Nil if the configuration has no baseline.
     init?(_ line: StudiedLine) {
         guard let speedUp = line.speedUp else { return nil }
         algorithm = line.name
@@ -40,14 +40,15 @@ package struct LineCost: Codable {
 
     let algorithm: String
     let workers: Int
-    /// The number of repeats, under its released key.
+    /// The number of repeats. Released versions have used this key.
     let pairs: Int
     let divergedRuns: Int
     let divergedTwins: Int
+    /// The changes of the loss that come from staleness, and from the order of the rows.
     let staleness: Change?
     let order: Change?
 
-    /// Nil if the line has no twins.
+    /// Nil if the configuration has no twins.
     init?(_ line: StudiedLine) {
         guard line.repeats.contains(where: { $0.twin != nil }) else { return nil }
         algorithm = line.name

@@ -1,4 +1,4 @@
-// Makes the figures of the price of N workers, and of the cost of staleness, against a swept setting.
+// Makes the figures of the excess loss of N workers, and of the cost of staleness, against a swept setting.
 
 import Measurement
 import Platform
@@ -25,10 +25,10 @@ private struct LossMeasure {
 extension ReportFigures {
     /// The end of the vertical axis of a cost, in percent. Higher costs would flatten those that a user may accept.
     private static let highestCost = 100.0
-    /// Prices above this percentage get a logarithmic axis.
+    /// Excess losses above this percentage get a logarithmic axis.
     private static let highestLinearPrice = 300.0
 
-    /// The price against each swept setting, such as `price-by-workers`.
+    /// The excess loss against each swept setting, such as `price-by-workers`.
     var prices: [Figure] {
         swept.map { setting in
             let linear = figure("price-by-\(setting.name)", .price, by: setting, highest: .infinity)
@@ -62,16 +62,16 @@ extension ReportFigures {
         var table = CSVRow.text([
             "series", "workers", column, "pairs", "diverged", "waitedForCores", "percent", "lowPercent", "highPercent",
         ])
-        let curves = measured.series(without: [key]).enumerated().map { number, own in
+        let curves = measured.series(without: [key]).enumerated().map { number, series in
             var points: [Figure.Point] = []
             var divergedAt: [Double] = []
-            let placed = own.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
+            let placed = series.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
             for (index, group) in placed.sorted(by: { $0.0 < $1.0 }) {
                 let line = StudiedLine(group.runs)
                 let point = measure.change(line.repeats).map { Self.point(at: positions[index], $0.ratio) }
                 if let point { points.append(point) } else { divergedAt.append(positions[index]) }
                 table += CSVRow.text([
-                    own.name, group.workers, setting?.values[index], line.repeats.count, line.divergedRuns,
+                    series.name, group.workers, setting?.values[index], line.repeats.count, line.divergedRuns,
                     line.lackedCores, point?.y, point?.low, point?.high,
                 ])
             }
@@ -81,7 +81,7 @@ extension ReportFigures {
             }
             // Bands of one hue would hide each other, so each curve has its own.
             let look = CurveLook(color: Figure.Curve.color(ofSeries: number), dash: number % 5)
-            var curve = look.curve(own.name + Self.remarks(on: own.groups), points)
+            var curve = look.curve(series.name + Self.remarks(on: series.groups), points)
             curve.divergedAt = divergedAt
             return curve
         }
@@ -129,12 +129,12 @@ extension ReportFigures {
     /// The same figure with ratios of losses on a logarithmic axis.
     private static func withRatios(_ figure: Figure) -> Figure {
         func ratio(_ percent: Double) -> Double { 1 + percent / 100 }
-        let curves = figure.curves.map { own in
-            let points = own.points.map {
+        let curves = figure.curves.map { original in
+            let points = original.points.map {
                 Figure.Point($0.x, ratio($0.y), low: $0.low.map(ratio), high: $0.high.map(ratio))
             }
-            var curve = CurveLook(color: own.color, dash: own.dash).curve(own.label, points)
-            curve.divergedAt = own.divergedAt
+            var curve = CurveLook(color: original.color, dash: original.dash).curve(original.label, points)
+            curve.divergedAt = original.divergedAt
             return curve
         }
         let ratios = curves.flatMap(\.points).map(\.y).filter { $0 > 0 }

@@ -1,13 +1,14 @@
-// Says what one line gained and lost against one worker, and why.
+// Says what one configuration gained and lost against one worker, and why.
 
 import Measurement
 import Platform
 
-/// The answer for one algorithm and worker count: the whole price, and then the parts of the price.
+/// The answer for one algorithm and worker count: the whole excess loss, and then its parts. A twin is a copy of a run
+/// with fresh gradients.
 struct PriceVerdict {
     let line: StudiedLine
 
-    /// Nil if the line was not compared with anything.
+    /// Nil if the configuration was not compared with anything.
     init?(_ line: StudiedLine) {
         if line.repeats.isEmpty && line.price == nil || line.record.lacksTuning { return nil }
         self.line = line
@@ -20,14 +21,14 @@ struct PriceVerdict {
     /// Orders verdicts from harmless to harmful.
     var severity: Double { line.divergedRuns > 0 ? .infinity : (line.price ?? repeats.cost)?.ratio.value ?? 0 }
 
-    /// A few sentences.
+    /// The excess loss, its parts, and advice if they are undecided.
     var text: String {
         if line.divergedRuns > 0 { return onDivergence }
         if line.hasZeroLoss { return onWhole }
         return [onWhole, onOtherParts, onStaleness, advice].compactMap(\.self).joined(separator: " ")
     }
 
-    /// The price, and only those of its parts that are clear. Each algorithm has its own single worker.
+    /// The excess loss, and only those of its parts that are clear. Each algorithm has its own single worker.
     var brief: String {
         if line.divergedRuns > 0 { return onDivergence }
         let reference = line.workers > 1 ? "its own single worker's" : "that without delays"
@@ -42,7 +43,7 @@ struct PriceVerdict {
         return line.workers > 1 ? "With \(line.workers) workers\(doubt), \(line.name)" : line.name
     }
 
-    // MARK: The whole price
+    // MARK: The whole excess loss
 
     private var onWhole: String {
         "\(subject) ends at a \(line.lossName) that \(onLoss(against: line.workers > 1 ? "one worker's" : "that without delays"))."
@@ -102,7 +103,8 @@ struct PriceVerdict {
         "\(ratio < 1 ? "lowers" : "raises") the loss by \(LossPercent.percent(abs(ratio - 1)))"
     }
 
-    /// A twin loses no writes either, so their harm is part of the cost, even if they could not be counted.
+    /// The subject of sentences on the cost. A twin loses no writes either, so their harm is part of the cost, even if
+    /// they could not be counted.
     private var cause: String {
         let hasLostWrites = line.runs.map(\.staleness).contains {
             $0.lostUpdateRate ?? 0 > 0 || $0.lostUpdateSamples == 0
@@ -138,8 +140,8 @@ struct PriceVerdict {
 
     /// Whether these runs have all lowered the loss. An absent run has not failed.
     private func trainsWell(_ results: [RunRecord.Repeat.Result?]) -> Bool {
-        let first = line.runs.map { $0.points[0].loss }.max() ?? 0
-        return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? first <= first }
+        let initialLoss = line.runs.map { $0.points[0].loss }.max() ?? 0
+        return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? initialLoss <= initialLoss }
     }
 
     /// Whether runs have diverged although the same steps work with fresh gradients.

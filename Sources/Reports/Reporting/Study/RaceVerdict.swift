@@ -3,32 +3,33 @@
 import Measurement
 import Platform
 
-/// The answer for the lines that share a target.
+/// The result of a race: a comparison of the times in which configurations reach the same target loss.
 struct RaceVerdict {
     /// With a larger relative error of the rows needed, no usual speed-up can be decided.
     private static let noisyRows = 0.15
-    /// A line that needs this many times the rows is noisy because of its delays, whatever the test rows are.
+    /// A configuration that needs this many times the rows is noisy because of its delays, whatever the test rows are.
     private static let manyMoreRows = 1.5
-    /// Within this share of N - 1, the delays of a line count as constant.
+    /// Within this share of N - 1, the delays of a configuration count as constant.
     private static let toleranceOfTau = 0.1
 
-    /// At least one has a time to the target.
+    /// The configurations in the race. At least one has a time to the target.
     let lines: [StudiedLine]
+    /// The first arrival with a time. It supplies the target and the baseline, which all configurations share.
     private let arrival: Arrival
 
     static func all(of lines: [StudiedLine]) -> [RaceVerdict] {
-        lines.grouped(by: \.raceKey).compactMap { own in
-            own.compactMap(\.arrival).first { $0.sooner != nil }.map { RaceVerdict(lines: own, arrival: $0) }
+        lines.grouped(by: \.raceKey).compactMap { group in
+            group.compactMap(\.arrival).first { $0.sooner != nil }.map { RaceVerdict(lines: group, arrival: $0) }
         }
     }
 
-    /// The reasons why lines have no time to the target, each with the lines that it concerns.
+    /// The reasons why configurations have no time to the target, each with the configurations that it concerns.
     static func omissions(in lines: [StudiedLine]) -> [String] {
-        lines.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { own in
-            let titles = own.titles(among: lines)
+        lines.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { group in
+            let titles = group.titles(among: lines)
             let some = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
-            let which = own.count == lines.count ? "" : some
-            return "The time to a good model is unknown\(which): \(own[0].race?.omission ?? "")."
+            let which = group.count == lines.count ? "" : some
+            return "The time to a good model is unknown\(which): \(group[0].race?.omission ?? "")."
         }
     }
 
@@ -40,46 +41,53 @@ struct RaceVerdict {
 
     // MARK: The answer
 
-    /// What is decided, and then what is not. Empty if no line with several workers has a time to the target.
+    /// What is decided, and then what is not. Empty if no configuration with several workers has a time to the target.
     var answer: [String] {
         let standings = Standing.all(of: lines)
         guard let best = standings.first else { return [] }
         let studied = standings.filter { !$0.line.isRival }
         if best.outcome == .sooner {
-            guard best.line.isRival, let own = studied.first else { return onWinner(best) }
-            // The user has asked about the other algorithms, so their result is given even if the rival wins.
-            guard own.outcome == .sooner else { return onWinner(best) + onOthers(studied) }
-            let isAhead = (best.sooner / own.sooner).isClear
-            return [own.text, "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner."]
+            guard best.line.isRival, let bestStudied = studied.first else { return onWinner(best) }
+            // The user has asked about the other algorithms, so their result is given even if the alternative wins.
+            guard bestStudied.outcome == .sooner else { return onWinner(best) + onOthers(studied) }
+            let isAhead = (best.sooner / bestStudied.sooner).isClear
+            return [
+                bestStudied.text,
+                "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner.",
+            ]
         }
-        let open = (studied + standings).first { $0.outcome == .undecided }
+        let undecided = (studied + standings).first { $0.outcome == .undecided }
         let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.line.isRival)
         let ordered = decided.sorted { !$0[0].line.isRival && $1[0].line.isRival }
-        return ordered.flatMap(onOthers) + [open?.text].compactMap(\.self)
+        return ordered.flatMap(onOthers) + [undecided?.text].compactMap(\.self)
     }
 
-    /// Whether some line with several workers has no time to the target.
+    /// Whether some configuration with several workers has no time to the target.
     private var hasUnknown: Bool { lines.contains(where: \.lacksArrival) }
 
+    /// The sentences on the configuration that reaches the target first, and on how certain its lead is.
     private func onWinner(_ best: Standing) -> [String] {
         let others = Standing.ranked(lines).dropFirst()
         if hasUnknown || others.contains(where: { $0.isBound && $0.sooner.value > best.sooner.value }) {
             return [best.text, "Configurations whose time to the target is unknown may be better."]
         }
-        let close = others.first { other in
+        let runnerUp = others.first { other in
             !other.isBound && (other.sooner.value > best.sooner.value || !(other.sooner / best.sooner).isClear)
         }
-        guard let close else {
+        guard let runnerUp else {
             return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
         }
         // Unless more workers clearly gain, the answer is the fewer.
-        let level = others.filter {
+        let tied = others.filter {
             $0.outcome == .sooner && $0.line.name == best.line.name && !($0.sooner / best.sooner).isClear
         }
-        if let fewest = level.min(by: { $0.line.workers < $1.line.workers }), fewest.line.workers < best.line.workers {
+        if let fewest = tied.min(by: { $0.line.workers < $1.line.workers }), fewest.line.workers < best.line.workers {
             return [fewest.text, "\(best.workers) are not clearly better."]
         }
-        return [best.text, "\(close.workers) may be \(close.sooner.value > best.sooner.value ? "better" : "as good")."]
+        return [
+            best.text,
+            "\(runnerUp.workers) may be \(runnerUp.sooner.value > best.sooner.value ? "better" : "as good").",
+        ]
     }
 
     /// The sentence on algorithms that have not won. `standings` has the best first.
@@ -104,10 +112,10 @@ struct RaceVerdict {
     /// The target, and what the best single worker needs for it.
     var onTarget: String {
         let target = arrival.target
-        let own = lines.first { $0.name == arrival.baseline }
-        // The single worker of a line with prescribed delays has none.
-        let hasDelays = own.map { $0.workers == 1 && $0.race?.own != $0.race?.single } ?? false
-        let name = (own?.label ?? arrival.baseline) + (hasDelays ? " without its delays" : "")
+        let baseline = lines.first { $0.name == arrival.baseline }
+        // The single worker of a configuration with prescribed delays has none.
+        let hasDelays = baseline.map { $0.workers == 1 && $0.race?.own != $0.race?.single } ?? false
+        let name = (baseline?.label ?? arrival.baseline) + (hasDelays ? " without its delays" : "")
         let time = arrival.baselineSeconds.map { " and \(Quantity.seconds($0))" } ?? ""
         return "The target is \(target.isGiven ? "" : "a good model: ")a \(target.text(for: lines[0].record)). "
             + "The best single worker (\(name)) needs \(arrival.ofBaseline.text) rows\(time) for it."
@@ -116,7 +124,8 @@ struct RaceVerdict {
 
     // MARK: The tolerated tau
 
-    /// Each batch size and each optimizer has its own tolerated tau. These are the ones of the best lines.
+    /// The sentences on the tolerated tau: the constant delay that doubles the rows needed. Each batch size and each
+    /// optimizer has its own, so this gives those of the three best configurations.
     var onTolerances: [String] {
         let ranked = (Standing.ranked(lines).map(\.line) + lines).filter { $0.race?.toleratedDelay != nil }
         return ranked.grouped(by: \.race?.toleratedDelay?.tau).prefix(3).compactMap { onTolerance(of: $0[0]) }
@@ -131,11 +140,11 @@ struct RaceVerdict {
         let delays = "At batch size \(line.record.settings.batchSize)\(settings), simulated delays"
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tolerated.text) do not double the rows needed." }
         // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
-        let example = lines.first { one in
-            let others = Double(one.workers - 1)
-            let hasMean = abs((one.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
-            let isEven = Double(one.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
-            return one.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
+        let example = lines.first { line in
+            let others = Double(line.workers - 1)
+            let hasMean = abs((line.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
+            let isEven = Double(line.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
+            return line.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
         }
         let count = Quantity.rounded(max(10, tolerated.tau + 1), digits: 2)
         let near = tolerated.tau < 9 ? Quantity.fixed(tolerated.tau + 1, decimals: 0) : count
@@ -149,9 +158,9 @@ struct RaceVerdict {
     private var advice: [String] { [onSeeds, onTestRows, onExample].compactMap(\.self) }
 
     private var onSeeds: String? {
-        let cut = lines.filter { $0.race?.lacksSeeds == true }
-        guard let made = cut.compactMap(\.race?.own?.seeds).min(),
-            let chosen = cut.compactMap(\.race?.chosenSeeds).max()
+        let lackingSeeds = lines.filter { $0.race?.lacksSeeds == true }
+        guard let made = lackingSeeds.compactMap(\.race?.own?.seeds).min(),
+            let chosen = lackingSeeds.compactMap(\.race?.chosenSeeds).max()
         else { return nil }
         let error = LossPercent.percent(RaceResult.wantedError)
         return "The study ended early, so some of the rows needed rest on \(made) seeds. "
@@ -172,6 +181,7 @@ struct RaceVerdict {
             + "\(Setting.holdOut) 20% in their place gives a steadier target."
     }
 
+    /// Advice for users who study a linear model on the bundled flights, where sharing a model is slower.
     private var onExample: String? {
         let first = lines[0].record
         let isLinearFlights =

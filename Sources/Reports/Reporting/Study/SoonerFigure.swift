@@ -9,26 +9,27 @@ extension ReportFigures {
     var sooner: Figure {
         let named = groups.series(without: [Setting.workers.name])
         let ofRuns = named.map { StudiedLine.byWorkers($0.groups.flatMap(\.runs)) }
-        var all = StudiedLine.withArrivals(ofRuns.flatMap(\.self))[...]
+        var remaining = StudiedLine.withArrivals(ofRuns.flatMap(\.self))[...]
+        // `remaining` has the configurations series by series, followed by the alternatives.
         let names =
             zip(named, ofRuns).map { (name: $0.name, count: $1.count) }
-            + all.filter(\.isRival).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
+            + remaining.filter(\.isRival).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
         var curves: [Figure.Curve] = []
         var table = CSVRow.text([
             "series", "workers", "speedUp", "rowsNeeded", "sooner", "soonerLow", "soonerHigh", "soonerAtMost",
         ])
-        for (number, own) in names.enumerated() {
-            let lines = Array(all.prefix(own.count))
-            all.removeFirst(lines.count)
+        for (number, series) in names.enumerated() {
+            let lines = Array(remaining.prefix(series.count))
+            remaining.removeFirst(lines.count)
             guard lines.contains(where: { $0.arrival?.sooner != nil }) else { continue }
             for row in lines.map(StudyRow.init) {
                 let errors = [-1.0, 1].map { sign in row.sooner.map { $0 + sign * (row.soonerStandardError ?? 0) } }
                 table += CSVRow.text([
-                    own.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, errors[0], errors[1],
+                    series.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, errors[0], errors[1],
                     row.soonerAtMost,
                 ])
             }
-            let name = lines[0].isRival ? lines[0].label : own.name
+            let name = lines[0].isRival ? lines[0].label : series.name
             curves += Self.curves(of: lines, name: name, color: Figure.Curve.color(ofSeries: number))
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
@@ -47,21 +48,23 @@ extension ReportFigures {
         return figure
     }
 
+    /// The curves of one algorithm: its speed-up in time to the target, that in rows per second, and upper bounds.
     private static func curves(of lines: [StudiedLine], name: String, color: Int) -> [Figure.Curve] {
         let isSimulated = lines[0].record.isSimulated
-        let remark = lines.contains(where: \.lackedCores) ? " (waited for cores)" : isSimulated ? " (simulated)" : ""
-        let arrived = lines.filter { $0.arrival?.own.isLowerBound == false }.compactMap { one in
-            one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value, error: $0.standardError) }
+        let onClock = isSimulated ? " (simulated)" : ""
+        let remark = lines.contains(where: \.lackedCores) ? " (waited for cores)" : onClock
+        let arrived = lines.filter { $0.arrival?.own.isLowerBound == false }.compactMap { line in
+            line.arrival?.sooner.map { Figure.Point(Double(line.workers), $0.value, error: $0.standardError) }
         }
         var sooner = CurveLook(color: color, dash: 0).curve("\(name): in time to target\(remark)", arrived)
         sooner.hasErrorBars = true
-        let speeds = lines.compactMap { one in one.speedUp.map { Figure.Point(Double(one.workers), $0.value) } }
-        let bounds = lines.filter { $0.arrival?.own.isLowerBound == true }.compactMap { one in
-            one.arrival?.sooner.map { Figure.Point(Double(one.workers), $0.value) }
+        let speeds = lines.compactMap { line in line.speedUp.map { Figure.Point(Double(line.workers), $0.value) } }
+        let bounds = lines.filter { $0.arrival?.own.isLowerBound == true }.compactMap { line in
+            line.arrival?.sooner.map { Figure.Point(Double(line.workers), $0.value) }
         }
         var atMost = CurveLook(color: color).curve("\(name): in time to target, at most", bounds, style: .points)
         atMost.isUpperBound = true
-        // A rival has one N, at which a dot for its speed-up would look like its result.
+        // An alternative has one N, at which a dot for its speed-up would look like its result.
         return [
             sooner, CurveLook(color: color, dash: 1).curve("\(name): in rows/s", lines[0].isRival ? [] : speeds),
             atMost,

@@ -13,7 +13,7 @@ package struct StalenessFindings {
     let omissions: [String]
     private let prices: [PriceVerdict]
     let bestSteps: [BestSteps]
-    /// For each algorithm, its line with the most workers that extra runs have explained.
+    /// For each algorithm, its configuration with the most workers that extra runs have explained.
     private let explained: [StudiedLine]
     private let wasBusy: Bool
 
@@ -35,12 +35,12 @@ package struct StalenessFindings {
 
     var onRaces: [String] { races.flatMap(\.sentences) + omissions }
 
-    /// The answer to the study's question. It gives each algorithm's price only at its largest N, because the table has
-    /// the others. A list of step sizes is summed up by the best ones.
+    /// The answer to the study's question. It gives each algorithm's excess loss only at its largest N, because the
+    /// table has the others. A list of step sizes is summed up by the best ones.
     var answer: [String] { onRaces + bestSteps.map(\.text) + largestPrices.map(\.text) }
 
-    /// What the default output says about the loss: divergences, and the best of a list of step sizes. The highest price
-    /// answers only if no race does.
+    /// What the default output says about the loss: divergences, and the best of a list of step sizes. The highest
+    /// excess loss answers only if no race does.
     var onLoss: [String] {
         let highest = largestPrices.max { $0.severity < $1.severity }
         let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.line.repeats.isEmpty == false
@@ -89,7 +89,7 @@ package struct StalenessFindings {
     }
 
     private var gradientErrors: String? {
-        let errors = explained.compactMap { one in one.gradientError.map { (name: one.name, error: $0) } }
+        let errors = explained.compactMap { line in line.gradientError.map { (name: line.name, error: $0) } }
         if errors.isEmpty { return nil }
         let texts = errors.map { "\(Quantity.estimate($1.value, $1.standardError)) for \($0)" }
         let separator = errors.contains { $0.name.contains(",") } ? "; " : ", "

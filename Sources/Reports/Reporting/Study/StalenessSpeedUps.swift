@@ -60,9 +60,9 @@ package struct StalenessSpeedUps {
     /// The target loss that a run sets for others. It is the run's final loss, plus the share `slack` of its loss
     /// reduction. Nil if the loss did not fall.
     private static func goal(of run: RunRecord) -> Double? {
-        let first = run.points[0].loss
-        let last = run.kept.loss
-        return last < first && run.status != .diverged ? last + slack * (first - last) : nil
+        let initialLoss = run.points[0].loss
+        let finalLoss = run.kept.loss
+        return finalLoss < initialLoss && run.status != .diverged ? finalLoss + slack * (initialLoss - finalLoss) : nil
     }
 
     /// Returns the common target loss, and the single-worker run that reaches it first. The target is the worst final
@@ -88,27 +88,27 @@ package struct StalenessSpeedUps {
         guard var loss = goal, run.status != .interrupted, run.defaults?.shortening == single.defaults?.shortening,
             run.lacksTuning == single.lacksTuning
         else { return speedUp }
-        let first = single.points[0].loss
+        let initialLoss = single.points[0].loss
         speedUp.loss = loss
         guard run.status != .diverged else { return speedUp }
         if !run.evaluations.contains(where: { $0.loss <= loss }) {
             loss = run.kept.loss
             speedUp.ownLoss = run.kept.loss
         }
-        guard loss < first, let own = run.crossing(where: { $0.loss <= loss }), own.after.seconds > 0,
-            let alone = single.crossing(where: { $0.loss <= loss })
+        guard loss < initialLoss, let ofRun = run.crossing(where: { $0.loss <= loss }), ofRun.after.seconds > 0,
+            let ofSingle = single.crossing(where: { $0.loss <= loss })
         else { return speedUp }
         // Whether the target was crossed before the first evaluation. Interpolating from the start would then be
         // unreliable, because the loss falls steeply at first.
         func isUnknown(_ crossing: Crossing) -> Bool {
             run.settings.workers > 1 && crossing.isBound && crossing.before.updates == 0 && crossing.after.loss < loss
         }
-        var seconds = [own, alone].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
+        var seconds = [ofRun, ofSingle].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
         // If both times are unknown, get a lower bound by assuming that the single worker needed only one update.
-        if isUnknown(own) && isUnknown(alone) { seconds[1] = 1 / single.updatesPerSecond }
+        if isUnknown(ofRun) && isUnknown(ofSingle) { seconds[1] = 1 / single.updatesPerSecond }
         speedUp.secondsToLoss = seconds[0]
         speedUp.inTimeToLoss = pace * seconds[1] / seconds[0]
-        speedUp.bound = isUnknown(own) ? ">" : isUnknown(alone) ? "<" : nil
+        speedUp.bound = isUnknown(ofRun) ? ">" : isUnknown(ofSingle) ? "<" : nil
         return speedUp
     }
 }

@@ -5,11 +5,12 @@ import Platform
 
 /// The best that several workers of one algorithm have achieved.
 struct Standing {
-    /// From best to worst.
+    /// From best to worst. `level` means about as fast as the single worker.
     enum Outcome: Comparable { case sooner, undecided, level, later }
 
-    /// The line that decides the outcome.
+    /// The configuration that decides the outcome.
     let line: StudiedLine
+    /// The time of the best single worker to the target, over that of these workers.
     let sooner: MeasuredRatio
     let outcome: Outcome
 
@@ -18,8 +19,8 @@ struct Standing {
         ranked(lines).grouped(by: \.line.name).map { $0[0] }
     }
 
-    /// The standing of each line, the best first. A line that clearly pays comes before a less certain one
-    /// with a higher value, because it answers the question.
+    /// The standing of each configuration, the best first. A configuration that clearly pays comes before a less
+    /// certain one with a higher value, because it answers the question.
     static func ranked(_ lines: [StudiedLine]) -> [Standing] {
         lines.compactMap(Standing.init).sorted {
             ($0.outcome, $1.sooner.value, $0.line.title) < ($1.outcome, $0.sooner.value, $1.line.title)

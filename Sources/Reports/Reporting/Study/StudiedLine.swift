@@ -3,35 +3,43 @@
 import Measurement
 import Platform
 
-/// One algorithm with N workers, as the records of a study show it.
+/// A configuration: one algorithm with N workers, as the records of a study show it.
+///
+/// The names in a study's code use these terms:
+/// - line: a configuration.
+/// - single: a run with one worker.
+/// - twin: a copy of a run with fresh gradients.
+/// - price: the excess loss over one worker on equally many rows.
+/// - race: the comparison of the times to a common target loss. An arrival is one configuration's result in it.
+/// - rival: an alternative algorithm that the study has tried on the same cores.
 struct StudiedLine {
     /// Two ways to sum the same loss differ by less than this share.
     private static let roundingOfLoss = 1e-5
     /// With two workers, a length in steps gives twice the rows. Whole minibatches alone never give this factor.
     private static let muchLonger = 1.5
 
-    /// The long runs, one for each seed. A rival has none.
+    /// The long runs, one for each seed. An alternative has none.
     let runs: [RunRecord]
-    /// The record that holds the line's results. It describes the data, the clock, N and the swept values.
+    /// The record that holds the configuration's results. It describes the data, the clock, N and the swept values.
     let record: RunRecord
     let algorithm: String
     /// The repeats of all seeds.
     let repeats: [RunRecord.Repeat]
     /// The runs of the same algorithm with one worker.
     private var singles: [RunRecord] = []
-    /// The rows per second that the line of these runs shows.
+    /// The rows per second that the table shows for `singles`.
     private var speedOfSingles: MeanRatio?
     /// The repeats of the same algorithm with the most workers. Their baselines repeat the run of one worker.
     private var repeatsOfMostWorkers: [RunRecord.Repeat] = []
 
     /// What the search for the rows to the target has found.
     let race: RaceResult?
-    /// How the line compares with the baseline of the whole study. Only `all` sets it.
+    /// How the configuration compares with the baseline of the whole study. Only `all` sets it.
     private(set) var arrival: Arrival?
     /// The rows per second, over those of that baseline. Only `all` sets it.
     private(set) var speedOverBaseline: MeasuredRatio?
 
-    /// The name that tells this line from the others of a report on several records.
+    /// The name that tells this configuration from the others of a report on several records.
     var nameInReport: String?
 
     init(_ runs: [RunRecord]) {
@@ -46,12 +54,12 @@ struct StudiedLine {
         repeats = Array(bySeed.joined().joined())
     }
 
-    /// The lines in order of their names' first appearance, and then of N.
+    /// The configurations in order of their names' first appearance, and then of N.
     static func all(of records: [RunRecord]) -> [StudiedLine] {
         withArrivals(records.grouped(by: \.variantName).flatMap(byWorkers))
     }
 
-    /// The rival of `other`; nil unless the study has tried one.
+    /// The alternative of `other`; nil unless the study has tried one.
     private init?(rivalOf other: StudiedLine) {
         guard let holder = other.runs.first(where: { $0.rival != nil }), let rival = holder.rival else { return nil }
         runs = []
@@ -61,19 +69,19 @@ struct StudiedLine {
         race = rival.race
     }
 
-    /// The lines followed by their rivals, each with its arrival.
-    static func withArrivals(_ own: [StudiedLine]) -> [StudiedLine] {
-        let lines = own + own.compactMap(StudiedLine.init(rivalOf:)).grouped(by: \.name).joined()
-        return zip(lines, Arrival.baselines(of: lines)).map { one, baseline in
-            guard let baseline else { return one }
-            var one = one
-            one.arrival = Arrival(one, baseline: baseline)
-            one.speedOverBaseline = Arrival.speed(of: one, over: baseline)
-            return one
+    /// The configurations followed by their alternatives, each with its arrival.
+    static func withArrivals(_ studied: [StudiedLine]) -> [StudiedLine] {
+        let lines = studied + studied.compactMap(StudiedLine.init(rivalOf:)).grouped(by: \.name).joined()
+        return zip(lines, Arrival.baselines(of: lines)).map { line, baseline in
+            guard let baseline else { return line }
+            var line = line
+            line.arrival = Arrival(line, baseline: baseline)
+            line.speedOverBaseline = Arrival.speed(of: line, over: baseline)
+            return line
         }
     }
 
-    /// The lines of one algorithm, in order of N.
+    /// The configurations of one algorithm, in order of N.
     static func byWorkers(_ runs: [RunRecord]) -> [StudiedLine] {
         var all = runs.grouped(by: \.settings.workers).map(StudiedLine.init).sorted { $0.workers < $1.workers }
         for index in all.indices {
@@ -84,20 +92,20 @@ struct StudiedLine {
         return all
     }
 
-    /// Whether the study has added this line on its own, as another use of the same cores.
+    /// Whether the study has added this configuration on its own, as another use of the same cores.
     var isRival: Bool { runs.isEmpty }
     var name: String { record.variantName(of: algorithm) }
     var workers: Int { record.settings.workers }
-    /// The name for people. A rival is called what it is, because the user has not chosen it by its name.
+    /// The name for people. An alternative is called what it is, because the user has not chosen it by its name.
     var label: String {
         guard isRival else { return nameInReport ?? name }
         let kind = hasReplicas ? "Hogwild with replicas" : "synchronous SGD"
         return kind + name.dropFirst(algorithm.count)
     }
     var hasReplicas: Bool { isRival && algorithm.contains("layout=") }
-    /// Whether this rival was only timed, because it was faster at other N.
+    /// Whether this alternative was only timed, because it was faster at other N.
     var wasOnlyTimed: Bool { race?.omission == RaceResult.notFastest }
-    /// Whether the study wanted this line's time to the target, and has none.
+    /// Whether the study wanted this configuration's time to the target, and has none.
     var lacksArrival: Bool { workers > 1 && arrival?.sooner == nil && !wasOnlyTimed }
     /// Whether each worker keeps its own state of the optimizer, while the run of one worker has a single state.
     var hasSeparateStates: Bool { runs.contains { $0.optimizerState == "own" } }
@@ -107,7 +115,7 @@ struct StudiedLine {
     var hasReplayedRaces: Bool { arrival?.own.isReplayed == true && writesInPlace }
     static let meaningOfReplayed =
         "~: one thread replayed tau, without lost or unfinished writes. Real threads may need more rows."
-    /// Lines with equal keys race to the same target.
+    /// Configurations with equal keys race to the same target.
     var raceKey: [AnyHashable] { [race?.target, record.identity?.ofRace] }
     /// The name for sentences, such as `asgd at N = 8`.
     var title: String { workers > 1 ? "\(name) at N = \(workers)" : name }
@@ -131,7 +139,7 @@ struct StudiedLine {
 
     // MARK: The loss
 
-    /// The number of independent runs behind the price.
+    /// The number of independent runs behind the excess loss.
     var repeatCount: Int { repeats.isEmpty ? runs.count : repeats.count }
 
     var divergedRuns: Int {
@@ -152,7 +160,7 @@ struct StudiedLine {
     }
 
     /// The mean final loss; nil if a run has diverged. It is a geometric mean, so that the ratio of two such losses is
-    /// a price.
+    /// an excess loss.
     var loss: Double? {
         if divergedRuns > 0 || runs.contains(where: { $0.status == .diverged }) { return nil }
         let losses = repeatedLosses.isEmpty ? wholeRuns.map(\.kept.loss) : repeatedLosses
@@ -164,8 +172,8 @@ struct StudiedLine {
 
     /// Whether only some runs of a repeat have reached a loss of exactly 0, so that their ratio means nothing.
     var hasZeroLoss: Bool {
-        repeats.contains { one in
-            let losses = [one.stale, one.twin, one.baseline].compactMap { $0?.loss }
+        repeats.contains { repetition in
+            let losses = [repetition.stale, repetition.twin, repetition.baseline].compactMap { $0?.loss }
             return losses.contains(0) && losses.contains { $0 > 0 }
         }
     }
@@ -173,12 +181,13 @@ struct StudiedLine {
     /// The loss over that of the twins.
     var cost: LossChange? { hasZeroLoss ? nil : repeats.cost }
 
-    /// Whether the study's run of one worker has used fewer rows than this line, as with a length in steps.
+    /// Whether the study's run of one worker has used fewer rows than this configuration, as with a length in steps.
     var outlastsSingles: Bool {
-        guard let own = record.points.last?.epoch, let single = singles.first, single.status == .completed else {
+        guard let epochs = record.points.last?.epoch, let single = singles.first, single.status == .completed else {
             return false
         }
-        return hasBaselines && record.status == .completed && own > Self.muchLonger * (single.points.last?.epoch ?? own)
+        return hasBaselines && record.status == .completed
+            && epochs > Self.muchLonger * (single.points.last?.epoch ?? epochs)
     }
 
     /// The loss over that of one worker. Without repeats that have a baseline, it compares the runs themselves.
@@ -220,12 +229,13 @@ struct StudiedLine {
         distances.flatMap { $0.usual.rounds.count >= Self.fewestRounds ? $0.usual : nil }
     }
 
-    /// The speeds from the rounds in which the lines took turns; nil if there are too few for an error. A modelled clock
-    /// has one round, which serves only lines without complete runs.
+    /// The speeds from the rounds in which the configurations took turns; nil if there are too few for an error. A
+    /// modelled clock has one round, which serves only configurations without complete runs.
     var timings: (own: [Double], single: [Double])? {
         guard let speeds = speeds(inRounds: usualRounds?.rounds) else { return nil }
         let rounds = min(speeds.own.count, speeds.single.count)
-        return rounds >= Self.fewestRounds || rounds > 0 && (speedUpsOfRuns.isEmpty || hasStopped) ? speeds : nil
+        if rounds >= Self.fewestRounds { return speeds }
+        return rounds > 0 && (speedUpsOfRuns.isEmpty || hasStopped) ? speeds : nil
     }
 
     /// The speeds of these workers and of one worker. Default: in all rounds.
@@ -235,14 +245,14 @@ struct StudiedLine {
         return (rounds.map { own[$0] }, rounds.filter(single.indices.contains).map { single[$0] })
     }
 
-    /// One for each repeat.
+    /// The speed-up in rows per second of each timed round, or else of each repeat.
     var speedUps: [Double] { timings.map { zip($0.own, $0.single).map(/) } ?? speedUpsOfRuns }
 
     /// If the first repeat has not timed one worker, the study's run of one worker takes its place.
     private var speedUpsOfRuns: [Double] {
         runs.flatMap { run -> [Double] in
-            let ofRepeats = run.repeats.map { one in
-                one.stale.rowsPerSecond.flatMap { own in one.oneWorker?.rowsPerSecond.map { own / $0 } }
+            let ofRepeats = run.repeats.map { repetition in
+                repetition.stale.rowsPerSecond.flatMap { own in repetition.oneWorker?.rowsPerSecond.map { own / $0 } }
             }
             let first = ofRepeats.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond
             return ([first] + ofRepeats.dropFirst()).compactMap(\.self)
@@ -321,11 +331,12 @@ struct StudiedLine {
 }
 
 extension [StudiedLine] {
-    /// A phrase for each algorithm, such as `asgd at N = 2, 4`. It has no N if these are all its line among `all`.
+    /// A phrase for each algorithm, such as `asgd at N = 2, 4`. It has no N if these are all its configurations among
+    /// `all`.
     func titles(among all: [StudiedLine]) -> [String] {
-        grouped(by: \.label).map { own in
-            let isWhole = own.count == all.count { $0.label == own[0].label }
-            return own[0].label + (isWhole ? "" : " at N = " + own.map { "\($0.workers)" }.joined(separator: ", "))
+        grouped(by: \.label).map { group in
+            let isWhole = group.count == all.count { $0.label == group[0].label }
+            return group[0].label + (isWhole ? "" : " at N = " + group.map { "\($0.workers)" }.joined(separator: ", "))
         }
     }
 }

@@ -10,7 +10,7 @@ struct StudyColumn {
     /// What the legend says about the column.
     var meaning: String?
     var isText = false
-    /// Nil if the line has no such value. A column without any value is left out.
+    /// Nil if the configuration has no such value. A column without any value is left out.
     let cell: (StudiedLine) -> String?
 
     var layout: TextTable.Column { isText ? .text(header) : .number(header) }
@@ -65,9 +65,9 @@ struct StudyColumn {
     static var ofGains: [StudyColumn] {
         [
             StudyColumn(header: "rows per second") { $0.speedOverBaseline.map(Quantity.times) },
-            StudyColumn(header: "rows needed") { one in
-                let mark = one.hasReplayedRaces ? "~" : ""
-                return one.arrival.map {
+            StudyColumn(header: "rows needed") { line in
+                let mark = line.hasReplayedRaces ? "~" : ""
+                return line.arrival.map {
                     $0.own.isLowerBound
                         ? "over " + mark + bound($0.rowsNeeded.value) : mark + Quantity.times($0.rowsNeeded)
                 }
@@ -78,6 +78,7 @@ struct StudyColumn {
 
     private static func bound(_ ratio: Double) -> String { Quantity.shortest(ratio, digits: 2) + "x" }
 
+    /// The cell of the time to the target, such as `1.8x ± 0.1 sooner`.
     private static func arrival(of line: StudiedLine) -> String? {
         if line.wasOnlyTimed { return "not tested; faster at other N" }
         guard let arrival = line.arrival, let sooner = arrival.sooner else { return nil }
@@ -97,8 +98,8 @@ struct StudyColumn {
     static func ofSpeed(_ lines: [StudiedLine]) -> [StudyColumn] {
         [
             StudyColumn(header: "rows/s") { $0.rowsPerSecond.map { Quantity.count($0) } },
-            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: lines))") { one in
-                one.speedUp.map { Quantity.times(MeasuredRatio($0)) }
+            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: lines))") { line in
+                line.speedUp.map { Quantity.times(MeasuredRatio($0)) }
             },
         ]
     }
@@ -112,10 +113,11 @@ struct StudyColumn {
         return isUndisturbed ? "one undisturbed \(single)" : "one \(single), which \(Setting.straggler) slows, too"
     }
 
-    /// These runs have no step size for reaching the target soon, so they need more rows than the trials do.
+    /// The updates after which a target ended the runs. Their step size was not tuned for reaching it soon, so they
+    /// need more rows than the trials do.
     static var stoppedAfter: StudyColumn {
-        StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { one in
-            one.runs.contains(where: \.hasTarget) ? one.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+        StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { line in
+            line.runs.contains(where: \.hasTarget) ? line.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
         }
     }
 
@@ -156,7 +158,7 @@ struct StudyColumn {
         ]
     }
 
-    /// The loss comes from the repeats, if there are any, so that it agrees with the price.
+    /// The loss comes from the repeats, if there are any, so that it agrees with the excess loss.
     static func loss(like first: RunRecord) -> StudyColumn {
         StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { line in
             guard let first = line.runs.first else { return nil }
@@ -188,12 +190,12 @@ struct StudyColumn {
         let price = "extra \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
         let cost = "the part of the excess loss that a twin avoids: a copy of the run with fresh gradients"
         return [
-            StudyColumn(header: "excess loss", meaning: price) { one in
-                one.workers > 1 && one.divergedRuns > 0 ? "diverges" : one.price.map { LossPercent.cell($0.ratio) }
+            StudyColumn(header: "excess loss", meaning: price) { line in
+                line.workers > 1 && line.divergedRuns > 0 ? "diverges" : line.price.map { LossPercent.cell($0.ratio) }
             },
-            StudyColumn(header: "staleness cost", meaning: cost) { one in
-                if PriceVerdict(one)?.divergesFromStaleness == true { return "diverges" }
-                return one.cost.map { LossPercent.cell($0.ratio) }
+            StudyColumn(header: "staleness cost", meaning: cost) { line in
+                if PriceVerdict(line)?.divergesFromStaleness == true { return "diverges" }
+                return line.cost.map { LossPercent.cell($0.ratio) }
             },
         ]
     }

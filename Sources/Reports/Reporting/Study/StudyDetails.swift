@@ -3,8 +3,8 @@
 import Measurement
 import Platform
 
-/// The trials, the runs, the prices and the control runs of a study. It repeats no value of the default output with
-/// other digits.
+/// The trials, the runs, the excess losses and the control runs of a study. It repeats no value of the default output
+/// with other digits.
 package struct StudyDetails {
     private let lines: [StudiedLine]
     private var records: [RunRecord] { lines.flatMap(\.runs) }
@@ -63,13 +63,13 @@ package struct StudyDetails {
     }
 
     private var onTrials: [String] {
-        let rivals = lines.filter(\.isRival).map {
+        let alternatives = lines.filter(\.isRival).map {
             "To run \($0.label), use \(Setting.algorithm) \($0.algorithm)"
         }.distinct
         let hasOwnTarget = lines.contains { $0.arrival?.target.isGiven == false }
         let target =
             "The target lies 95% of the way from a model that has learnt nothing to the best loss of one worker."
-        return (hasOwnTarget ? [target] : []) + rivals
+        return (hasOwnTarget ? [target] : []) + alternatives
     }
 
     private var onRuns: [String?] {

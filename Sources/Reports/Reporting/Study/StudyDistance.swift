@@ -3,12 +3,12 @@
 import Measurement
 import Platform
 
-/// The sentences on the time of a cache line, for which the speeds of a study hold.
+/// The sentences on the cache-line latency between the cores at which a study measured its speeds.
 struct StudyDistance {
     /// No cache line takes this long, even between sockets. A probe that does has waited for a core.
     private static let longestSeconds = 5e-6
 
-    /// For each algorithm, the line with the most workers that has timed a cache line.
+    /// For each algorithm, the configuration with the most workers that has timed a cache line.
     private let lines: [StudiedLine]
 
     init(_ all: [StudiedLine]) {
@@ -17,33 +17,34 @@ struct StudyDistance {
 
     /// Empty if no cache line was timed.
     var sentences: [String] {
-        guard let first = lines.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
+        guard let mostTimed = lines.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
             return []
         }
-        let times = (first.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.filter {
+        let times = (mostTimed.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.filter {
             $0 < Self.longestSeconds
         }.sorted()
         guard let least = times.first, let most = times.last else { return [] }
-        guard let usual = first.usualRounds, usual.lineSeconds < Self.longestSeconds else {
+        guard let usual = mostTimed.usualRounds, usual.lineSeconds < Self.longestSeconds else {
             let range = [least, most].map(Self.text).distinct.joined(separator: " to ")
             let mix = most >= 2 * least ? " The speeds mix these distances." : ""
             return ["The cache-line latency between the cores was \(range).\(mix)"]
         }
         let onUsual =
             "These speeds are for a cache-line latency of \(Self.text(usual.lineSeconds)) between the cores."
-        guard let other = first.distances?.other, other.lineSeconds < Self.longestSeconds else { return [onUsual] }
+        guard let other = mostTimed.distances?.other, other.lineSeconds < Self.longestSeconds else { return [onUsual] }
         return [onUsual + onOther(other)]
     }
 
     private static func text(_ seconds: Double) -> String { Quantity.rounded(1e9 * seconds, digits: 2) + " ns" }
 
+    /// The sentences on the timings at another latency than the usual one, and on how it changed the speeds.
     private func onOther(_ other: DistanceStates.State) -> String {
         let sharesN = lines.allSatisfy { $0.workers == lines[0].workers }
-        let factors = lines.compactMap { one -> String? in
-            guard let rounds = one.distances?.other?.rounds, let speeds = one.speeds(inRounds: rounds),
-                let moved = MeanRatio(zip(speeds.own, speeds.single).map(/)), let usual = one.speedUp
+        let factors = lines.compactMap { line -> String? in
+            guard let rounds = line.distances?.other?.rounds, let speeds = line.speeds(inRounds: rounds),
+                let moved = MeanRatio(zip(speeds.own, speeds.single).map(/)), let usual = line.speedUp
             else { return nil }
-            let name = one.label + (sharesN ? "" : ", N = \(one.workers)")
+            let name = line.label + (sharesN ? "" : ", N = \(line.workers)")
             return "\(Quantity.rounded(moved.value / usual.value, digits: 2)) (\(name))"
         }
         return " In \(Quantity.plural(other.rounds.count, "other timing")), it was \(Self.text(other.lineSeconds)). "

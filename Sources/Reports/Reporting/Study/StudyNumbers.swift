@@ -10,8 +10,8 @@ extension Quantity {
     static func short(_ value: Double, error: Double) -> String {
         guard value.isFinite, error.isFinite, value > 0 else { return value == 0 ? "0" : "-" }
         guard value >= 0.05, value < 1e6, error < 1e6 else { return estimate(value, error) }
-        let ofError = error > 0 ? -Int(floor(log10(error))) : 2
-        let decimals = max(0, min(2, ofError, 2 - Int(floor(log10(value)))))
+        let decimalsOfError = error > 0 ? -Int(floor(log10(error))) : 2
+        let decimals = max(0, min(2, decimalsOfError, 2 - Int(floor(log10(value)))))
         let unit = pow(10, -Double(decimals))
         func text(_ number: Double) -> String {
             decimals == 0 ? grouped(Int(number.rounded())) : fixed(number, decimals: decimals)
@@ -72,8 +72,8 @@ extension ToleratedDelay {
             return tau < 10 ? Quantity.shortest(tau, digits: 2) : Quantity.rounded(tau, digits: 2)
         }
         // The value keeps one to three digits, however large or small its error is.
-        let first = Int(floor(log10(tau)))
-        let power = max(first - 2, min(first, Int(floor(log10(standardError)))))
+        let leadingPower = Int(floor(log10(tau)))
+        let power = max(leadingPower - 2, min(leadingPower, Int(floor(log10(standardError)))))
         let error = max(standardError, pow(10, Double(power)))
         return Quantity.rounded(tau, toPower: power) + " ± " + Quantity.rounded(error, toPower: power)
     }

@@ -1,4 +1,4 @@
-// Defines one line of a study's table as plain numbers, for records and for programs.
+// Defines one row of a study's table as plain numbers, for records and for programs.
 
 import Measurement
 
@@ -18,7 +18,7 @@ public struct StudyRow: Codable, Sendable {
     public let repeats: Int
     /// How many of the repeats diverged.
     public let divergedRuns: Int
-    /// The passes over the rows after which the price was measured.
+    /// The passes over the rows after which the excess loss was measured.
     public let epochs: Double?
     /// The updates per second of all workers together.
     public let updatesPerSecond: Double?
@@ -115,16 +115,16 @@ public struct StudyRow: Codable, Sendable {
         speedUp = line.speedUp?.value
         speedUpStandardError = line.speedUp?.standardError
         let isBound = line.arrival?.own.isLowerBound == true
-        let found = isBound ? nil : line.arrival
-        rowsNeeded = found?.rowsNeeded.value
-        rowsNeededStandardError = found?.rowsNeeded.standardError
-        rowsNeededLow = found?.rowsNeeded.interval.lowerBound
-        rowsNeededHigh = found?.rowsNeeded.interval.upperBound
-        sooner = found?.sooner?.value
-        soonerStandardError = found?.sooner?.standardError
+        let arrival = isBound ? nil : line.arrival
+        rowsNeeded = arrival?.rowsNeeded.value
+        rowsNeededStandardError = arrival?.rowsNeeded.standardError
+        rowsNeededLow = arrival?.rowsNeeded.interval.lowerBound
+        rowsNeededHigh = arrival?.rowsNeeded.interval.upperBound
+        sooner = arrival?.sooner?.value
+        soonerStandardError = arrival?.sooner?.standardError
         rowsNeededAtLeast = isBound ? line.arrival?.rowsNeeded.value : nil
         soonerAtMost = isBound ? line.arrival?.sooner?.value : nil
-        rowsToTarget = found?.own.meanRows
+        rowsToTarget = arrival?.own.meanRows
         baseline = line.arrival?.baseline
         baselineSeconds = line.arrival?.baselineSeconds
         targetLoss = line.race?.target?.loss

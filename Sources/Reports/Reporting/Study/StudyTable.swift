@@ -10,10 +10,11 @@ struct StudyTable {
     /// What the legend says after the meanings of the columns.
     private let remarks: [String]
 
-    /// The table has N, and those of `columns` in which some line has a value. Lines without any value are left out.
+    /// The table has N, and those of `columns` in which some configuration has a value. Configurations without any
+    /// value are left out.
     init(_ lines: [StudiedLine], _ columns: [StudyColumn], remarks: [String?] = [], keepsEmptyLines: Bool = false) {
         let filled = columns.filter { column in lines.contains { column.cell($0) != nil } }
-        self.lines = lines.filter { one in keepsEmptyLines || filled.contains { $0.cell(one) != nil } }
+        self.lines = lines.filter { line in keepsEmptyLines || filled.contains { $0.cell(line) != nil } }
         self.columns = [.workers] + filled
         self.remarks = remarks.compactMap(\.self)
     }
@@ -57,7 +58,7 @@ struct StudyTable {
     private static func remarks(onPricesOf lines: [StudiedLine]) -> [String?] {
         let outlasts = lines.contains(where: \.outlastsSingles)
         let onBaseline = outlasts ? "the excess loss compares with a longer run than the one shown for N = 1" : nil
-        // If a stop rule has ended runs, the price does not belong to the losses in the table.
+        // If a stop rule has ended runs, the excess loss does not belong to the losses in the table.
         let repeats = lines.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
         let epochs = repeats.compactMap(\.stale.epochs)
         guard let least = epochs.min(), let most = epochs.max() else { return [onBaseline] }
@@ -83,9 +84,9 @@ struct StudyTable {
 
     /// The table for a page or a paper.
     var paperTable: PaperTable {
-        let rows = lines.map { one in
-            let cut = one.runs.first?.defaults?.shortening?.text
-            return [one.label + (cut.map { ", \($0)" } ?? "")] + cells(of: one)
+        let rows = lines.map { line in
+            let cut = line.runs.first?.defaults?.shortening?.text
+            return [line.label + (cut.map { ", \($0)" } ?? "")] + cells(of: line)
         }
         let simulated = lines.contains { $0.record.isSimulated } ? " Times and tau are simulated." : ""
         let doubt = lines.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""

@@ -4,7 +4,7 @@ import Measurement
 import Platform
 import Writers
 
-/// A row with a histogram for each line whose tau is not always 0.
+/// A row with a histogram for each configuration whose tau is not always 0.
 ///
 /// Each N has an axis of its own, so that the shape is as visible with 2 workers as with 128.
 struct TauTable {
@@ -12,11 +12,11 @@ struct TauTable {
 
     /// The fewest characters that names leave to the histograms.
     private static let leastColumns = 30
-    /// Lines share an axis only if the axes that they need differ by at most this factor.
+    /// Configurations share an axis only if the axes that they need differ by at most this factor.
     private static let mostSqueezing = 4.0
 
     private let all: [StudiedLine]
-    /// The lines with a histogram, divided into those that share an axis.
+    /// The configurations with a histogram, divided into those that share an axis.
     private let groups: [[StudiedLine]]
     private let showsNames: Bool
 
@@ -30,10 +30,10 @@ struct TauTable {
 
     private static func sharingAxes(_ lines: [StudiedLine]) -> [[StudiedLine]] {
         var groups: [[StudiedLine]] = []
-        for one in lines {
-            let ends = ((groups.last ?? []) + [one]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
+        for line in lines {
+            let ends = ((groups.last ?? []) + [line]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
             let fits = ends.count > 1 && (ends.max() ?? 0) <= mostSqueezing * (ends.min() ?? 0)
-            if fits { groups[groups.count - 1].append(one) } else { groups.append([one]) }
+            if fits { groups[groups.count - 1].append(line) } else { groups.append([line]) }
         }
         return groups
     }
@@ -46,7 +46,7 @@ struct TauTable {
         return max(1, min(percentiles[1], 2 * bulk))
     }
 
-    /// The lines that have a histogram, in the order of the table.
+    /// The configurations that have a histogram, in the order of the table.
     var lines: [StudiedLine] { groups.flatMap(\.self) }
 
     /// A log need not name its workers.
@@ -64,7 +64,7 @@ struct TauTable {
         if groups.isEmpty { return "" }
         let columns =
             Array(StudyColumn.ofTau.dropFirst(knowsWorkers ? 0 : 1)) + (hasOverlap ? StudyColumn.ofOverlap : [])
-        let cells = lines.map { one in (showsNames ? one.name : "", columns.map { $0.cell(one) ?? "-" }) }
+        let cells = lines.map { line in (showsNames ? line.name : "", columns.map { $0.cell(line) ?? "-" }) }
         let rows = NamedRows(columns.map(\.layout), cells, room: width - Self.leastColumns)
         let gap = "  "
         var texts = [rows.header + gap + "distribution"]
@@ -72,8 +72,8 @@ struct TauTable {
         for group in groups {
             let axis = HistogramAxis(
                 last: group.map(Self.lastTau).max() ?? 1, columns: max(12, width - rows.width - gap.count))
-            for one in group {
-                texts.append(rows.text(ofRow: index) + gap + axis.bars(of: one.delays))
+            for line in group {
+                texts.append(rows.text(ofRow: index) + gap + axis.bars(of: line.delays))
                 index += 1
             }
             texts.append("tau".padded(to: rows.width, .right) + gap + axis.labels)
@@ -88,18 +88,18 @@ struct TauTable {
             + (varies ? " Each configuration ran once; the next run may differ. \(Setting.seeds) makes several." : "")
     }
 
-    /// The sentences on workers that stand out, on other units, and on the lines without a histogram.
+    /// The sentences on workers that stand out, on other units, and on the configurations without a histogram.
     private var remarks: [String] {
-        let units = lines.grouped(by: \.record.delayUnit).compactMap { own in
-            own[0].record.delayUnit.map { "For \(own.map(\.name).distinct.listed("and")), tau counts \($0)." }
+        let units = lines.grouped(by: \.record.delayUnit).compactMap { group in
+            group[0].record.delayUnit.map { "For \(group.map(\.name).distinct.listed("and")), tau counts \($0)." }
         }
         return (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers + units + onFreshGradients
     }
 
     var onUnusualWorkers: [String] {
-        all.filter { $0.maxTau != nil }.flatMap { one in
-            UnusualWorkers(of: one.runs.map(\.staleness)).sentences.map {
-                showsNames ? "In \(one.title), \($0)" : $0.asTitle
+        all.filter { $0.maxTau != nil }.flatMap { line in
+            UnusualWorkers(of: line.runs.map(\.staleness)).sentences.map {
+                showsNames ? "In \(line.title), \($0)" : $0.asTitle
             }
         }
     }
@@ -108,13 +108,13 @@ struct TauTable {
     private var onFreshGradients: [String] {
         let fresh = all.filter { $0.maxTau == 0 && ($0.workers > 1 || groups.isEmpty) }
         // Racing threads can miss each other in a short run, which says nothing about their algorithm.
-        func hasRaced(_ one: StudiedLine) -> Bool {
-            showsNames && one.workers > 1 && one.record.variesBy == .threads && one.record.staleness.countsTau
+        func hasRaced(_ line: StudiedLine) -> Bool {
+            showsNames && line.workers > 1 && line.record.variesBy == .threads && line.record.staleness.countsTau
         }
-        return fresh.grouped(by: hasRaced).map { own in
-            let which = showsNames ? " for \(own.titles(among: all).listed("and"))" : ""
-            if hasRaced(own[0]) { return "The workers never overlapped in this run, so tau was 0\(which)." }
-            let isAlone = own.allSatisfy { $0.workers == 1 }
+        return fresh.grouped(by: hasRaced).map { group in
+            let which = showsNames ? " for \(group.titles(among: all).listed("and"))" : ""
+            if hasRaced(group[0]) { return "The workers never overlapped in this run, so tau was 0\(which)." }
+            let isAlone = group.allSatisfy { $0.workers == 1 }
             return isAlone ? "With one worker, tau is always 0\(which)." : "Tau is always 0\(which)."
         }
     }

@@ -1,4 +1,4 @@
-// Explains in sentences what the control runs of one line have shown.
+// Explains in sentences what the control runs of one configuration have shown.
 
 import Measurement
 import Platform
@@ -13,7 +13,7 @@ struct TimeVerdict {
     /// The control runs of each seed. Never empty.
     private let controls: [RunRecord.Controls]
 
-    /// Nil if the line has no control runs.
+    /// Nil if the configuration has no control runs.
     init?(_ line: StudiedLine) {
         self.line = line
         controls = line.runs.compactMap(\.controls).filter { $0.sharedSeconds > 0 }
@@ -49,7 +49,8 @@ struct TimeVerdict {
             + (omitted.map { " Controls with private models were left out: they need \(Quantity.bytes($0))." } ?? "")
     }
 
-    /// Names the narrowest suspect whose removal clearly helped, and saved most of the time. Nil if none was tested.
+    /// A suspect is something that the workers share, and that a control run does without. This names the narrowest
+    /// suspect whose removal clearly helped, and saved most of the time. Nil if none was tested.
     private var onCause: String? {
         let tested = controls.flatMap { $0.suspects ?? [] }.grouped(by: \.name).compactMap { trials in
             SampleMean(trials.flatMap(\.savedShares)).map { (name: trials[0].name, saved: $0) }

@@ -66,9 +66,9 @@ enum ShareableRun {
         case .list(let elements) where keys[path] != nil:
             return .list(elements.map { allowed(of: $0, at: path) })
         case .object(let entries):
-            guard let own = keys[path] else { return value }
+            guard let allowedKeys = keys[path] else { return value }
             var kept: [String: UntypedValue] = [:]
-            for (key, entry) in entries where own.contains(key) {
+            for (key, entry) in entries where allowedKeys.contains(key) {
                 kept[key] = allowed(of: entry, at: path.isEmpty ? key : path + "." + key)
             }
             return .object(kept)

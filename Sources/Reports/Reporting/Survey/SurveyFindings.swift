@@ -48,7 +48,7 @@ extension ReportFigures {
         return Finding(text: text, figures: networkFigures)
     }
 
-    /// How much sooner the workers arrive, their price in loss, and where their time goes.
+    /// How much sooner the workers arrive, their excess loss, and where their time goes.
     private var answers: [Finding?] {
         let findings = StalenessFindings(groups.flatMap(\.runs))
         let onPrices = findings.answer.filter { !findings.onRaces.contains($0) }
@@ -82,6 +82,7 @@ extension ReportFigures {
         }
     }
 
+    /// The recommended number of workers for the default training.
     private func bestWorkers(_ lines: [StudiedLine]) -> Finding? {
         let parallel = lines.filter { $0.record.isOfTrain && !$0.record.workersTookTurns && $0.workers > 1 }
         guard let first = parallel.first else { return nil }
@@ -106,7 +107,7 @@ extension ReportFigures {
 
     private func fastestRun(_ lines: [StudiedLine]) -> String? {
         let speeds = lines.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
-            .compactMap { one in one.rowsPerSecond.map { (one, $0) } }
+            .compactMap { line in line.rowsPerSecond.map { (line, $0) } }
         guard let (fastest, speed) = speeds.max(by: { $0.1 < $1.1 }) else { return nil }
         return " Of all runs that reach the loss of one worker, \(fastest.name) with "
             + "\(Quantity.plural(fastest.workers, "worker")) trains the most rows per second: \(Quantity.count(speed))."
@@ -132,11 +133,11 @@ extension ReportFigures {
         let parts = [small, large].distinct.compactMap { bytes -> String? in
             let ranked = rows.filter { $0.bytes == bytes }.sorted { $0.time ?? 0 < $1.time ?? 0 }
             guard let best = ranked.first else { return nil }
-            let rivals = ranked.dropFirst().filter { $0.standing ?? "slower" != "slower" }.map(\.contestant).listed(
-                "and")
+            let notSlower = ranked.dropFirst().filter { $0.standing ?? "slower" != "slower" }
+            let alternatives = notSlower.map(\.contestant).listed("and")
             let doubt = best.standing == "equal" ? "; a tie with " : "; undecided against "
             return "\(best.contestant) for \(best.size(bytes)) (\(Quantity.seconds(best.time ?? 0))"
-                + (rivals.isEmpty ? ")" : doubt + rivals + ")")
+                + (alternatives.isEmpty ? ")" : doubt + alternatives + ")")
         }
         var figure = benches.first { $0.name == "bench-time" }
         figure?.title = "Time of an AllReduce against size"

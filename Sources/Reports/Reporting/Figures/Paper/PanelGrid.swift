@@ -60,7 +60,7 @@ struct PanelGrid {
     /// possible, and are spread evenly over them.
     private static func columns(of figure: Figure, atMost most: Int) -> Int {
         let count = max(1, figure.panels.count)
-        if let own = figure.panelColumns, own <= most { return own }
+        if let chosen = figure.panelColumns, chosen <= most { return chosen }
         // Three panels in two columns would leave a quarter of the figure empty.
         if count == 3 && most == 2 { return 1 }
         let rows = (count + most - 1) / most

@@ -44,22 +44,22 @@ struct PaperLayout: SheetLayout {
         heading = Sheet.lines(of: figure.heading ?? "", within: inner)
         key = PaperKey(figure.keyCurves, width: inner)
         xLabel = Sheet.lines(of: figure.axisLabels.x, within: inner - 2 * Sheet.lineHeight)
-        let others = 2 * Self.margin + key.height + Sheet.lineHeight * Double(heading.count + xLabel.count)
+        let heightOfTexts = 2 * Self.margin + key.height + Sheet.lineHeight * Double(heading.count + xLabel.count)
 
         // Lay out the grid twice. The plots' height decides how many lines the vertical axis label needs, and those
         // lines reduce the plots' width.
-        var room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - others }
+        var room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - heightOfTexts }
         // The plots grow until the legend and the titles below it take at most a quarter of the height. Notes are not
         // worth that room.
         let usual = PanelGrid(figure, width: width - 2 * Sheet.lineHeight, height: nil)
         let above = key.height + (figure.curves.contains { $0.note != nil } ? 0 : usual.titleHeight)
-        if room == nil, usual.height < 4 * above - others { room = 4 * above - others }
-        let first = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
-        yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(first.height, first.leastHeight))
+        if room == nil, usual.height < 4 * above - heightOfTexts { room = 4 * above - heightOfTexts }
+        let firstGrid = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
+        yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(firstGrid.height, firstGrid.leastHeight))
         grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: room)
-        height = (others + grid.height).rounded()
+        height = (heightOfTexts + grid.height).rounded()
         if let given = size.height, grid.height < grid.leastHeight {
-            let least = ((others + grid.leastHeight) / Sheet.pixelsPerInch * 10).rounded(.up) / 10
+            let least = ((heightOfTexts + grid.leastHeight) / Sheet.pixelsPerInch * 10).rounded(.up) / 10
             throw InputError(
                 at: size.place, found: "a height of \(Quantity.shortest(given, digits: 3))in",
                 expected: "at least \(least)in for \(figure.name) at this width, or only a width")
@@ -100,6 +100,7 @@ struct PaperLayout: SheetLayout {
         (min(8, max(3, Int(grid.cellWidth / 48) - 1)), min(6, max(3, Int(grid.plotHeight / 28))))
     }
 
+    /// The commands that draw a figure without panels.
     private func whole(_ colors: FigurePalette) -> String {
         let values = figure.curves.flatMap(\.points).filter(figure.isDrawn).map { $0.x / figure.units.x.size }
         let roomy = figure.withRoomForNames(plot: (grid.cellWidth - 70, grid.plotHeight - 50))
@@ -109,9 +110,10 @@ struct PaperLayout: SheetLayout {
 
     /// The commands that draw one panel. Fixed margins keep the frames of all panels aligned.
     private func panel(_ title: String, _ colors: FigurePalette) -> String {
-        let own = figure.curves.filter { $0.panel == title }
-        let ranges = figure.hasSeparatePanels ? figure.ranges(ofBars: own, colors, marks: marks) : figure.commonRanges
-        let values = (figure.hasSeparatePanels ? own : figure.curves).flatMap(\.points).map(\.x)
+        let panelCurves = figure.curves.filter { $0.panel == title }
+        let ranges =
+            figure.hasSeparatePanels ? figure.ranges(ofBars: panelCurves, colors, marks: marks) : figure.commonRanges
+        let values = (figure.hasSeparatePanels ? panelCurves : figure.curves).flatMap(\.points).map(\.x)
         let rangesSetTics = figure.hasSeparatePanels && figure.x.scale == .linear
         let tics = rangesSetTics ? "" : figure.x.sparseTics(for: values, marks: marks.x + 1)
         return """
@@ -123,7 +125,7 @@ struct PaperLayout: SheetLayout {
             set xtics offset 0,0.2
             set ytics offset 0.4,0
 
-            """ + ranges + tics + figure.script(of: own, colors)
+            """ + ranges + tics + figure.script(of: panelCurves, colors)
     }
 }
 

@@ -45,9 +45,12 @@ struct Sheet {
     static func width(of text: String) -> Double {
         text.printable.reduce(0) { sum, character in
             let width: Double =
-                if "iljftr .,:;()-".contains(character) { 4.4 } else if "mwMW%=".contains(character) {
-                    11.4
-                } else if character.isUppercase { 8.8 } else { character.isASCII ? 7.5 : 12 }
+                switch character {
+                case _ where "iljftr .,:;()-".contains(character): 4.4
+                case _ where "mwMW%=".contains(character): 11.4
+                case _ where character.isUppercase: 8.8
+                default: character.isASCII ? 7.5 : 12
+                }
             return sum + width
         }
     }
@@ -58,16 +61,16 @@ struct Sheet {
         var lines: [String] = []
         var rest = text[...]
         while !rest.isEmpty {
-            var taken = 0.0
+            var usedWidth = 0.0
             var line = rest.prefix { character in
-                let isFirst = taken == 0
-                taken += Self.width(of: String(character))
-                return isFirst || taken <= width
+                let isFirst = usedWidth == 0
+                usedWidth += Self.width(of: String(character))
+                return isFirst || usedWidth <= width
             }
             if line.endIndex < rest.endIndex,
-                let last = line.lastIndex(of: ",") ?? line.lastIndex(where: " :".contains)
+                let breakIndex = line.lastIndex(of: ",") ?? line.lastIndex(where: " :".contains)
             {
-                line = line[...last]
+                line = line[...breakIndex]
             }
             lines.append(String(line).trimmedAtEnd)
             rest = rest[line.endIndex...].drop { $0 == " " }

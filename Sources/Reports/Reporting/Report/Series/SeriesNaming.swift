@@ -3,6 +3,7 @@
 import Measurement
 import Platform
 
+/// Chooses the parts that the names of a report's series need.
 enum SeriesNaming {
     /// The name of each run: its algorithm, and the settings that differ between runs.
     ///
