@@ -52,10 +52,13 @@ package struct ExperimentTable {
     package func rendered(isDetailed: Bool) -> String {
         var shown = rows
         if !isDetailed && !swept.isEmpty && rows.count > Self.mostRows {
-            let ranks = rows.enumerated().map { ($1.summary[.secondsToTarget]?.mean ?? .infinity, $1.loss, $0) }
-            let heats = rows.indices.sorted { ranks[$0] < ranks[$1] }.grouped { RunNetwork(of: rows[$0].runs[0]) }
-            let places = heats.flatMap { $0.enumerated() }.sorted { $0.offset < $1.offset }
-            shown = places.prefix(Self.mostRows).map(\.element).sorted().map { rows[$0] }
+            let sortKeys = rows.enumerated().map { ($1.summary[.secondsToTarget]?.mean ?? .infinity, $1.loss, $0) }
+            let byNetwork = rows.indices.sorted { sortKeys[$0] < sortKeys[$1] }.grouped {
+                RunNetwork(of: rows[$0].runs[0])
+            }
+            // Take the best row of each network, then the second best of each, and so on.
+            let interleaved = byNetwork.flatMap { $0.enumerated() }.sorted { $0.offset < $1.offset }
+            shown = interleaved.prefix(Self.mostRows).map(\.element).sorted().map { rows[$0] }
         }
         let columns = columns(of: shown, isDetailed: isDetailed)
         let table = TextTable(shown, columns.map(\.field))
@@ -74,15 +77,17 @@ package struct ExperimentTable {
             caption: lines.flatMap { $0.split(separator: "\n") }.map { String($0).asTitle + ". " }.joined())
     }
 
+    /// The columns that have a value. A short table drops the least important ones until it fits.
     private func columns(of shown: [Row], isDetailed: Bool) -> [Column] {
-        var columns = (names + figures).filter { column in
+        var columns = (names + metrics).filter { column in
             column.rank == 0 || shown.contains { column.field.cell($0) != "-" }
         }
         if isDetailed { return columns }
         var widths = columns.map { column in
             (shown.map(column.field.cell) + [column.field.column.header]).map(\.printable.terminalWidth).max() ?? 0
         }
-        while widths.reduce(-2, { $0 + $1 + 2 }) > Terminal.shortWidth,
+        let gap = 2
+        while widths.reduce(-gap, { $0 + $1 + gap }) > Terminal.shortWidth,
             let index = columns.indices.max(by: { (columns[$0].rank, $0) < (columns[$1].rank, $1) }),
             columns[index].rank > 0
         {
@@ -116,13 +121,13 @@ package struct ExperimentTable {
 
     /// The lines above the table: the verdict, and any warnings about it.
     package var head: String {
-        let firsts = rows.map { $0.runs[0] }
-        let ofNetwork = RunNetwork.settings(differingAmong: firsts)
-        let verdict = RunVerdict(rows.map { (name(of: $0, without: ofNetwork), $0.summary) })
+        let firstRuns = rows.map { $0.runs[0] }
+        let networkSettings = RunNetwork.settings(differingAmong: firstRuns)
+        let verdict = RunVerdict(rows.map { (name(of: $0, without: networkSettings), $0.summary) })
         var lines = verdict?.lines ?? []
         lines += [RunWarnings.poorEnd(rows.flatMap(\.runs))].compactMap(\.self)
         lines += RunWarnings.lines(rows.map { (name(of: $0), RunWarnings.doubts(on: $0.runs)) })
-        lines += RunWarnings.unfairDefaults(of: firsts)
+        lines += RunWarnings.unfairDefaults(of: firstRuns)
         return lines.map { $0.printable.wrapped() + "\n" }.joined()
     }
 
@@ -156,8 +161,9 @@ package struct ExperimentTable {
         return columns
     }
 
-    private var figures: [Column] {
-        let isStale = rows.contains { $0.summary[.maxStaleness]?.mean ?? 0 > 0 }
+    /// The columns that show the results.
+    private var metrics: [Column] {
+        let isStale = rows.contains { ($0.summary[.maxStaleness]?.mean ?? 0) > 0 }
         var hidden: [RunColumn] = showsExchange ? [.updatesPerSecond] : [.secondsPerIteration, .bytesPerIteration]
         if !rows.contains(where: { $0.runs[0].hasTarget }) { hidden.append(.secondsToTarget) }
         if !isStale { hidden += showsExchange ? [.meanStaleness, .maxStaleness] : [.maxStaleness] }
@@ -169,8 +175,8 @@ package struct ExperimentTable {
         // Only a sweep needs a column on how runs ended. Otherwise the remarks below the table say that.
         if !swept.isEmpty {
             let ended = TableField<Row>.number("ended") { row in
-                let others = Set(row.runs.map(\.status)).subtracting([.completed, .diverged, .targetReached])
-                return others.isEmpty ? "-" : others.map(TrainingTables.ending).sorted().joined(separator: ", ")
+                let unusual = Set(row.runs.map(\.status)).subtracting([.completed, .diverged, .targetReached])
+                return unusual.isEmpty ? "-" : unusual.map(TrainingTables.ending).sorted().joined(separator: ", ")
             }
             columns.append((4, ended))
         }
@@ -191,10 +197,10 @@ package struct ExperimentTable {
             let text = "\(row.label) sends \(codec)"
             if !codecs.contains(text) { codecs.append(text) }
         }
-        let isByTime = rows.contains { $0.isTuned && $0.runs[0].secondsToTarget != nil }
-        let judge = rows.lazy.compactMap { $0.runs[0].tuning }.first?.lossName ?? "training loss"
+        let isTunedByTime = rows.contains { $0.isTuned && $0.runs[0].secondsToTarget != nil }
+        let tunedLossName = rows.lazy.compactMap { $0.runs[0].tuning }.first?.lossName ?? "training loss"
         let diverged = rows.count(where: \.hasDiverged)
-        let criterion = isByTime ? "the time to the target" : "the " + judge
+        let criterion = isTunedByTime ? "the time to the target" : "the " + tunedLossName
         let divergedNote = diverged > 0 ? " (\(diverged) diverged)" : ""
         let parts: [String?] = [
             shared.settings.isEmpty ? nil : "all have " + shared.settings.map(\.description).joined(separator: ","),

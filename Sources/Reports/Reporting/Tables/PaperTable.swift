@@ -10,7 +10,7 @@ package struct PaperTable {
     /// The first columns, which tell the rows apart. Each part of a divided table repeats them.
     var keyColumns = 1
 
-    /// The points of LaTeX's narrowest text, with a small margin, and of the gap between two columns.
+    /// Widths in points: that of LaTeX's narrowest text area, with a small margin, and the gap between two columns.
     private static let textWidth = 338.0
     private static let gap = 8.0
     /// Names are broken into lines to make room for the numbers, but their column is never narrower than this.
@@ -47,10 +47,11 @@ package struct PaperTable {
         }.joined()
     }
 
+    /// How the table is broken into lines and into blocks of columns.
     private struct Layout {
         /// The lines of each column's header.
         let headLines: [[String]]
-        /// The points of a line of a name; nil if no name needs to be broken.
+        /// The width in points at which names are broken; nil if no name needs to be broken.
         let nameWidth: Double?
         /// The columns of each block.
         let bands: [[Int]]
@@ -74,17 +75,19 @@ package struct PaperTable {
         var widths = head.indices.map { column in
             max(cellWidth(of: column, isTight: isTight && column > 0), headLines[column].map(\.printedWidth).max() ?? 0)
         }
-        let words = ([head] + rows).flatMap { $0[0].split(separator: " ") }.map { String($0).printedWidth.rounded(.up) }
-        let narrowest = isTight ? min(Self.narrowestName, words.max() ?? 0) : Self.narrowestName
+        let wordWidths = ([head] + rows).flatMap { $0[0].split(separator: " ") }.map {
+            String($0).printedWidth.rounded(.up)
+        }
+        let narrowest = isTight ? min(Self.narrowestName, wordWidths.max() ?? 0) : Self.narrowestName
         let room = max(narrowest, Self.textWidth - widths.dropFirst().reduce(Self.gap) { $0 + Self.gap + $1 })
         let nameWidth = widths[0] > room ? room.rounded(.down) : nil
         widths[0] = nameWidth ?? widths[0]
         let keys = Array(0..<keyColumns)
         var bands = [keys]
         for column in widths.indices.dropFirst(keyColumns) {
-            let last = bands[bands.count - 1]
-            let width = (last + [column]).reduce(0) { $0 + Self.gap + widths[$1] }
-            if last != keys && width > Self.textWidth { bands.append(keys) }
+            let currentBand = bands[bands.count - 1]
+            let width = (currentBand + [column]).reduce(0) { $0 + Self.gap + widths[$1] }
+            if currentBand != keys && width > Self.textWidth { bands.append(keys) }
             bands[bands.count - 1].append(column)
         }
         return Layout(headLines: headLines, nameWidth: nameWidth, bands: bands, isTight: isTight)
@@ -94,22 +97,23 @@ package struct PaperTable {
     private func pages(_ layout: Layout) -> [[[String]]] {
         let room = Self.mostLines / layout.bands.count - 1 - (layout.headLines.map(\.count).max() ?? 1)
         var pages: [[[String]]] = [[]]
-        var used = 0
+        var usedLines = 0
         for row in rows {
-            // A broken line may end a third early.
+            // Lines break between words, so allow for lines that are only two thirds full.
             let width = row[0].printedWidth
-            let ofName = layout.nameWidth.map { width > $0 ? Int((1.5 * width / $0).rounded(.up)) : 1 } ?? 1
-            let lines = row.dropFirst().map { $0.lines(isTight: layout.isTight).count }.reduce(ofName, max)
-            if used > 0 && used + lines > room {
+            let nameLines = layout.nameWidth.map { width > $0 ? Int((1.5 * width / $0).rounded(.up)) : 1 } ?? 1
+            let lines = row.dropFirst().map { $0.lines(isTight: layout.isTight).count }.reduce(nameLines, max)
+            if usedLines > 0 && usedLines + lines > room {
                 pages.append([])
-                used = 0
+                usedLines = 0
             }
             pages[pages.count - 1].append(row)
-            used += lines
+            usedLines += lines
         }
         return pages
     }
 
+    /// One `tabular` environment with these rows and columns.
     private func block(_ rows: [[String]], _ columns: [Int], _ layout: Layout) -> String {
         func name(_ text: String) -> String {
             guard let width = layout.nameWidth, text.printedWidth > width else { return text.asLaTeX }
@@ -150,7 +154,7 @@ extension String {
         isTight ? replacing(", ", with: ",\n").split(separator: "\n").map(String.init) : [self]
     }
 
-    /// The points that the text takes at most in LaTeX's default font, at the size of a table.
+    /// An upper bound on the text's width in points, in LaTeX's default font, at the size of a table.
     fileprivate var printedWidth: Double {
         reduce(0) { width, character in
             switch character {
@@ -165,6 +169,7 @@ extension String {
         }
     }
 
+    /// The text with LaTeX's special characters escaped.
     fileprivate var asLaTeX: String {
         let names: [Unicode.Scalar: String] = [
             "\\": "backslash", "~": "asciitilde", "^": "asciicircum", "<": "less", ">": "greater", "|": "bar",
@@ -181,11 +186,12 @@ extension String {
 
     /// LaTeX that may break within long words, such as paths and the settings of a codec.
     fileprivate var asBreakableLaTeX: String {
-        var length = 0
+        var unbrokenLength = 0
         return map { character in
-            length = character == " " ? 0 : length + 1
-            guard length >= 20 || length > 8 && ",:+/".contains(character) else { return String(character).asLaTeX }
-            length = 0
+            unbrokenLength = character == " " ? 0 : unbrokenLength + 1
+            let mayBreak = unbrokenLength >= 20 || (unbrokenLength > 8 && ",:+/".contains(character))
+            guard mayBreak else { return String(character).asLaTeX }
+            unbrokenLength = 0
             return String(character).asLaTeX + #"\allowbreak{}"#
         }.joined()
     }

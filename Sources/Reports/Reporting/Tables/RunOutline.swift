@@ -97,27 +97,27 @@ struct RunOutline {
     }
 
     /// Whether the workers sent messages, or a modelled clock timed them.
-    private func isNetworked(_ figures: RunRecord.Exchange) -> Bool {
-        figures.messagesPerIteration > 0 || figures.clock != "native"
+    private func isNetworked(_ metrics: RunRecord.Exchange) -> Bool {
+        metrics.messagesPerIteration > 0 || metrics.clock != "native"
     }
 
     private var exchange: String? {
-        guard let figures = record.exchange, isNetworked(figures) || figures.codec != nil else { return nil }
-        let parts = [figures.collective, TrainingTables.codec(figures)].compactMap(\.self)
+        guard let metrics = record.exchange, isNetworked(metrics) || metrics.codec != nil else { return nil }
+        let parts = [metrics.collective, TrainingTables.codec(metrics)].compactMap(\.self)
         return parts.isEmpty ? nil : parts.joined(separator: ", ")
     }
 
     private var iteration: String? {
-        guard let figures = record.exchange else { return nil }
+        guard let metrics = record.exchange else { return nil }
         if record.updates == 0 { return "no iteration was completed" }
-        guard isNetworked(figures) || figures.droppedGradients != nil else { return nil }
-        return TrainingTables.iteration(figures, withCodecTime: false)
+        guard isNetworked(metrics) || metrics.droppedGradients != nil else { return nil }
+        return TrainingTables.iteration(metrics, withCodecTime: false)
     }
 
     /// The line on the clock; nil for plain real time, which needs no explanation.
     private var clock: String? {
-        guard let figures = record.exchange, figures.clock != "native" || figures.straggler != nil else { return nil }
-        return TrainingTables.clock(figures)
+        guard let metrics = record.exchange, metrics.clock != "native" || metrics.straggler != nil else { return nil }
+        return TrainingTables.clock(metrics)
     }
 
     /// The line on staleness; nil if the run has a table of tau, or has no staleness by design.

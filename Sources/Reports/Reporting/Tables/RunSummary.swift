@@ -105,8 +105,8 @@ public struct RunSummary: Codable, Sendable {
 
     /// Summarises at least one run. Interrupted runs count only if there are no others.
     init(ofAll records: [RunRecord], columns: [RunColumn] = RunColumn.all) {
-        let whole = records.filter { $0.status != .interrupted }
-        let runs = whole.isEmpty ? records : whole
+        let uninterrupted = records.filter { $0.status != .interrupted }
+        let runs = uninterrupted.isEmpty ? records : uninterrupted
         let figures: [String: Figure] = columns.reduce(into: [:]) {
             $0[$1.key] = Figure($1.pooling, of: runs, $1.value)
         }
@@ -135,7 +135,7 @@ public struct RunSummary: Codable, Sendable {
 
     /// The cell of `column`: the mean, with its standard error unless that is too small for the column to show.
     func text(of column: RunColumn) -> String {
-        if let own = column.cell(runs) { return own }
+        if let specialCell = column.cell(runs) { return specialCell }
         guard column.showsError, let figure = self[column], let error = figure.standardError, abs(figure.mean) < 1e6,
             column.format(error) != column.format(0)
         else { return text(of: column, \.mean) }

@@ -9,20 +9,21 @@ enum RunWarnings {
     static func busyMachine(during runs: [RunRecord]) -> String? {
         let load = MachineLoad(during: runs)
         guard let finding = load.finding else { return nil }
-        let isProbed = MachineLoad(mean: load.mean, worst: 0).isBusy
-        return (isProbed ? finding : "over a quarter of tau comes from interruptions") + ": the machine was busy"
+        let isSeenByProbes = MachineLoad(mean: load.mean, worst: 0).isBusy
+        return (isSeenByProbes ? finding : "over a quarter of tau comes from interruptions") + ": the machine was busy"
     }
 
     /// The warnings on runs that differ only in their seeds.
     static func on(seeds runs: [RunRecord]) -> [String] {
         let diverged = runs.count { $0.status == .diverged }
         let takesTurns = runs.contains(where: \.workersTookTurns)
+        let sharesCPUs = runs.contains { ($0.exchange?.workersPerCPU ?? 0) > 1 }
         let divergence = runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged"
         let all: [String?] = [
             diverged == 0 ? nil : divergence,
             poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
-            !takesTurns && runs.contains { $0.exchange?.workersPerCPU ?? 0 > 1 }
+            !takesTurns && sharesCPUs
                 ? "more workers than cores took turns: this is not the time of N cores" : nil,
             runs.contains { $0.speedUp?.hasSlowedBaseline == true }
                 ? "\(Setting.straggler) slowed the single worker, too: the speed-up is over one straggler" : nil,
@@ -38,18 +39,18 @@ enum RunWarnings {
 
     /// The reasons why these runs may not represent their method, such as too few iterations.
     static func doubts(on runs: [RunRecord]) -> [String] {
-        let whole = runs.filter { $0.status != .diverged && $0.status != .interrupted }
-        let few = whole.map(\.updates).max().flatMap { $0 < 10 ? Int($0) : nil }
+        let finished = runs.filter { $0.status != .diverged && $0.status != .interrupted }
+        let fewUpdates = finished.map(\.updates).max().flatMap { $0 < 10 ? Int($0) : nil }
         // Count runs without messages, except on the native clock, where workers can also communicate through shared
         // memory.
-        let silent = whole.count {
+        let silentRuns = finished.count {
             $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
         }
-        let unread = whole.first?.exchange?.unreadOptions
+        let unread = finished.first?.exchange?.unreadOptions
         return [
             unread,
-            few.map { "it made only \(Quantity.plural($0, "iteration"))" },
-            silent == 0 ? nil : "its workers never communicated" + Quantity.some(silent, of: runs.count),
+            fewUpdates.map { "it made only \(Quantity.plural($0, "iteration"))" },
+            silentRuns == 0 ? nil : "its workers never communicated" + Quantity.some(silentRuns, of: runs.count),
         ].compactMap(\.self) + onSteps(of: runs)
     }
 
@@ -68,11 +69,11 @@ enum RunWarnings {
         guard let tuning = run.tuning,
             let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
             ),
-            chosen.secondsToTarget == nil, let own = chosen.testLoss,
+            chosen.secondsToTarget == nil, let chosenLoss = chosen.testLoss,
             let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
         // Only built-in models record the loss of a constant prediction.
-        guard own - best > 0.1 * abs((run.constantLoss ?? run.points[0].loss) - best) else { return nil }
+        guard chosenLoss - best > 0.1 * abs((run.constantLoss ?? run.points[0].loss) - best) else { return nil }
         return "the tuned step size overfits: a smaller one has a lower test loss"
     }
 
@@ -83,6 +84,7 @@ enum RunWarnings {
             let more = labels.count > 3 ? " and \(labels.count - 3) more" : ""
             let separator = labels.contains { $0.contains(",") } ? "; " : ", "
             let names = labels.prefix(3).joined(separator: separator) + more
+            // The warning on few iterations is a sentence whose subject "it" is replaced by the names.
             guard text.hasPrefix("it made ") else {
                 return labels.prefix(3).joined(separator: "; ") + more + ": " + text
             }
@@ -101,21 +103,21 @@ enum RunWarnings {
     /// Warns if runs ended with a loss above their initial loss, or above the loss of a constant prediction. Nil if no
     /// run did.
     static func poorEnd(_ runs: [RunRecord]) -> String? {
-        let risen = runs.filter { run in
+        let worsened = runs.filter { run in
             let first = run.points[0]
             // Allow a wider margin if only one of the two losses was estimated from a sample of the rows.
             let margin = run.isSampled(first) == run.isSampled(run.kept) ? 1e-4 : 0.05
             return run.status != .diverged && run.kept.loss > first.loss + margin * abs(first.loss)
         }
-        guard let first = risen.first else { return worseThanConstant(runs) }
+        guard let first = worsened.first else { return worseThanConstant(runs) }
         let text = QualityFields.lossText(first.kept)
-        let last = text(first.kept.loss)
+        let end = text(first.kept.loss)
         let start = text(first.points[0].loss)
-        let losses = last == start ? "both round to \(last)" : "\(last) against \(start)"
+        let losses = end == start ? "both round to \(end)" : "\(end) against \(start)"
         let rise =
             runs.count == 1
             ? "the run ended above its first loss (\(losses))"
-            : "\(risen.count) of \(runs.count) runs ended above their first loss"
+            : "\(worsened.count) of \(runs.count) runs ended above their first loss"
         return [rise, worseThanConstant(runs)].compactMap(\.self).joined(separator: "; ")
     }
 
@@ -147,16 +149,17 @@ enum RunWarnings {
             "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) gives all codecs one"
     }
 
-    /// The warning that a comparison of algorithms has default step sizes that no search has found, as those of own
-    /// algorithms. Nil if all runs had a search, or were given their step sizes.
+    /// Warns if a comparison of algorithms uses untuned default step sizes, as user-defined algorithms do.
+    /// Nil if all runs had a search, or were given their step sizes.
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in
             // A pilot judges the final loss, and not the time to a target.
             let hasTarget = run.settings.targetLoss != nil || run.targetAccuracy != nil
-            let isSearched = run.isTuned || run.pilot?.trials.isEmpty == false && !hasTarget
-            let isOpen = run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
-            return isOpen && !isSearched && run.theory == nil
+            let hasPilotTrials = run.pilot?.trials.isEmpty == false
+            let isSearched = run.isTuned || (hasPilotTrials && !hasTarget)
+            let hasDefaultStep = run.settings.options.map { $0[Setting.stepSize.name] == nil } ?? false
+            return hasDefaultStep && !isSearched && run.theory == nil
         }
         if defaults.isEmpty { return nil }
         return "default step sizes can change the ranking; \(Setting("tune")) step-size compares fairly"

@@ -11,23 +11,24 @@ struct SharedSettings {
     private static let longestName = 40
 
     init(of names: [String]) {
-        let lists = names.map { SettingTree(parsing: $0).entries.prefix(while: Self.isOwn) }
+        let lists = names.map { SettingTree(parsing: $0).entries.prefix(while: Self.isMovable) }
         let isLong = Set(names).count > 1 && names.contains { $0.count > Self.longestName }
         settings = isLong ? lists[0].filter { setting in lists.allSatisfy { $0.contains(setting) } } : []
     }
 
+    /// The name without the shared settings.
     func removed(from name: String) -> String {
         if settings.isEmpty { return name }
         var tree = SettingTree(parsing: name)
         tree.entries =
-            tree.entries.prefix(while: Self.isOwn).filter { !settings.contains($0) }
-            + tree.entries.drop(while: Self.isOwn)
+            tree.entries.prefix(while: Self.isMovable).filter { !settings.contains($0) }
+            + tree.entries.drop(while: Self.isMovable)
         return tree.description
     }
 
     /// Whether the entry can be moved without its neighbours. It cannot if its value has nested settings, such as
     /// `qsgd:levels=4`, because the following entries may belong to that value.
-    private static func isOwn(_ entry: SettingTree.Entry) -> Bool {
+    private static func isMovable(_ entry: SettingTree.Entry) -> Bool {
         if case .words = entry.value { false } else { true }
     }
 }

@@ -35,24 +35,28 @@ package enum StalenessRemarks {
     /// The remark that the server's ports limit tau in some runs; nil if they do not. A worker that queues for a port
     /// has not read the model yet, so its wait adds nothing to tau.
     private static func ports(_ records: [RunRecord]) -> String? {
+        /// Whether the mean tau of a run with a server is below this share of N - 1.
         func hasTau(_ record: RunRecord, below share: Double) -> Bool {
             // An algorithm's own bound lowers tau, so a low tau does not point to the ports.
             if record.has(.boundsStaleness) { return false }
             let staleness = record.staleness
+            let isLongEnough = record.updates > 8 * record.settings.workers
             return record.has(.hasServer) && record.exchange?.droppedGradients == nil
-                && staleness.meanSecondsUnderWay != nil && record.updates > 8 * record.settings.workers
+                && staleness.meanSecondsUnderWay != nil && isLongEnough
                 && staleness.all.mean < share * Double(record.settings.workers - 1)
         }
         // A slightly lower tau can have other causes. It counts only beside a run that the ports clearly limit.
         guard records.contains(where: { hasTau($0, below: 0.75) }) else { return nil }
         let limited = records.filter { hasTau($0, below: 0.9) }
-        let least = limited.map(\.settings.workers).min() ?? 1
+        let fewestWorkers = limited.map(\.settings.workers).min() ?? 1
         let mayOverlap = limited.contains { $0.exchange?.ports != "pipelined" && $0.exchange?.latencySeconds ?? 0 > 0 }
-        let adjustable = limited.first { $0.settings.algorithmSettings?["read"] != nil }?.settings.algorithmName
-        return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
+        let algorithmWithReadSetting = limited.first { $0.settings.algorithmSettings?["read"] != nil }?.settings
+            .algorithmName
+        return
+            "from N = \(fewestWorkers) on, the modelled server's ports limit tau, because workers queue before they read; "
             + (mayOverlap ? "\(Setting.ports) pipelined raises this limit, " : "")
             + "\(freePorts) removes \(mayOverlap ? "it" : "this limit")"
-            + (adjustable.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
+            + (algorithmWithReadSetting.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
     }
 
     /// The step sizes that tuning has found, by algorithm and N.
@@ -66,21 +70,25 @@ package enum StalenessRemarks {
     /// A line for each algorithm whose batch size was not the same for all N.
     package static func batchSizes(of records: [RunRecord]) -> String {
         records.map(\.variantName).distinct.map { name in
-            let own = records.filter { $0.variantName == name && $0.defaults?.hasAutomaticAlgorithm != true }.map(
+            let settings = records.filter { $0.variantName == name && $0.defaults?.hasAutomaticAlgorithm != true }.map(
                 \.settings)
-            let others = own.filter { $0.batchSize != own[0].batchSize }.map { "\($0.batchSize) at N = \($0.workers)" }
-            return others.isEmpty
-                ? "" : "\(name): a worker's rows limit the batch size to \(others.distinct.joined(separator: ", "))\n"
+            let deviating = settings.filter { $0.batchSize != settings[0].batchSize }.map {
+                "\($0.batchSize) at N = \($0.workers)"
+            }
+            return deviating.isEmpty
+                ? ""
+                : "\(name): a worker's rows limit the batch size to \(deviating.distinct.joined(separator: ", "))\n"
         }.joined()
     }
 
     /// A line on the runs of a sweep whose automatic step size was lowered for their delay; empty if there are none.
     package static func stepSizes(of records: [RunRecord]) -> String {
         let limited = records.filter(\.hasStepLimitForStaleness)
-        guard let last = limited.max(by: { $0.settings.workers < $1.settings.workers }) else { return "" }
+        guard let largest = limited.max(by: { $0.settings.workers < $1.settings.workers }) else { return "" }
         let counts = Set(limited.map(\.settings.workers)).sorted()
-        let which = counts.count == 1 ? "N = \(counts[0])" : "N = \(counts[0]) to \(last.settings.workers)"
-        return "the default step size was lowered for the delay at \(which), down to \(last.settings.stepSize)\n"
+        let workerRange = counts.count == 1 ? "N = \(counts[0])" : "N = \(counts[0]) to \(largest.settings.workers)"
+        return
+            "the default step size was lowered for the delay at \(workerRange), down to \(largest.settings.stepSize)\n"
     }
 }
 

@@ -17,6 +17,7 @@ package struct StalenessTable: Sendable {
         self.marksTurns = marksTurns
         lossText = QualityFields.lossText(first?.points[0])
         let loss = first.map { RunColumn.loss(of: $0).header(for: $0) } ?? RunColumn.loss.header
+        // The column of p99 gets the room that N and the loss leave.
         let digits = "\(workers.max() ?? 1)".count + (marksTurns ? 1 : 0)
         table = RunningTable(
             [

@@ -63,23 +63,25 @@ package struct TextTable: Sendable {
 
     /// The number of leading columns that tell the rows apart, at least 1.
     var keyCount: Int {
-        let different = Set(rows).count
-        return (1..<max(1, columns.count)).first { count in Set(rows.map { $0[..<count] }).count == different } ?? 1
+        let distinctRows = Set(rows).count
+        return (1..<max(1, columns.count)).first { count in Set(rows.map { $0[..<count] }).count == distinctRows } ?? 1
     }
 
     /// Divides the columns into blocks that fit into `width`. Every block begins with the first `keys` columns.
     ///
     /// A block has at least one more column, even if it is then too wide, unless the table has no other.
+    ///
+    /// Columns are two spaces apart.
     static func bands(of widths: [Int], keys: Int = 1, within width: Int) -> [[Int]] {
         var bands: [[Int]] = [[]]
-        var taken = 0
+        var bandWidth = 0
         for column in widths.indices {
             let isFirstOfBand = bands[bands.count - 1].count <= keys
-            if !isFirstOfBand, taken + 2 + widths[column] > width {
+            if !isFirstOfBand, bandWidth + 2 + widths[column] > width {
                 bands.append(Array(0..<keys))
-                taken = widths[..<keys].reduce(-2) { $0 + 2 + $1 }
+                bandWidth = widths[..<keys].reduce(-2) { $0 + 2 + $1 }
             }
-            taken += bands[bands.count - 1].isEmpty ? widths[column] : 2 + widths[column]
+            bandWidth += bands[bands.count - 1].isEmpty ? widths[column] : 2 + widths[column]
             bands[bands.count - 1].append(column)
         }
         return bands

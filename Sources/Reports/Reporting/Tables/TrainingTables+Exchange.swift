@@ -6,65 +6,65 @@ import Platform
 extension TrainingTables {
     /// Lines on the communication of one run; nil if the record has no `exchange`.
     public static func exchange(of record: RunRecord) -> String? {
-        guard let figures = record.exchange else { return nil }
+        guard let metrics = record.exchange else { return nil }
         let settings =
-            [figures.collective.map { "collective \($0)" }, codec(figures)].compactMap(\.self) + stepRule(figures)
+            [metrics.collective.map { "collective \($0)" }, codec(metrics)].compactMap(\.self) + stepRule(metrics)
         let head = settings.isEmpty ? "" : settings.joined(separator: ", ") + "\n"
         if record.updates == 0 { return head + "no iteration was completed" }
         let lines =
-            [head + "each iteration: " + iteration(figures, withCodecTime: true)] + notesOnExchange(of: record)
-            + [record.workerLosses.map { text($0, of: record.settings.workers) }, clock(figures)].compactMap(\.self)
+            [head + "each iteration: " + iteration(metrics, withCodecTime: true)] + notesOnExchange(of: record)
+            + [record.workerLosses.map { text($0, of: record.settings.workers) }, clock(metrics)].compactMap(\.self)
         return lines.joined(separator: "\n")
     }
 
-    static func codec(_ figures: RunRecord.Exchange) -> String? {
-        figures.codec.map { "codec \($0)" + (figures.errorFeedback ? " with error feedback" : "") }
+    static func codec(_ metrics: RunRecord.Exchange) -> String? {
+        metrics.codec.map { "codec \($0)" + (metrics.errorFeedback ? " with error feedback" : "") }
     }
 
     /// The settings that make a step differ from plain SGD.
-    static func stepRule(_ figures: RunRecord.Exchange) -> [String] {
-        let momentumName = figures.nesterov ? "Nesterov momentum" : "momentum"
+    static func stepRule(_ metrics: RunRecord.Exchange) -> [String] {
+        let momentumName = metrics.nesterov ? "Nesterov momentum" : "momentum"
         return [
-            figures.momentum != 0 ? "\(momentumName) \(Quantity.plain(figures.momentum))" : nil,
-            figures.weightDecay > 0 ? "weight decay \(Quantity.plain(figures.weightDecay))" : nil,
-            figures.clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
-            figures.warmUpEpochs > 0 ? "warm-up \(Quantity.plain(figures.warmUpEpochs)) epochs" : nil,
+            metrics.momentum != 0 ? "\(momentumName) \(Quantity.plain(metrics.momentum))" : nil,
+            metrics.weightDecay > 0 ? "weight decay \(Quantity.plain(metrics.weightDecay))" : nil,
+            metrics.clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
+            metrics.warmUpEpochs > 0 ? "warm-up \(Quantity.plain(metrics.warmUpEpochs)) epochs" : nil,
         ].compactMap(\.self)
     }
 
     /// Lines on anything unusual in the exchange of a run, such as faults or unequal data.
     static func notesOnExchange(of record: RunRecord) -> [String] {
-        guard let figures = record.exchange, record.updates > 0 else { return [] }
+        guard let metrics = record.exchange, record.updates > 0 else { return [] }
         let servers = record.staleness.perServer?.count ?? 0
         return [
-            figures.note,
-            servers > 16 && figures.clock == "native"
+            metrics.note,
+            servers > 16 && metrics.clock == "native"
                 ? "each update locks \(servers) servers one after the other: fewer servers would be faster" : nil,
-            figures.faults.map(text), partition(of: record).map { String($0.dropLast()) }, lag(of: record),
+            metrics.faults.map(text), partition(of: record).map { String($0.dropLast()) }, lag(of: record),
         ].compactMap(\.self)
     }
 
     /// The time of an iteration, and what was sent in it.
-    static func iteration(_ figures: RunRecord.Exchange, withCodecTime: Bool) -> String {
-        var line = Quantity.seconds(figures.secondsPerIteration)
-        if let predicted = figures.predictedSecondsPerIteration {
+    static func iteration(_ metrics: RunRecord.Exchange, withCodecTime: Bool) -> String {
+        var line = Quantity.seconds(metrics.secondsPerIteration)
+        if let predicted = metrics.predictedSecondsPerIteration {
             line += " (predicted \(Quantity.seconds(predicted)))"
         }
-        if figures.messagesPerIteration > 0 {
-            line += ", \(Quantity.bytes(Int(figures.bytesPerIteration.rounded()))) in "
-            line += "\(Quantity.plain(figures.messagesPerIteration, digits: 4)) messages"
+        if metrics.messagesPerIteration > 0 {
+            line += ", \(Quantity.bytes(Int(metrics.bytesPerIteration.rounded()))) in "
+            line += "\(Quantity.plain(metrics.messagesPerIteration, digits: 4)) messages"
         }
-        if withCodecTime, let seconds = figures.codecSecondsPerIteration, figures.codec != nil {
+        if withCodecTime, let seconds = metrics.codecSecondsPerIteration, metrics.codec != nil {
             line += ", codecs of one worker took \(Quantity.seconds(seconds))"
         }
-        if let ratio = figures.compressionRatio { line += "; compression ratio \(Quantity.number(ratio, digits: 3))" }
-        if let drops = drops(figures) { line += "; " + drops }
+        if let ratio = metrics.compressionRatio { line += "; compression ratio \(Quantity.number(ratio, digits: 3))" }
+        if let drops = drops(metrics) { line += "; " + drops }
         return line
     }
 
     private static func text(_ losses: RunRecord.WorkerLosses, of workers: Int) -> String {
-        let some = losses.workers < workers ? " (\(losses.workers) evaluated)" : ""
-        return "loss of the workers' own models\(some): \(text(losses.min)) to \(text(losses.max)), "
+        let evaluatedNote = losses.workers < workers ? " (\(losses.workers) evaluated)" : ""
+        return "loss of the workers' own models\(evaluatedNote): \(text(losses.min)) to \(text(losses.max)), "
             + "\(text(losses.mean)) on average"
     }
 
@@ -75,8 +75,8 @@ extension TrainingTables {
     }
 
     /// The gradients that went into no update; nil if there were none.
-    private static func drops(_ figures: RunRecord.Exchange) -> String? {
-        guard let dropped = figures.droppedGradients, dropped > 0, let share = figures.droppedShare else { return nil }
+    private static func drops(_ metrics: RunRecord.Exchange) -> String? {
+        guard let dropped = metrics.droppedGradients, dropped > 0, let share = metrics.droppedShare else { return nil }
         return "\(Quantity.grouped(dropped)) gradients dropped (\(Quantity.percent(share)))"
     }
 
@@ -121,37 +121,37 @@ extension TrainingTables {
         else { return "" }
         let rows = partition.rows
         var shown = Array(rows.indices)
-        var rest = ""
+        var footnote = ""
         if rows.count > 200 {
             shown.sort { (rows[$1], $0) < (rows[$0], $1) }
             shown.removeSubrange(20..<rows.count - 5)
-            rest = "the 20 largest and 5 smallest of \(Quantity.grouped(rows.count)) workers; the record has all\n"
+            footnote = "the 20 largest and 5 smallest of \(Quantity.grouped(rows.count)) workers; the record has all\n"
         }
         var table = TextTable([.number("worker"), .number("rows"), .text(partition.name.printable)])
         for worker in shown {
             table.append(["\(worker)", Quantity.grouped(rows[worker]), values[worker] ?? "(missing)"])
         }
-        return "\n" + table.rendered() + rest
+        return "\n" + table.rendered() + footnote
     }
 
     /// Whether seconds are real or modelled, and the times that the modelled clock charges. The time of coding is that
     /// of all codecs among the `compared` runs.
-    static func clock(_ figures: RunRecord.Exchange, among compared: [RunRecord] = []) -> String {
-        let stragglers = figures.straggler.map { "; stragglers \($0.printable)" } ?? ""
-        guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {
-            if figures.clock == "mpi" { return "seconds are real time, over MPI" }
+    static func clock(_ metrics: RunRecord.Exchange, among compared: [RunRecord] = []) -> String {
+        let stragglers = metrics.straggler.map { "; stragglers \($0.printable)" } ?? ""
+        guard let latency = metrics.latencySeconds, let transfer = metrics.secondsPerMegabyte else {
+            if metrics.clock == "mpi" { return "seconds are real time, over MPI" }
             return "seconds are real time on this machine" + stragglers
         }
         var line = "seconds are "
-        line += figures.clock == "wall" ? "real time with the delays of" : "modelled time on"
+        line += metrics.clock == "wall" ? "real time with the delays of" : "modelled time on"
         let uniform = "latency \(Quantity.seconds(latency)), \(Quantity.seconds(transfer)) per megabyte"
-        line += " a modelled network: " + (figures.network.map { "the links in \($0.printable)" } ?? uniform)
-        line += ", \(figures.ports ?? "") ports"
-        if let compute = figures.computeSeconds {
+        line += " a modelled network: " + (metrics.network.map { "the links in \($0.printable)" } ?? uniform)
+        line += ", \(metrics.ports ?? "") ports"
+        if let compute = metrics.computeSeconds {
             line += "; a minibatch takes \(Quantity.seconds(compute))"
-            line += figures.computeWasMeasured ? ", measured on this machine" : ""
+            line += metrics.computeWasMeasured ? ", measured on this machine" : ""
         }
-        return line + coding(figures, among: compared) + stragglers
+        return line + coding(metrics, among: compared) + stragglers
     }
 
     /// The line below runs on several modelled networks.
@@ -161,21 +161,21 @@ extension TrainingTables {
     }
 
     /// The end of the line on the clock: the time of coding, and the size that messages are timed as.
-    private static func coding(_ figures: RunRecord.Exchange, among compared: [RunRecord]) -> String {
+    private static func coding(_ metrics: RunRecord.Exchange, among compared: [RunRecord]) -> String {
         var line = ""
-        let ofCodecs = compared.filter { !$0.has(.omitsZeros) }.compactMap(\.exchange?.codecTime)
-        let times = ofCodecs.isEmpty ? [figures.codecTime].compactMap(\.self) : ofCodecs
+        let codecTimes = compared.filter { !$0.has(.omitsZeros) }.compactMap(\.exchange?.codecTime)
+        let times = codecTimes.isEmpty ? [metrics.codecTime].compactMap(\.self) : codecTimes
         let seconds = times.compactMap { Double($0) }.sorted()
         let isFree = !times.isEmpty && times.allSatisfy { $0 == "none" }
         if isFree {
             line += "; coding takes no time"
         } else if times.contains("measured") {
             line += "; coding takes the time measured on this machine"
-        } else if !seconds.isEmpty && figures.pricedParameters == nil {
+        } else if !seconds.isEmpty && metrics.pricedParameters == nil {
             let ends = [seconds[0], seconds[seconds.count - 1]].map { Quantity.seconds($0) }.distinct
             line += "; coding takes \(ends.joined(separator: " to ")) per megabyte of floats"
         }
-        if let priced = figures.pricedParameters {
+        if let priced = metrics.pricedParameters {
             line += "; " + (isFree ? "messages" : "messages and coding")
             line += " take as long as for a model of "
             line += "\(Quantity.grouped(priced)) parameters"
@@ -185,14 +185,14 @@ extension TrainingTables {
 
     /// A warning that a run on the wall clock took over 5 percent longer than the model says; nil if it did not.
     private static func lag(of record: RunRecord) -> String? {
-        guard let figures = record.exchange, figures.clock == "wall" else { return nil }
+        guard let metrics = record.exchange, metrics.clock == "wall" else { return nil }
         // The prediction gets a wider tolerance, because it can leave out some of the run. It is still needed: the
         // modelled time misses the steps that an asynchronous worker loses while others continue.
         let limits: [(seconds: Double?, tolerance: Double)] = [
-            (figures.modelledSeconds, 1.05),
-            (figures.predictedSecondsPerIteration.map { $0 * Double(record.updates) }, 1.5),
+            (metrics.modelledSeconds, 1.05),
+            (metrics.predictedSecondsPerIteration.map { $0 * Double(record.updates) }, 1.5),
         ]
-        let seconds = figures.secondsPerIteration * Double(record.updates)
+        let seconds = metrics.secondsPerIteration * Double(record.updates)
         guard let modelled = limits.first(where: { seconds > $0.tolerance * ($0.seconds ?? .infinity) })?.seconds
         else { return nil }
         let excess = modelled > 0 ? " (\(Quantity.percent(seconds / modelled - 1)) longer)" : ""

@@ -85,13 +85,15 @@ extension TrainingTables {
         guard let law = fit.law.flatMap(DelayDistribution.init(parsing:)) else {
             return "fitted law: none fits (\(distance) for the best)"
         }
-        var figures = (fit.estimates ?? []).map {
+        var parameters = (fit.estimates ?? []).map {
             $0.parameter == "trials"
                 ? "\(Quantity.plain($0.value)) trials"
                 : "\($0.parameter) \(Quantity.mean($0.value, standardError: $0.standardError ?? 0))"
         }
-        if fit.estimates?.first?.parameter != "mean" { figures.append("mean \(Quantity.plain(law.mean, digits: 4))") }
-        return "fitted law: \(law) (\((figures + [distance]).joined(separator: ", ")))"
+        if fit.estimates?.first?.parameter != "mean" {
+            parameters.append("mean \(Quantity.plain(law.mean, digits: 4))")
+        }
+        return "fitted law: \(law) (\((parameters + [distance]).joined(separator: ", ")))"
     }
 
     private static func waitingForLock(_ staleness: StalenessSummary) -> String? {
@@ -136,12 +138,14 @@ extension TrainingTables {
     }
 
     private static func neighbours(_ staleness: StalenessSummary) -> String? {
-        guard let all = staleness.perNeighbour, let last = all.max(by: { $0.mean < $1.mean }), last.max > 0 else {
+        guard let pairs = staleness.perNeighbour, let stalest = pairs.max(by: { $0.mean < $1.mean }), stalest.max > 0
+        else {
             return nil
         }
-        return "oldest neighbour model (of \(Quantity.grouped(all.count)) pairs): worker \(last.worker) mixes in the "
-            + "model of worker \(last.neighbour), which is \(Quantity.number(last.mean)) iterations behind on average, "
-            + "at most \(last.max)"
+        return
+            "oldest neighbour model (of \(Quantity.grouped(pairs.count)) pairs): worker \(stalest.worker) mixes in the "
+            + "model of worker \(stalest.neighbour), which is \(Quantity.number(stalest.mean)) iterations behind on average, "
+            + "at most \(stalest.max)"
     }
 
     private static func tornReads(_ staleness: StalenessSummary) -> String? {
@@ -157,14 +161,15 @@ extension TrainingTables {
             return Quantity.number(
                 part.reduce(0.0) { $0 + $1.meanStaleness * Double($1.count) } / max(1, count), digits: 3)
         }
-        guard let half = waits.quantile(0.5, weight: { Double($0.count) }),
-            let most = waits.quantile(0.9, weight: { Double($0.count) })
+        guard let medianBin = waits.quantile(0.5, weight: { Double($0.count) }),
+            let p90Bin = waits.quantile(0.9, weight: { Double($0.count) })
         else {
             return nil
         }
-        return "waits for the lock: 50% below \(Quantity.seconds(2 * waits[half].atLeastSeconds)), 90% below "
-            + "\(Quantity.seconds(2 * waits[most].atLeastSeconds)); mean tau \(mean(waits[...half])) for waits up to "
-            + "the median, \(mean(waits[most...])) for the longest "
+        // A bin ends at twice its lower edge.
+        return "waits for the lock: 50% below \(Quantity.seconds(2 * waits[medianBin].atLeastSeconds)), 90% below "
+            + "\(Quantity.seconds(2 * waits[p90Bin].atLeastSeconds)); mean tau \(mean(waits[...medianBin])) for waits up to "
+            + "the median, \(mean(waits[p90Bin...])) for the longest "
             + "(\(Quantity.grouped(waits.reduce(0) { $0 + $1.count })) updates sampled)"
     }
 
@@ -172,9 +177,9 @@ extension TrainingTables {
     private static func overTime(_ staleness: StalenessSummary) -> String? {
         let means = (staleness.overTime ?? []).compactMap(\.mean)
         guard means.count > 1, let most = means.max(), most > 0, let least = means.min() else { return nil }
-        let step = (means.count + 59) / 60
-        let bars = stride(from: 0, to: means.count, by: step).map { first -> String in
-            let part = means[first..<min(first + step, means.count)]
+        let meansPerBar = (means.count + 59) / 60
+        let bars = stride(from: 0, to: means.count, by: meansPerBar).map { first -> String in
+            let part = means[first..<min(first + meansPerBar, means.count)]
             let mean = part.reduce(0, +) / Double(part.count)
             return ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"][min(7, Int(8 * mean / most))]
         }

@@ -36,13 +36,14 @@ public enum TrainingTables {
     /// The lines below a table of several runs. They say how a run ended if it did not complete, and describe the
     /// replicas and merge delay of each algorithm.
     package static func remarks(on records: [RunRecord]) -> String {
-        var named: Set<String> = []
+        var seenLabels: Set<String> = []
         let endings = SeedNotes.lines(on: records) { [$0.status == .completed ? nil : ending($0.status)] }
         // Take one run for each combination of algorithm and codec, because remarks can depend on the codec.
-        let firsts = records.filter { named.insert($0.algorithmLabel).inserted }
-        let codecs = Dictionary(grouping: firsts, by: \.settings.algorithm)
-        let lines = firsts.map { record in
-            let name = codecs[record.settings.algorithm]?.count == 1 ? record.settings.algorithm : record.algorithmLabel
+        let representatives = records.filter { seenLabels.insert($0.algorithmLabel).inserted }
+        let byAlgorithm = Dictionary(grouping: representatives, by: \.settings.algorithm)
+        let lines = representatives.map { record in
+            let name =
+                byAlgorithm[record.settings.algorithm]?.count == 1 ? record.settings.algorithm : record.algorithmLabel
             let remarks = record.allFigures.filter(\.isRemark).compactMap { $0.text.map(Self.text) }
             return (remarks + [record.remarkOnDelayUnit].compactMap(\.self)).map { "\(name): \($0)\n" }.joined()
                 + (record.staleness.counts == .mergeDelay ? "\(name): \(mergeDelay(of: record))" : "")

@@ -13,12 +13,12 @@ struct HistogramAxis {
     /// An axis of at most `columns` characters, on which the values up to `last` are told apart.
     init(last: UInt64, columns: Int) {
         // The label of the last bin needs room, too.
-        let most = UInt64(max(2, columns - "\(last)+".count - 1))
+        let mostBins = UInt64(max(2, columns - "\(last)+".count - 1))
         var width: UInt64 = 1
-        while last / width + 1 > most { width = Self.next(after: width) }
+        while last / width + 1 > mostBins { width = Self.next(after: width) }
         binWidth = width
         bins = Int(last / width) + 2
-        barColumns = max(1, min(Self.widestBar, Int(most + 1) / bins))
+        barColumns = max(1, min(Self.widestBar, Int(mostBins + 1) / bins))
     }
 
     /// The number after `step` in the sequence 1, 2, 5, 10, 20 and so on.
@@ -40,9 +40,9 @@ struct HistogramAxis {
 
     /// The line of labels. Each label is the first value of a bin, and starts below the left edge of its bar.
     var labels: String {
-        let last = "\(UInt64(bins - 1) * binWidth)+"
+        let lastLabel = "\(UInt64(bins - 1) * binWidth)+"
         var step: UInt64 = 1
-        while Int(step) * barColumns < last.count { step = Self.next(after: step) }
+        while Int(step) * barColumns < lastLabel.count { step = Self.next(after: step) }
         var text = ""
         for bin in stride(from: 0, to: bins - 1, by: Int(step)) {
             let label = "\(UInt64(bin) * binWidth)"
@@ -50,6 +50,6 @@ struct HistogramAxis {
                 text = text.padded(to: bin * barColumns) + label
             }
         }
-        return text.padded(to: (bins - 1) * barColumns) + last
+        return text.padded(to: (bins - 1) * barColumns) + lastLabel
     }
 }

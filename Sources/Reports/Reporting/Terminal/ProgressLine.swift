@@ -56,6 +56,7 @@ package struct ProgressLine: ~Copyable {
     /// lines that have scrolled away cannot be erased. Default: the terminal's height.
     package mutating func setPreview(_ text: String, height: Int? = nil) {
         clear()
+        // Leave two lines for the progress line and the empty line.
         let room = (height ?? Terminal.height(of: descriptor) ?? 24) - 2
         let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
         guard room > 1 else { return }
@@ -76,6 +77,7 @@ package struct ProgressLine: ~Copyable {
     mutating func show(_ text: @autoclosure () -> String, now: Double = Self.now()) {
         guard isShown, now - lastShown >= 0.1 else { return }
         lastShown = now
+        // `ESC[?7l` turns automatic wrapping off, and `ESC[?7h` turns it on again.
         let below = isOnScreen || preview.isEmpty ? "" : "\u{1B}[?7l" + previewText
         isOnScreen = true
         // Automatic wrapping is turned off, because the erase sequence would leave the first part of a wrapped line on
@@ -105,8 +107,8 @@ package struct ProgressLine: ~Copyable {
     private var previewText: String { preview.map { "\n" + $0 }.joined() + "\u{1B}[\(preview.count)A" }
 
     private static let eraseLine = "\r\u{1B}[2K"
-    /// The sequence that erases the line and the preview. It leaves the first column for that, because tmux copies a
-    /// screen into its history if it is erased from its corner.
+    /// The sequence that erases the line and the preview. It first moves the cursor one column to the right, because
+    /// tmux copies the screen into its history if erasing begins in the top left corner.
     private var erase: String { Self.eraseLine + (preview.isEmpty ? "" : "\u{1B}[C\u{1B}[J\r") }
 
     static func now() -> Double { Double(monotonicNanoseconds()) * 1e-9 }

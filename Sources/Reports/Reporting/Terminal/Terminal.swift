@@ -3,6 +3,7 @@
 internal import Glibc
 import Writers
 
+/// The size of the terminal, and the widths of output that follow from it.
 package enum Terminal {
     /// Columns of the terminal on standard output. Nil if standard output is not a terminal; lines may then have any
     /// length.

@@ -27,9 +27,9 @@ package struct TerminalECDF: Sendable {
     /// The plot with a title and an x axis. Default width: the terminal's, but at most 90 columns. Empty without
     /// values.
     package func rendered(width: Int = Terminal.drawingWidth, height: Int = 8) -> String {
-        guard let most = counts.last?.value else { return "" }
+        guard let largest = counts.last?.value else { return "" }
         let columns = max(8, width - 8)
-        let shares = shares(upTo: (0..<columns).map { value(at: $0, of: columns, most) })
+        let shares = shares(upTo: (0..<columns).map { value(at: $0, of: columns, largest) })
         var lines = ["share of updates with this many \(valueHeader) or fewer"]
         for row in (0..<height).reversed() {
             // A label gives the share at the upper edge of its line.
@@ -42,21 +42,21 @@ package struct TerminalECDF: Sendable {
             }
             lines.append((label.padded(to: 5, .right) + " " + bars.joined()).trimmedAtEnd)
         }
-        lines.append("      " + axis(columns, most))
+        lines.append("      " + axis(columns, largest))
         return lines.joined(separator: "\n") + "\n"
     }
 
     /// The largest value that `column` stands for.
-    private func value(at column: Int, of columns: Int, _ most: UInt64) -> UInt64 {
-        if column == columns - 1 { return most }
+    private func value(at column: Int, of columns: Int, _ largest: UInt64) -> UInt64 {
+        if column == columns - 1 { return largest }
         let place = Double(column) / Double(columns - 1)
-        if isLinear { return UInt64(place * Double(most)) }
-        return column == 0 ? 0 : UInt64(pow(Double(most), place))
+        if isLinear { return UInt64(place * Double(largest)) }
+        return column == 0 ? 0 : UInt64(pow(Double(largest), place))
     }
 
     /// The share of the values up to each of the increasing `limits`.
     private func shares(upTo limits: [UInt64]) -> [Double] {
-        let all = counts.reduce(0.0) { $0 + Double($1.count) }
+        let total = counts.reduce(0.0) { $0 + Double($1.count) }
         var next = 0
         var sum = 0.0
         return limits.map { limit in
@@ -64,30 +64,31 @@ package struct TerminalECDF: Sendable {
                 sum += Double(counts[next].count)
                 next += 1
             }
-            return sum / all
+            return sum / total
         }
     }
 
     /// The labels of the x axis: 0, the largest value, and up to three values between them, as far as they fit.
-    private func axis(_ columns: Int, _ most: UInt64) -> String {
+    private func axis(_ columns: Int, _ largest: UInt64) -> String {
         var line = [Character](repeating: " ", count: columns)
+        /// Writes a label, unless it would come within two spaces of another.
         func put(_ text: String, endingAt end: Int) {
             let start = max(0, end - text.count + 1)
             guard end < columns, line[max(0, start - 2)...end].allSatisfy({ $0 == " " }) else { return }
             for (offset, character) in text.enumerated() { line[start + offset] = character }
         }
-        put(Quantity.grouped(most), endingAt: columns - 1)
+        put(Quantity.grouped(largest), endingAt: columns - 1)
         put("0", endingAt: 0)
-        var last: UInt64 = 0
+        var previous: UInt64 = 0
         for quarter in 1..<4 {
             let value =
                 isLinear
-                ? UInt64((Double(most) * Double(quarter) / 4).rounded())
-                : self.value(at: columns * quarter / 4, of: columns, most)
-            if value == last { continue }
-            last = value
+                ? UInt64((Double(largest) * Double(quarter) / 4).rounded())
+                : self.value(at: columns * quarter / 4, of: columns, largest)
+            if value == previous { continue }
+            previous = value
             // The first column whose share includes the value.
-            let column = (0..<columns).first { self.value(at: $0, of: columns, most) >= value } ?? columns - 1
+            let column = (0..<columns).first { self.value(at: $0, of: columns, largest) >= value } ?? columns - 1
             put(Quantity.grouped(value), endingAt: column)
         }
         return String(line).trimmedAtEnd

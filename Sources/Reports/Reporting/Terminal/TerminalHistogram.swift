@@ -73,8 +73,8 @@ package struct TerminalHistogram: Sendable {
     static func bar(_ count: UInt64, of largest: UInt64, columns: Int) -> String {
         guard count > 0 else { return "" }
         let eighths = max(1, Int((Double(count) / Double(largest) * Double(columns * 8)).rounded()))
-        let rest = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]
-        return String(repeating: "█", count: eighths / 8) + rest
+        let partialBlock = ["", "▏", "▎", "▍", "▌", "▋", "▊", "▉"][eighths % 8]
+        return String(repeating: "█", count: eighths / 8) + partialBlock
     }
 
     private static func label(_ range: ClosedRange<UInt64>) -> String {
@@ -88,6 +88,7 @@ package struct TerminalHistogram: Sendable {
     private static func ranges(
         from least: UInt64, to most: UInt64, median: UInt64, lines: UInt64
     ) -> [ClosedRange<UInt64>] {
+        // Growing widths: each bin begins at 2^bits times the start of the one before.
         var bits = 1
         while most - least >= lines && most / 8 >= median {
             let ranges = stride(from: 0, to: 64, by: bits).map { start in
@@ -97,6 +98,7 @@ package struct TerminalHistogram: Sendable {
             if ranges.count + (least == 0 ? 1 : 0) <= lines { return (least == 0 ? [0...0] : []) + ranges }
             bits += 1
         }
+        // Equal widths: try 1, 2, 5, 10, 20 and so on.
         var width: UInt64 = 1
         while most / width - least / width >= lines { width = "\(width)".hasPrefix("2") ? width / 2 * 5 : width * 2 }
         return (least / width...most / width).map { index in

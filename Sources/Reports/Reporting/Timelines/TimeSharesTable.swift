@@ -12,19 +12,19 @@ package enum TimeSharesTable {
     package static func text(of record: RunRecord, isDetailed: Bool) -> String {
         guard let shares = record.timeShares else { return "" }
         var shown = Array(shares.indices)
-        var rest = ""
+        var footnote = ""
         if !isDetailed && shares.count > mostWorkers {
             let ordered = shown.sorted { shares[$0].waiting < shares[$1].waiting }
             let half = mostWorkers / 2
             shown = (ordered.prefix(half) + ordered.suffix(half)).sorted()
-            rest = "the \(half) workers that wait least and the \(half) that wait most; --details shows all\n"
+            footnote = "the \(half) workers that wait least and the \(half) that wait most; --details shows all\n"
         }
         var table = TextTable([.number("worker")] + Activity.allCases.map { .number($0.name) })
         for worker in shown {
-            let own = shares[worker]
-            table.append(["\(worker)"] + [own.computing, own.waiting, own.transfer].map(TrainingTables.percent))
+            let share = shares[worker]
+            table.append(["\(worker)"] + [share.computing, share.waiting, share.transfer].map(TrainingTables.percent))
         }
-        return "\n" + table.rendered() + rest
+        return "\n" + table.rendered() + footnote
     }
 }
 

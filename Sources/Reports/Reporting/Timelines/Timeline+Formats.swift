@@ -49,7 +49,7 @@ extension Timeline {
         try svg.commit()
     }
 
-    /// Writes the same trace to a file, piece by piece.
+    /// Writes the timeline to a file in Chrome's trace format, piece by piece.
     package func writeChromeTrace(to path: String, option: String = "\(Setting.trace)", rank name: (Int) -> String)
         throws
     {
@@ -67,6 +67,7 @@ extension Timeline {
         let opening = try JSONOutput.text(of: head)
         precondition(opening.hasSuffix("\n}\n"), "no object: \(opening)")
         var json = try GrowingText(replacing: path, option: option)
+        // Reopen the object by dropping its closing brace.
         json += opening.dropLast(3) + ",\n  \"events\" : ["
         addEvents(to: &json)
         json += passages.isEmpty ? "]\n}\n" : "\n  ]\n}\n"
