@@ -24,6 +24,7 @@ package enum EmbeddedRecord {
 
     /// Whether `file` begins with a tag, perhaps after a byte order mark. A record begins with a brace.
     package static func isPage(_ file: [UInt8]) -> Bool {
+        // Find the first visible ASCII character. The bytes of a byte order mark are not ASCII.
         file.first { $0 > UInt8(ascii: " ") && $0 < 0x80 } == UInt8(ascii: "<")
     }
 

@@ -47,6 +47,7 @@ package enum NumberText {
     }
 
     private static func format(_ pattern: String, _ digits: Int, _ value: Double) -> String {
+        // The largest `Double` has 309 digits before the point.
         var buffer = [CChar](repeating: 0, count: 400)
         let count = unsafe withVaList([Int32(digits), value]) { unsafe vsnprintf(&buffer, buffer.count, pattern, $0) }
         return String(decoding: buffer.prefix(Int(count)).map { UInt8(bitPattern: $0) }, as: UTF8.self)

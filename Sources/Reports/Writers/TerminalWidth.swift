@@ -16,8 +16,10 @@ extension Character {
         case .control, .format, .nonspacingMark, .enclosingMark: return 0
         default: break
         }
+        // U+FE0F is the variation selector that asks for the emoji form.
         if unicodeScalars.contains("\u{FE0F}") || first.properties.isEmojiPresentation { return 2 }
         switch first.value {
+        // Hangul, CJK ideographs and symbols, kana, and fullwidth forms.
         case 0x1100...0x115F, 0x2E80...0x303E, 0x3041...0xA4CF, 0xAC00...0xD7A3, 0xF900...0xFAFF, 0xFE30...0xFE6F,
             0xFF00...0xFF60, 0xFFE0...0xFFE6, 0x20000...0x3FFFD:
             return 2

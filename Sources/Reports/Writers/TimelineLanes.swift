@@ -55,9 +55,8 @@ struct TimelineLanes {
     init(of timeline: Timeline) {
         let cost = timeline.cost
         lanes = (0..<timeline.ranks).flatMap { rank in Place.allCases.map { Lane(rank: rank, place: $0) } }
-        func lane(_ rank: Int, _ place: Place) -> Int { 4 * rank + place.rawValue }
         for (index, stage) in timeline.stages.enumerated() {
-            lanes[lane(stage.rank, .stages)].segments.append(
+            lanes[Self.lane(stage.rank, .stages)].segments.append(
                 Segment(kind: .stage, start: stage.start, end: stage.end, index: index))
         }
         addProcessors(of: timeline)
@@ -66,7 +65,7 @@ struct TimelineLanes {
             return
         }
         for (index, passage) in timeline.passages.enumerated() {
-            let send = lane(passage.from, .send)
+            let send = Self.lane(passage.from, .send)
             let link = cost.between(passage.from, passage.to)
             let arrival = passage.start + link.latencySeconds
             lanes[send].append(.waiting, from: passage.at, to: passage.start, index: index)
@@ -84,12 +83,15 @@ struct TimelineLanes {
         if cost.links != nil { arrivals.sort { timeline.passages[$0].end < timeline.passages[$1].end } }
         for index in arrivals {
             let passage = timeline.passages[index]
-            let receive = lane(passage.to, .receive)
+            let receive = Self.lane(passage.to, .receive)
             let arrival = passage.start + cost.between(passage.from, passage.to).latencySeconds
             lanes[receive].append(.latency, from: passage.start, to: arrival, index: index)
             lanes[receive].append(.transfer, from: arrival, to: passage.end, index: index)
         }
     }
+
+    /// The index into `lanes`.
+    private static func lane(_ rank: Int, _ place: Place) -> Int { 4 * rank + place.rawValue }
 
     /// Adds the work of each rank, and fills the time around it with the rank's activities.
     private mutating func addProcessors(of timeline: Timeline) {
@@ -98,7 +100,7 @@ struct TimelineLanes {
         func fill(_ rank: Int, until end: Double) {
             while let index = pending[rank]?.first, spans[index].start < end {
                 let span = spans[index]
-                lanes[4 * rank + Place.processor.rawValue].append(
+                lanes[Self.lane(rank, .processor)].append(
                     .activity, from: span.start, to: min(span.end, end), index: index)
                 if span.end > end { return }
                 pending[rank]?.removeFirst()
@@ -106,7 +108,7 @@ struct TimelineLanes {
         }
         for (index, work) in timeline.work.enumerated() {
             fill(work.rank, until: work.start)
-            lanes[4 * work.rank + Place.processor.rawValue].append(
+            lanes[Self.lane(work.rank, .processor)].append(
                 work.isCoding ? .coding : .computing, from: work.start, to: work.end, index: index)
         }
         for rank in 0..<timeline.ranks { fill(rank, until: .infinity) }
@@ -125,7 +127,7 @@ struct TimelineLanes {
             lanes[lane].append(.transfer, from: begin, to: begin + hold.transfer, index: index)
         }
         for (index, passage) in passages.enumerated() {
-            let lane = 4 * passage.from + Place.send.rawValue
+            let lane = Self.lane(passage.from, .send)
             lanes[lane].append(.waiting, from: passage.at, to: passage.start, index: index)
             add(holds[index].send, of: index, from: passage.start, to: lane)
         }
@@ -135,11 +137,11 @@ struct TimelineLanes {
             let seconds = timeline.cost.between($0.from, $0.to).messageSeconds(megabytes: $0.megabytes)
             return links.site == nil ? $0.start : max($0.start, $0.end - seconds)
         }
-        func reaches(_ index: Int) -> Double { starts[index] + holds[index].receive.lead }
-        for index in passages.indices.sorted(by: { reaches($0) < reaches($1) }) {
+        func timeAtReceivePort(_ index: Int) -> Double { starts[index] + holds[index].receive.lead }
+        for index in passages.indices.sorted(by: { timeAtReceivePort($0) < timeAtReceivePort($1) }) {
             add(
                 holds[index].receive, of: index, from: starts[index],
-                to: 4 * passages[index].to + Place.receive.rawValue)
+                to: Self.lane(passages[index].to, .receive))
         }
     }
 }
@@ -160,15 +162,18 @@ package struct TimelineAxis {
     /// at least 5.
     package init(from start: Double, to end: Double, marks count: Int) {
         let largest = max(abs(start), abs(end))
-        let units = [("ns", 1e-9, 1e-6), ("us", 1e-6, 1e-3), ("ms", 1e-3, 1)]
-        let chosen = units.first { largest > 0 && largest < $0.2 } ?? ("s", 1, .infinity)
-        unit = chosen.0
-        secondsPerUnit = chosen.1
+        let units: [(name: String, seconds: Double, limit: Double)] = [
+            ("ns", 1e-9, 1e-6), ("us", 1e-6, 1e-3), ("ms", 1e-3, 1),
+        ]
+        let chosen = units.first { largest > 0 && largest < $0.limit } ?? (name: "s", seconds: 1, limit: .infinity)
+        unit = chosen.name
+        secondsPerUnit = chosen.seconds
         let span = end - start
         guard span > 0 else {
             marks = [start]
             return
         }
+        // Find the smallest step of 1, 2 or 5 times a power of ten with which `count` steps cover the span.
         var step = secondsPerUnit
         while step * Double(count) < span { step *= 10 }
         while step / 10 * Double(count) >= span { step /= 10 }

@@ -27,25 +27,29 @@ extension Timeline {
         return passages.isEmpty ? legend : legend + ports
     }
 
+    /// Appends the SVG document, with a time axis that ends at `end` seconds. `name` returns the name of a rank.
     package func draw(
         into svg: inout GrowingText, title: String, until end: Double, isRing: Bool, rank name: (Int) -> String
     ) {
         let ring = isRing ? RingSteps(of: self) : nil
         let lanes = TimelineLanes(of: self).lanes.filter { !$0.segments.isEmpty }
+        // The margins and sizes, in pixels.
         let left = 120.0
         let right = 30.0
         let top = 70.0
-        let height = 20.0
-        let drawing = 1000.0
-        let bottom = top + Double(lanes.count) * height
+        let laneHeight = 20.0
+        let plotWidth = 1000.0
+        let characterWidth = 6.0
+        let bottom = top + Double(lanes.count) * laneHeight
         let axis = TimelineAxis(from: begin, to: end, marks: 12)
-        func x(_ seconds: Double) -> Double { left + (end > begin ? (seconds - begin) / (end - begin) * drawing : 0) }
-        func place(_ value: Double) -> String { Self.hundredths(value) }
+        func x(_ seconds: Double) -> Double { left + (end > begin ? (seconds - begin) / (end - begin) * plotWidth : 0) }
+        func svgNumber(_ value: Double) -> String { Self.hundredths(value) }
         let names = (0..<ranks).map { HTML.escaped(name($0)) }
-        var size = (megabytes: -1.0, text: "")
+        // Most messages have the same size, so its text is reused.
+        var cachedSize = (megabytes: -1.0, text: "")
 
         svg += HTML.drawing(
-            title, width: place(left + drawing + right), height: place(bottom + 50), fontSize: 11,
+            title, width: svgNumber(left + plotWidth + right), height: svgNumber(bottom + 50), fontSize: 11,
             """
             <style>
             .computing { fill: #9b9b9b } .coding { fill: #7b5ea7 }
@@ -56,47 +60,47 @@ extension Timeline {
             """)
         let entries = legend
         for (index, (style, text)) in entries.enumerated() {
-            let legend = left + Double(index) * min(140, drawing / Double(entries.count))
-            svg += "<rect class=\"\(style)\" x=\"\(place(legend))\" y=\"36\" width=\"14\" height=\"12\"/>"
-            svg += "<text x=\"\(place(legend + 19))\" y=\"46\">\(text)</text>\n"
+            let legendX = left + Double(index) * min(140, plotWidth / Double(entries.count))
+            svg += "<rect class=\"\(style)\" x=\"\(svgNumber(legendX))\" y=\"36\" width=\"14\" height=\"12\"/>"
+            svg += "<text x=\"\(svgNumber(legendX + 19))\" y=\"46\">\(text)</text>\n"
         }
-        for (place, kind) in RankStage.Kind.allCases.filter({ kind in stages.contains { $0.kind == kind } })
+        for (position, kind) in RankStage.Kind.allCases.filter({ kind in stages.contains { $0.kind == kind } })
             .enumerated()
         {
-            let legend = Int(left) + 140 * place
-            svg += "<rect class=\"\(kind)\" x=\"\(legend)\" y=\"53\" width=\"14\" height=\"12\"/>"
-            svg += "<text x=\"\(legend + 19)\" y=\"63\">stage: \(kind)</text>\n"
+            let legendX = Int(left) + 140 * position
+            svg += "<rect class=\"\(kind)\" x=\"\(legendX)\" y=\"53\" width=\"14\" height=\"12\"/>"
+            svg += "<text x=\"\(legendX + 19)\" y=\"63\">stage: \(kind)</text>\n"
         }
         for phase in RingSteps.Phase.allCases {
-            let own = zip(passages, ring?.steps ?? []).filter { $1.phase == phase }.map(\.0)
-            guard let first = own.map(\.start).min(), let last = own.map(\.end).max() else { continue }
+            let ofPhase = zip(passages, ring?.steps ?? []).filter { $1.phase == phase }.map(\.0)
+            guard let first = ofPhase.map(\.start).min(), let last = ofPhase.map(\.end).max() else { continue }
             svg += """
-                <path d="M\(place(x(first) + 1)) 70 v-5 H\(place(x(last) - 1)) v5" fill="none" stroke="#999"/>\
-                <text x="\(place(x((first + last) / 2)))" y="61" text-anchor="middle">\(phase.rawValue)</text>
+                <path d="M\(svgNumber(x(first) + 1)) 70 v-5 H\(svgNumber(x(last) - 1)) v5" fill="none" stroke="#999"/>\
+                <text x="\(svgNumber(x((first + last) / 2)))" y="61" text-anchor="middle">\(phase.rawValue)</text>
 
                 """
         }
         for mark in axis.marks {
             svg += """
-                <line class="mark" x1="\(place(x(mark)))" x2="\(place(x(mark)))" y1="\(place(top))" y2="\(place(bottom + 5))" \
-                stroke-dasharray="2 3"/><text x="\(place(x(mark)))" y="\(place(bottom + 18))" text-anchor="middle">\
+                <line class="mark" x1="\(svgNumber(x(mark)))" x2="\(svgNumber(x(mark)))" y1="\(svgNumber(top))" y2="\(svgNumber(bottom + 5))" \
+                stroke-dasharray="2 3"/><text x="\(svgNumber(x(mark)))" y="\(svgNumber(bottom + 18))" text-anchor="middle">\
                 \(axis.label(mark))</text>
 
                 """
         }
-        svg += "<text x=\"\(place(left + drawing / 2))\" y=\"\(place(bottom + 36))\" text-anchor=\"middle\">"
+        svg += "<text x=\"\(svgNumber(left + plotWidth / 2))\" y=\"\(svgNumber(bottom + 36))\" text-anchor=\"middle\">"
         svg += "time (\(axis.unit))</text>\n"
 
         for (index, lane) in lanes.enumerated() {
-            let y = top + Double(index) * height
+            let y = top + Double(index) * laneHeight
             svg += """
-                <line class="lane" x1="10" x2="\(place(left + drawing))" y1="\(place(y + height))" y2="\(place(y + height))"/>\
-                <text x="\(place(left - 8))" y="\(place(y + 14))" text-anchor="end">\
+                <line class="lane" x1="10" x2="\(svgNumber(left + plotWidth))" y1="\(svgNumber(y + laneHeight))" y2="\(svgNumber(y + laneHeight))"/>\
+                <text x="\(svgNumber(left - 8))" y="\(svgNumber(y + 14))" text-anchor="end">\
                 \(names[lane.rank]) \(lane.place == .processor ? "" : "\(lane.place)")</text>
 
                 """
-            let blockTop = place(y + 2)
-            let blockHeight = place(height - 4)
+            let blockTop = svgNumber(y + 2)
+            let blockHeight = svgNumber(laneHeight - 4)
             // Stages without duration are drawn last, as marks on top of their neighbours.
             for segment in lane.segments.filter({ $0.start < $0.end }) + lane.segments.filter({ $0.start == $0.end }) {
                 var start = x(segment.start)
@@ -115,7 +119,9 @@ extension Timeline {
                     // If the full name of a communication stage does not fit, use its last word, such as "gradients" or
                     // "models".
                     let short = stage.kind == .communicate ? String(stage.name.split(separator: " ").last ?? "") : style
-                    label = [stage.name, short].first { 6 * Double($0.count) <= width }.map { HTML.escaped($0) }
+                    label = [stage.name, short].first { characterWidth * Double($0.count) <= width }.map {
+                        HTML.escaped($0)
+                    }
                 } else if segment.kind == .activity {
                     let activity = spans[segment.index].activity
                     style = Self.style(of: activity)
@@ -126,11 +132,11 @@ extension Timeline {
                     label = width >= 36 ? tau : nil
                 } else {
                     let passage = passages[segment.index]
-                    if passage.megabytes != size.megabytes {
-                        size = (passage.megabytes, NumberText.plain(passage.megabytes))
+                    if passage.megabytes != cachedSize.megabytes {
+                        cachedSize = (passage.megabytes, NumberText.plain(passage.megabytes))
                     }
                     tooltip = """
-                        \(style): \(names[passage.from]) to \(names[passage.to]), \(size.text) MB, posted \
+                        \(style): \(names[passage.from]) to \(names[passage.to]), \(cachedSize.text) MB, posted \
                         \(passage.at) s, start \(passage.start) s, end \(passage.end) s
                         """
                     if segment.kind == .transfer {
@@ -139,17 +145,19 @@ extension Timeline {
                             let (word, peer) = lane.place == .send ? ("to", passage.to) : ("from", passage.from)
                             let chunk = ring.map { "chunk \($0.steps[segment.index].chunk)" }
                             let texts = chunk.map { ["\($0) \(word) \(peer)", $0, "#" + $0.drop { !$0.isNumber }] }
-                            label = (texts ?? ["\(word) \(peer)", "\(peer)"]).first { 6 * Double($0.count) <= width }
+                            label = (texts ?? ["\(word) \(peer)", "\(peer)"]).first {
+                                characterWidth * Double($0.count) <= width
+                            }
                         }
                     }
                 }
                 svg += """
-                    <rect class="\(style)" x="\(place(start))" y="\(blockTop)" width="\(place(width))" \
+                    <rect class="\(style)" x="\(svgNumber(start))" y="\(blockTop)" width="\(svgNumber(width))" \
                     height="\(blockHeight)"><title>\(tooltip)</title></rect>
                     """
                 if let label {
                     svg += """
-                        <text x="\(place(start + width / 2))" y="\(place(y + 14))" text-anchor="middle" \
+                        <text x="\(svgNumber(start + width / 2))" y="\(svgNumber(y + 14))" text-anchor="middle" \
                         fill="#fff">\(label)</text>
                         """
                 }

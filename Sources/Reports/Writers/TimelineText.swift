@@ -3,6 +3,7 @@
 package import SwitchModel
 
 extension Timeline {
+    /// Implements `lanes(width:maximumRanks:rank:)`.
     package func drawnLanes(width: Int, maximumRanks: Int, rank name: (Int) -> String) -> String {
         let all = TimelineLanes(of: self).lanes.filter { !$0.segments.isEmpty }
         guard !all.isEmpty else { return "nothing happens in this timeline\n" }
@@ -55,6 +56,7 @@ extension Timeline {
         return text
     }
 
+    /// The line below the lanes, with a `^` and a label at each mark that has room.
     private func axisLine(_ axis: TimelineAxis, columns: Int, column: (Double) -> Int) -> String {
         var line: [Character] = []
         for mark in axis.marks {

@@ -3,6 +3,9 @@
 package import SwitchModel
 
 extension Timeline {
+    /// Appends the trace. Each rank is a process, and each of its lanes is a thread. `name` returns the name of a rank.
+    ///
+    /// The key `ph` gives an event's type: `M` is metadata, `X` a slice, and `s` and `f` the two ends of an arrow.
     package func addChromeTrace(to json: inout GrowingText, rank name: (Int) -> String) {
         json += "{\"displayTimeUnit\": \"ns\", "
         if let activities {
@@ -15,12 +18,13 @@ extension Timeline {
             json += (isFirst ? "\n{" : ",\n{") + fields + "}"
             isFirst = false
         }
-        func time(_ seconds: Double) -> Double { ((seconds - begin) * 1e9).rounded() }
+        func elapsedNanoseconds(_ seconds: Double) -> Double { ((seconds - begin) * 1e9).rounded() }
         func micro(_ nanoseconds: Double) -> String { NumberText.exact(nanoseconds / 1e3) }
 
         for lane in TimelineLanes(of: self).lanes where !lane.segments.isEmpty {
             // Numbers start at 1, because Perfetto takes process 0 and thread 0 for the idle task of Linux.
             let process = lane.rank + 1
+            // The threads are numbered in this order: send port, receive port, work, stages.
             let thread = [4, 3, 1, 2][lane.place.rawValue]
             let place = "\"pid\": \(process), \"tid\": \(thread)"
             add("\"ph\": \"M\", \"name\": \"process_name\", \(place), \"args\": {\"name\": \"\(name(lane.rank))\"}")
@@ -30,11 +34,11 @@ extension Timeline {
                     + "\"args\": {\"name\": \"\(["stages", "work", "send port", "receive port"][lane.place.rawValue])\"}"
             )
             for segment in lane.segments {
-                let start = time(segment.start)
+                let start = elapsedNanoseconds(segment.start)
                 func addSlice(_ category: String, _ name: String, _ arguments: String) {
                     add(
                         "\"ph\": \"X\", \"cat\": \"\(category)\", \"name\": \"\(name)\", \(place), \"ts\": \(micro(start)), "
-                            + "\"dur\": \(micro(time(segment.end) - start)), \"args\": {\(arguments)}")
+                            + "\"dur\": \(micro(elapsedNanoseconds(segment.end) - start)), \"args\": {\(arguments)}")
                 }
                 if lane.place == .stages {
                     addSlice("stage", stages[segment.index].name, "")
