@@ -75,8 +75,8 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
 
     private var notesText: String { Self.text(of: notes.map { Note($0).description }) }
 
-    /// The answer and the tables, without as many extras as it takes to share a screen with the notes and warnings. If
-    /// they cannot fit even so, nothing is left out.
+    /// The answer and the tables. Extras are left out until the text fits on one screen with the notes and warnings.
+    /// If it cannot fit even without them, nothing is left out.
     package var findings: String {
         let others = notesText + Self.text(of: warnings)
         func fits(_ text: String) -> Bool {
@@ -84,13 +84,13 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
         }
         let whole = Self.text(of: answer) + tables
         if fits(whole) { return whole }
-        var rest = whole
+        var remaining = whole
         for (index, extra) in extras.enumerated() {
-            rest.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
+            remaining.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
             let missing = extras[...index].map(\.noun).grouped(by: \.self).map {
                 Quantity.plural($0.count, "more " + $0[0])
             }
-            let short = rest + "--details shows \(missing.listed("and"))\n"
+            let short = remaining + "--details shows \(missing.listed("and"))\n"
             if fits(short) { return short }
         }
         return whole

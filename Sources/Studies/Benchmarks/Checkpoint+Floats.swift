@@ -17,14 +17,14 @@ extension Checkpoint {
     package func floats(matching pattern: String?) throws(InputError) -> (tensors: [StoredTensor], skipped: [String]) {
         let (selected, others) = try selection(matching: pattern)
         let floats = selected.filter(\.isEncodable)
-        let rest = selected.filter { !$0.isEncodable }
+        let unencodable = selected.filter { !$0.isEncodable }
         guard !floats.isEmpty else {
-            let found = rest.map { "\($0.name) (\($0.count == 0 ? "empty" : "\($0.type)"))" } + others
+            let found = unencodable.map { "\($0.name) (\($0.count == 0 ? "empty" : "\($0.type)"))" } + others
             throw InputError(
                 at: name, found: found.isEmpty ? "no tensors" : "only " + found.abridged,
                 expected: "a tensor of float8, float16, bfloat16, float32 or float64 that is not empty")
         }
-        return (floats, rest.map(\.name) + others)
+        return (floats, unencodable.map(\.name) + others)
     }
 
     /// The elements of the tensors, one tensor after the other, and whether all are 0.

@@ -69,22 +69,22 @@ package struct CodecBench: Sendable {
         let clock = harness.clock
         var stream = RandomStream(seed: sweeps.first?.seed ?? 0)
         var filled = 0
-        let found = try harness.measure(sweeps, on: team.placement, label: \.label) { whole, round in
+        let roundsBySweep = try harness.measure(sweeps, on: team.placement, label: \.label) { sweep, round in
             // Drawing a long input takes seconds, so it grows with the sweeps, and can be stopped.
-            while let input, filled < whole.count + CodecArena.margin {
+            while let input, filled < sweep.count + CodecArena.margin {
                 if stop.isRequested { throw CancellationError() }
-                let range = filled..<min(filled + 1 << 20, whole.count + CodecArena.margin)
+                let range = filled..<min(filled + (1 << 20), sweep.count + CodecArena.margin)
                 unsafe input.fill(arenas[0].input.pointer, range, from: &stream)
                 share(range)
                 filled = range.upperBound
             }
-            var part = whole.part(ofRounds: rounds, isFirst: round == 0, stop: stop)
+            var part = sweep.part(ofRounds: rounds, isFirst: round == 0, stop: stop)
             part.limitClock = clock
             var result: (times: CodecSweep.Times, outcome: CodecSweep.Outcome?) = ([], nil)
-            try guarding(whole.configuration) { result = try run(part, findsErrors: round == 0) }
+            try guarding(sweep.configuration) { result = try run(part, findsErrors: round == 0) }
             return result
         }
-        return found.map { rounds in
+        return roundsBySweep.map { rounds in
             guard var outcome = rounds.first?.outcome else { return nil }
             for round in rounds { outcome.add(round.times, on: harness.machine) }
             return outcome
@@ -107,9 +107,11 @@ package struct CodecBench: Sendable {
     /// Copies some elements of worker 0's input to the other workers.
     private func share(_ range: Range<Int>) {
         team.run { rank in
-            let own = unsafe arenas[rank].input.pointer
+            let target = unsafe arenas[rank].input.pointer
             let first = unsafe arenas[0].input.pointer
-            if rank > 0 { unsafe (own + range.lowerBound).update(from: first + range.lowerBound, count: range.count) }
+            if rank > 0 {
+                unsafe (target + range.lowerBound).update(from: first + range.lowerBound, count: range.count)
+            }
         }
     }
 }
@@ -167,6 +169,6 @@ extension Contest.Entry {
             roundSeconds: (rounds.isEmpty ? [coding] : rounds).map { $0 + transferSeconds },
             seconds: coding + transferSeconds)
         measuredShare = coding / (coding + transferSeconds)
-        isWrong = outcomes.contains { $0.wrong ?? 0 > 0 }
+        isWrong = outcomes.contains { ($0.wrong ?? 0) > 0 }
     }
 }

@@ -10,6 +10,7 @@ package struct CodecEffort: Sendable {
     package var draws: Int
     package var isChecked = true
     var leastRounds = 5
+    /// The time for all timed rounds.
     var seconds = 0.25
     /// After this time, no further pair of draws begins, and the bound is left out.
     package var errorSeconds = Double.infinity
@@ -18,7 +19,7 @@ package struct CodecEffort: Sendable {
     /// Whether a codec that remembers earlier vectors is reset before each draw.
     var startsAnew = false
 
-    /// The default effort for a vector of `count` floats.
+    /// The default effort for a vector of `count` floats: 8 to 1,024 pairs of draws, fewer for longer vectors.
     package init(vectorOf count: Int) { draws = min(max((1 << 24) / count, 8), 1_024) * 2 }
 
     /// Makes the timed rounds take at most about `limit` seconds.

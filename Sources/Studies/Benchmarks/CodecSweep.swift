@@ -29,6 +29,7 @@ package struct CodecSweep: Sendable {
         count = shape.reduce(1, *)
     }
 
+    /// The speed and the accuracy that a sweep has measured.
     package struct Outcome: Sendable {
         package let configuration: CodecConfiguration
         /// The codec's name with all its settings, defaults included.
@@ -52,9 +53,9 @@ package struct CodecSweep: Sendable {
             let times = measured.enumerated().map {
                 machine.seconds($1, of: "\(configuration)", bytes: 4 * count, round: rounds.count, operation: $0)
             }
-            let own = Speed(times)
+            let roundSpeed = Speed(times)
             rounds.append(times)
-            roundSeconds.append((own.encode.p50Seconds, own.decode.p50Seconds))
+            roundSeconds.append((roundSpeed.encode.p50Seconds, roundSpeed.decode.p50Seconds))
             speed = Speed(times.indices.map { operation in rounds.flatMap { $0[operation] } })
         }
 
@@ -189,14 +190,14 @@ package struct CodecSweep: Sendable {
         // Each sample times a batch of calls that lasts at least about this many nanoseconds, so that the cost of
         // reading the clock is negligible. With several workers the batch is longer, because they need microseconds to
         // leave the barrier.
-        let least: UInt64 = lockstep.count == 1 ? 20_000 : 200_000
+        let shortestBatchNanoseconds: UInt64 = lockstep.count == 1 ? 20_000 : 200_000
         _ = try time(calls: 0..<effort.warmups)
         var batch = 1
         var nanoseconds: UInt64
         repeat {
             nanoseconds = try time(calls: 0..<batch)
-            batch = Int(UInt64(batch) * least / nanoseconds) + 1
-        } while nanoseconds < least / 2
+            batch = Int(UInt64(batch) * shortestBatchNanoseconds / nanoseconds) + 1
+        } while nanoseconds < shortestBatchNanoseconds / 2
         var seconds: [Double] = []
         var elapsed = 0.0
         for round in 0..<(effort.rounds ?? 5_000) {
@@ -214,13 +215,13 @@ package struct CodecSweep: Sendable {
         -> (Accuracy, draws: Int)
     {
         let input = unsafe UnsafePointer(arena.input.pointer)
-        var lengths = 0
+        var totalBytes = 0
         func draw(_ step: Int, into target: UnsafeMutablePointer<Float>) throws {
             if stop.isRequested { throw CancellationError() }
             let codec = effort.startsAnew && codec.hasMemory ? try configuration.makeCodec(shape: shape) : codec
             let length = try unsafe codec.encode(input, step: UInt64(step), seed: seed, into: message)
             try unsafe codec.decode(message, length, into: target)
-            lengths += length
+            totalBytes += length
         }
         var errors: [Double] = []
         var products: [Double] = []
@@ -230,22 +231,23 @@ package struct CodecSweep: Sendable {
         for step in stride(from: 0, to: effort.draws, by: 2) where step == 0 || monotonicNanoseconds() < deadline {
             try unsafe draw(step, into: first)
             try unsafe draw(step + 1, into: second)
-            var ofFirst = 0.0
-            var ofSecond = 0.0
+            var firstSquaredError = 0.0
+            var secondSquaredError = 0.0
             var product = 0.0
             for i in 0..<count {
                 let a = unsafe Double(first[i]) - Double(input[i])
                 let b = unsafe Double(second[i]) - Double(input[i])
-                ofFirst += a * a
-                ofSecond += b * b
+                firstSquaredError += a * a
+                secondSquaredError += b * b
                 product += a * b
             }
-            errors += [ofFirst, ofSecond]
+            errors += [firstSquaredError, secondSquaredError]
             products.append(product)
         }
         let findsBound = effort.findsBound && monotonicNanoseconds() < deadline
         let accuracy = Accuracy(
-            encodedBytes: Double(lengths) / Double(errors.count), squaredNorm: unsafe sumOfSquares(input, count: count),
+            encodedBytes: Double(totalBytes) / Double(errors.count),
+            squaredNorm: unsafe sumOfSquares(input, count: count),
             squaredError: EstimatedConstant(meanOf: errors),
             squaredBias: EstimatedConstant(meanOf: products),
             bound: findsBound ? unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)) : nil)
@@ -266,14 +268,15 @@ package struct CodecSweep: Sendable {
         let length = try unsafe configuration.makeCodec(shape: shape).encode(input, step: 0, seed: seed, into: message)
         let codec = try configuration.makeCodec(shape: shape)
         try unsafe codec.decode(message, length, into: decoded)
-        let again = try unsafe codec.encode(input, step: 0, seed: seed, into: message)
-        try unsafe codec.decode(message, again, into: other)
-        var wrong = again != length || codec.hasFixedSize && length != codec.maximumEncodedBytes ? 1 : 0
+        let secondLength = try unsafe codec.encode(input, step: 0, seed: seed, into: message)
+        try unsafe codec.decode(message, secondLength, into: other)
+        let hasWrongSize = secondLength != length || (codec.hasFixedSize && length != codec.maximumEncodedBytes)
+        var wrong = hasWrongSize ? 1 : 0
         for i in 0..<count where unsafe decoded[i].bitPattern != other[i].bitPattern { wrong += 1 }
 
         let scale: Float = -0.75
         unsafe other.update(from: input, count: count)
-        try unsafe codec.decode(message, again, adding: scale, to: other)
+        try unsafe codec.decode(message, secondLength, adding: scale, to: other)
         for i in 0..<count {
             let product = unsafe scale * decoded[i]
             let sum = unsafe input[i] + product

@@ -4,6 +4,7 @@ package import Platform
 
 /// The mean time of a memcpy in a batch. The batch is so long that reading the clock does not count.
 func copySeconds(from source: UnsafeRawBufferPointer, to target: UnsafeMutableRawBufferPointer) -> Double {
+    // A batch copies about 8 MiB.
     let repeats = min(200, max(1, (8 << 20) / max(1, source.count)))
     let start = monotonicNanoseconds()
     for _ in 0..<repeats { unsafe copyOnce(from: source, to: target) }

@@ -10,6 +10,8 @@ package struct ErrorLimit: Sendable {
 
     package init(_ given: Double? = nil) { self.given = given }
 
+    /// The limit for a codec with or without error feedback.
+    ///
     /// Error feedback corrects a bias, but amplifies an error above 1. Between 0.5 and 1, training often gains much
     /// less in each step.
     package func value(withFeedback: Bool) -> Double { withFeedback ? min(given ?? 0.5, 1) : given ?? 1 }

@@ -31,16 +31,16 @@ final class MailboxBatches: Sendable {
     /// Runs all batches on one rank. `pass` sends or receives the messages with the given numbers, which count from 1
     /// through all batches. It returns how many were wrong.
     func run(rank: Int, barrier: () throws -> Void, _ pass: (Range<Int>) throws -> Int) throws -> [Batch] {
-        var found: [Batch] = []
+        var batches: [Batch] = []
         while true {
-            if rank == 0 { continues.store(includes(found.count), ordering: .relaxed) }
+            if rank == 0 { continues.store(includes(batches.count), ordering: .relaxed) }
             try barrier()
-            guard continues.load(ordering: .relaxed) else { return found }
-            let first = 1 + found.count * messages
+            guard continues.load(ordering: .relaxed) else { return batches }
+            let first = 1 + batches.count * messages
             let start = monotonicNanoseconds()
             let wrong = try pass(first..<first + messages)
             try barrier()
-            found.append((Double(monotonicNanoseconds() - start) / 1e9, wrong))
+            batches.append((Double(monotonicNanoseconds() - start) / 1e9, wrong))
         }
     }
 

@@ -40,14 +40,14 @@ package enum MailboxContest: String, CaseIterable, Sendable {
         let plan = MailboxBatches(
             messages: min(self == .roundTrip ? 3_000 : 50_000, max(fewest, Self.batchBytes / bytes)), untimed: warmUps,
             timed: batches, stop: stop, deadline: deadline)
-        let found = try communicate(bytes: bytes, plan, team: team)
+        let batchesByRank = try communicate(bytes: bytes, plan, team: team)
         if stop.isRequested { throw CancellationError() }
-        let seconds = zip(found[0], found[1]).dropFirst(warmUps).map {
+        let seconds = zip(batchesByRank[0], batchesByRank[1]).dropFirst(warmUps).map {
             max($0.seconds, $1.seconds) / Double(plan.messages)
         }
         return MailboxRound(
             messages: plan.messages, seconds: seconds,
-            wrong: found.joined().reduce(0) { $0 + $1.wrong },
+            wrong: batchesByRank.joined().reduce(0) { $0 + $1.wrong },
             copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
     }
 

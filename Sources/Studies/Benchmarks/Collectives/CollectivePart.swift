@@ -17,7 +17,7 @@ package struct CollectivePart {
     /// The network's bandwidth, if the benchmark names a winner for each bandwidth.
     package var bitsPerSecond: Double?
     package var errorLimit = ErrorLimit()
-    /// If set, the switch model prices the exchange, and the sweep does not run.
+    /// If set, the switch model predicts the exchange's time, and the sweep does not run.
     package var pricing: ExchangePricing?
     /// Nil unless the distance between the workers is watched.
     package var distanceLog: DistanceLog?
@@ -31,8 +31,8 @@ package struct CollectivePart {
     /// A row for each size that `rounds` have.
     fileprivate func rows(of rounds: [CollectiveRound]) -> [CollectiveRow] {
         sweep.sizes.indices.compactMap { size in
-            let own = rounds.filter { $0.bytes == sweep.sizes[size] }
-            return own.isEmpty ? nil : CollectiveRow(own, of: self, predictedSeconds: predictedSeconds?[size])
+            let ofSize = rounds.filter { $0.bytes == sweep.sizes[size] }
+            return ofSize.isEmpty ? nil : CollectiveRow(ofSize, of: self, predictedSeconds: predictedSeconds?[size])
         }
     }
 }
@@ -53,11 +53,11 @@ extension BenchHarness {
             // A program's own collective must not win without a check.
             let isChecked = round == 0 && (isChecked || sweep.collective.isOwn)
             if let pricing = part.pricing { return try pricing.round(round, of: sweep, isChecked: isChecked) }
-            let (found, span) = try part.distanceLog.timing {
+            let (outcome, span) = try part.distanceLog.timing {
                 try sweep.run(placement: part.placement, isChecked: isChecked)
             }
-            if let timeline = found.timeline, round == 0 { keep(timeline) }
-            return found.round.map { measured in
+            if let timeline = outcome.timeline, round == 0 { keep(timeline) }
+            return outcome.round.map { measured in
                 var size = measured
                 size.span = span
                 size.done = machine.seconds(size.done, of: sweep.collective.label, bytes: size.bytes, round: round)
@@ -65,26 +65,29 @@ extension BenchHarness {
             }
         }
         func label(_ part: CollectivePart) -> String { "\(part.sweep.collective.label), N = \(part.sweep.workers)" }
-        var found = try measure(parts, on: placement, label: label) { part, round in
+        var roundsByPart = try measure(parts, on: placement, label: label) { part, round in
             try run(part, sizes: part.sweep.sizes, round: round)
         }.map { Array($0.joined()) }
 
         func undecided() -> [(part: Int, bytes: Int)] {
-            let all = parts.indices.flatMap { part in parts[part].rows(of: found[part]).map { (part: part, row: $0) } }
-            let open = Contest(ofCollectives: all.map(\.row)).undecided.map { all[$0] }
-            // All networks get a codec's further times. Otherwise it could seem faster on a slower network.
+            let all = parts.indices.flatMap { part in
+                parts[part].rows(of: roundsByPart[part]).map { (part: part, row: $0) }
+            }
+            let undecidedRows = Contest(ofCollectives: all.map(\.row)).undecided.map { all[$0] }
+            // Further rounds of a codec count for all networks. Otherwise it could seem faster on a slower one.
             func sharesTimes(_ a: Int, _ b: Int) -> Bool {
                 a == b || parts[a].pricing != nil && parts[a].pricing === parts[b].pricing
             }
-            return all.filter { one in open.contains { $0.row.bytes == one.row.bytes && sharesTimes($0.part, one.part) }
+            return all.filter { candidate in
+                undecidedRows.contains { $0.row.bytes == candidate.row.bytes && sharesTimes($0.part, candidate.part) }
             }
             .map { ($0.part, $0.row.bytes) }
         }
         try measureFurther(undecided) { cases, round in
-            for own in cases.grouped(by: \.part) where !stop.isRequested {
-                found[own[0].part] += try run(parts[own[0].part], sizes: own.map(\.bytes), round: round)
+            for ofPart in cases.grouped(by: \.part) where !stop.isRequested {
+                roundsByPart[ofPart[0].part] += try run(parts[ofPart[0].part], sizes: ofPart.map(\.bytes), round: round)
             }
         }
-        return zip(parts, found).map { $0.rows(of: $1) }
+        return zip(parts, roundsByPart).map { $0.rows(of: $1) }
     }
 }

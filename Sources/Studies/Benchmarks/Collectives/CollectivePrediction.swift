@@ -53,14 +53,15 @@ extension CollectiveSweep {
         let programs = IterationPrograms(exchanges(factors), workers: workers) { rank, _ in
             factors[rank] * computeSeconds
         }
-        // Measured times are priced in every round, and vary by more than a longer simulation would gain.
+        // Measured codec times need a new simulation in every round. Their noise exceeds the error of a short one.
         let mostOperations = codecTime == .measured ? 20_000 : 1_200_000
         let iterations = min(32, mostOperations / programs.operationCount)
         let pace = programs.steady(over: cost, iterations: iterations, areAlike: straggler == .none)
         return Array(repeating: pace.seconds, count: steps.count)
     }
 
-    /// The time from a common start for any `exchanges` of a cycle, which get the slowdown factor of each worker.
+    /// The time of an exchange from a common start, averaged over a cycle. `exchanges` gets the slowdown factor of each
+    /// worker, and returns the messages of that cycle.
     private func predictedSeconds(
         over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms]
     )

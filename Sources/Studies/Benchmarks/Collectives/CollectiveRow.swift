@@ -18,6 +18,7 @@ package struct CollectiveRound: Sendable {
     var seconds: [Double]?
     /// The median time of each rank; empty if the exchange was only priced.
     var rankSeconds: [Double] = []
+    /// See `CollectiveRow.lateSeconds`.
     var lateSeconds: [Double] = []
     /// The median time of the slowest rank's memcpy; NaN on modelled clocks.
     var copySeconds = Double.nan
@@ -119,13 +120,13 @@ package struct CollectiveRow: Sendable {
         relativeSquaredError = all[0].relativeSquaredError
         exchange = sweep.exchange
         sendsInputAsStored = sweep.sendsInputAsStored
-        let priced = rounds.compactMap(\.pricedCodingSeconds)
-        let isPriced = sweep.codecTime == .measured && !priced.isEmpty
-        let charged = isPriced ? CodecTime.perMegabyte(seconds: Samples(priced).p50Seconds) : sweep.codecTime
-        codecTime = sweep.clock.isModel ? charged : nil
-        let lost = all[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
-        codecError = sweep.collective.codec == nil ? 0 : lost
-        isWithinErrorLimit = lost.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }
+        let codingSeconds = rounds.compactMap(\.pricedCodingSeconds)
+        let isPriced = sweep.codecTime == .measured && !codingSeconds.isEmpty
+        let chargedTime = isPriced ? CodecTime.perMegabyte(seconds: Samples(codingSeconds).p50Seconds) : sweep.codecTime
+        codecTime = sweep.clock.isModel ? chargedTime : nil
+        let measuredError = all[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
+        codecError = sweep.collective.codec == nil ? 0 : measuredError
+        isWithinErrorLimit = measuredError.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }
         compressionRatio = rounds[0].compressionRatio
         let copy = Samples(rounds.map(\.copySeconds)).p50Seconds
         copyBytesPerSecond = bytes > 0 && copy > 0 ? Double(bytes) / copy : nil
@@ -133,6 +134,7 @@ package struct CollectiveRow: Sendable {
         // Every round draws the same stragglers, so only its iterations differ.
         let isDrawn = sweep.straggler.isDrawn || sweep.clock.isVirtual && sweep.collective.density != nil
         samples = isDrawn ? rounds[0].done : rounds.map { Samples($0.done).p50Seconds }
+        // The part of the median time that is subject to noise.
         let measured =
             if sweep.straggler.isDrawn || !sweep.clock.isModel {
                 done.p50Seconds

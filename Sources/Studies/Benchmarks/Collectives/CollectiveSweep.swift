@@ -65,9 +65,10 @@ package struct CollectiveSweep: Sendable {
 
     /// The exchanges between two readings of the clock.
     package func exchangesPerTiming(bytes: Int) -> Int {
-        // The machines of several processes could differ.
+        // Several processes never batch, because the clocks of their machines could differ.
         let isBatched = hasCoarseClock && !clock.isModel && processes == nil && bytes <= 64 << 10
-        return cycle * (isBatched ? 37 : 1)
+        let batchLength = 37
+        return cycle * (isBatched ? batchLength : 1)
     }
 
     package init(
@@ -90,7 +91,7 @@ package struct CollectiveSweep: Sendable {
     /// Relaxed ordering suffices: rank 0 stores an iteration's number before the barrier that begins that iteration,
     /// and the other ranks load it after the barrier. They may see a later iteration's number early, but that does not
     /// change what they do.
-    private final class Cuts: Sendable {
+    private final class Cutoffs: Sendable {
         let firstTimed = Atomic(Int.max)
         let end = Atomic(Int.max)
     }
@@ -148,7 +149,11 @@ package struct CollectiveSweep: Sendable {
     /// Sets the iterations for real threads: enough for a stable median, but within `seconds` for each size and round.
     /// With many workers or on a busy machine, an iteration can take a thousand times as long as planned.
     package mutating func planIterations(rounds: Int, seconds: Double = .infinity) {
-        iterations = sizes.map { max(min(max((256 << 20) / (workers * $0 + (16 << 10)), 20), 5_000) / rounds, 4) }
+        iterations = sizes.map { bytes in
+            // All rounds together move about 256 MiB. The overhead of an iteration counts as 16 KiB.
+            let ofAllRounds = min(max((256 << 20) / (workers * bytes + (16 << 10)), 20), 5_000)
+            return max(ofAllRounds / rounds, 4)
+        }
         secondsPerSize = min(seconds, 0.2 / Double(min(rounds, BenchHarness.usualRounds)))
         warmupSeconds = secondsPerSize / 4
     }
@@ -214,8 +219,8 @@ package struct CollectiveSweep: Sendable {
             count: collective.ranks(workers: workers), clock: clock, straggler: straggler, placement: placement,
             keptEvents: keptEvents, processes: processes)
         let team = try clock.isVirtual ? nil : placement.map(WorkerTeam.init)
-        let cuts = sizes.map { _ in Cuts() }
-        var times = try fabric.run(on: team) { try measureSizes($0, cuts, isChecked: isChecked) }
+        let cutoffs = sizes.map { _ in Cutoffs() }
+        var times = try fabric.run(on: team) { try measureSizes($0, cutoffs, isChecked: isChecked) }
         if let group = processes?.group {
             var message = ControlMessage(times.count)
             for time in times.joined() { time.add(to: &message) }
@@ -226,25 +231,29 @@ package struct CollectiveSweep: Sendable {
             if !group.isLeader { return ([], nil) }
             times += all.dropFirst(times.count)
         }
-        let found = times[0].indices.map { i in round(of: times.map { $0[i] }, bytes: sizes[i], isChecked: isChecked) }
-        return (found, fabric.timeline)
+        let rounds = times[0].indices.map { i in round(of: times.map { $0[i] }, bytes: sizes[i], isChecked: isChecked) }
+        return (rounds, fabric.timeline)
     }
 
+    /// Combines the times of all ranks at one size.
     private func round(of all: [Times], bytes: Int, isChecked: Bool) -> CollectiveRound {
         let busy = all.prefix(collective.busyRanks(workers: workers))
         let iterations = all[0].starts.indices
         let cycle = Double(exchangesPerTiming(bytes: bytes))
-        let own = busy.map { rank in zip(rank.ends, rank.starts).map { ($0 - $1) / cycle } }
+        let durations = busy.map { rank in zip(rank.ends, rank.starts).map { ($0 - $1) / cycle } }
         // On real clocks, compare durations and not moments, because the clocks of processes differ.
         let done = iterations.map { i in
             clock.isModel
-                ? (all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!) / cycle : own.map { $0[i] }.max()!
+                ? (all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!) / cycle
+                : durations.map { $0[i] }.max()!
         }
         let exchanges = cycle * Double(iterations.count)
         var round = CollectiveRound(
             bytes: bytes, done: done, sentBytes: Double(all.reduce(0) { $0 + $1.sentBytes }) / exchanges)
-        if !clock.isModel { round.seconds = iterations.map { i in own.reduce(0) { $0 + $1[i] } / Double(own.count) } }
-        round.rankSeconds = own.map { Samples($0).p50Seconds }
+        if !clock.isModel {
+            round.seconds = iterations.map { i in durations.reduce(0) { $0 + $1[i] } / Double(durations.count) }
+        }
+        round.rankSeconds = durations.map { Samples($0).p50Seconds }
         if !all[0].late.isEmpty { round.lateSeconds = iterations.map { i in all.map { $0.late[i] }.max()! } }
         round.copySeconds = all.map { Samples($0.copySeconds).p50Seconds }.max()!
         round.compressionRatio = all[0].compressionRatio
@@ -258,14 +267,14 @@ package struct CollectiveSweep: Sendable {
 
     // MARK: One rank
 
-    private func measureSizes(_ communicator: Communicator, _ cuts: [Cuts], isChecked: Bool) throws -> [Times] {
+    private func measureSizes(_ communicator: Communicator, _ cutoffs: [Cutoffs], isChecked: Bool) throws -> [Times] {
         var all: [Times] = []
         for i in sizes.indices {
             let vector = try Vector(count: sizes[i] / 4)
             let spare = try Vector(count: needsSpare ? vector.count : 0)
             func measureAll(_ timed: some TimedCollective) throws -> Times? {
                 var times = try measure(
-                    timed, communicator, count: iterations[i], cycle: exchangesPerTiming(bytes: sizes[i]), cuts[i])
+                    timed, communicator, count: iterations[i], cycle: exchangesPerTiming(bytes: sizes[i]), cutoffs[i])
                 // A stop request may come before the first timed iteration.
                 if times.ends.isEmpty { return nil }
                 times.compressionRatio = timed.coded?.compressionRatio
@@ -315,8 +324,9 @@ package struct CollectiveSweep: Sendable {
         return ListAllReduce(sum, elements: elements, density: density, workers: workers, seed: seed, communicator)
     }
 
+    /// Runs the warm-ups and up to `count` timed iterations on one rank. Each iteration has `cycle` exchanges.
     private func measure(
-        _ timed: some TimedCollective, _ communicator: Communicator, count: Int, cycle: Int, _ cuts: Cuts
+        _ timed: some TimedCollective, _ communicator: Communicator, count: Int, cycle: Int, _ cutoffs: Cutoffs
     ) throws
         -> Times
     {
@@ -331,20 +341,20 @@ package struct CollectiveSweep: Sendable {
             if clock.isModel { try communicator.barrier() }
             timed.prepare(iteration: iteration)
             if processes != nil {
-                if times.ends.count == 4 { try agree(on: cuts, before: iteration, after: times, communicator) }
+                if times.ends.count == 4 { try agree(on: cutoffs, before: iteration, after: times, communicator) }
             } else if communicator.rank == 0 {
                 if stop.isRequested {
-                    cuts.end.min(iteration, ordering: .relaxed)
+                    cutoffs.end.min(iteration, ordering: .relaxed)
                 } else if let start = times.starts.first {
-                    if end - start > secondsPerSize { cuts.end.store(iteration, ordering: .relaxed) }
+                    if end - start > secondsPerSize { cutoffs.end.store(iteration, ordering: .relaxed) }
                 } else if end - firstStart > warmupSeconds {
-                    cuts.firstTimed.store(iteration, ordering: .relaxed)
+                    cutoffs.firstTimed.store(iteration, ordering: .relaxed)
                 }
             }
             let sentBefore = communicator.sent.bytes
             let codingBefore = timed.coded?.codecSeconds ?? 0
             let start = try communicator.beginInOrder()
-            if iteration >= cuts.end.load(ordering: .relaxed) { break }
+            if iteration >= cutoffs.end.load(ordering: .relaxed) { break }
             for step in iteration * cycle..<(iteration + 1) * cycle {
                 if computeSeconds > 0, communicator.rank < workers {
                     try communicator.compute(seconds: computeSeconds) {}
@@ -352,7 +362,7 @@ package struct CollectiveSweep: Sendable {
                 end = try timed.perform(from: start, iteration: step)
             }
             if iteration == 0 { firstStart = start }
-            if iteration < min(warmups, cuts.firstTimed.load(ordering: .relaxed)) { continue }
+            if iteration < min(warmups, cutoffs.firstTimed.load(ordering: .relaxed)) { continue }
             times.starts.append(start)
             times.ends.append(end)
             times.sentBytes += communicator.sent.bytes - sentBefore
@@ -365,11 +375,13 @@ package struct CollectiveSweep: Sendable {
 
     /// Makes ranks in different processes agree on the last iteration. Rank 0 estimates from the iterations so far how
     /// many fit into `secondsPerSize`, and broadcasts that number.
-    private func agree(on cuts: Cuts, before iteration: Int, after times: Times, _ communicator: Communicator) throws {
-        let each = (times.ends[times.ends.count - 1] - times.starts[0]) / Double(times.ends.count)
-        var number = [Float(min(secondsPerSize / each, 1e7))]
+    private func agree(on cutoffs: Cutoffs, before iteration: Int, after times: Times, _ communicator: Communicator)
+        throws
+    {
+        let secondsPerIteration = (times.ends[times.ends.count - 1] - times.starts[0]) / Double(times.ends.count)
+        var number = [Float(min(secondsPerSize / secondsPerIteration, 1e7))]
         try unsafe number.withUnsafeMutableBufferPointer { try unsafe communicator.broadcast($0) }
-        cuts.end.store(max(iteration, warmups + Int(number[0])) + 1, ordering: .relaxed)
+        cutoffs.end.store(max(iteration, warmups + Int(number[0])) + 1, ordering: .relaxed)
     }
 
     /// Times a memcpy of the vector while all workers copy at once. The memcpy rate is the upper limit for the speed of

@@ -4,8 +4,8 @@ import Platform
 import Reporting
 
 extension Contest {
-    /// A contest among the collectives that make the workers agree. Gossip competes by its time to a tenth, and a codec
-    /// only within the limit on the error.
+    /// A contest among the collectives that make the workers agree. Gossip competes by its time to reduce their
+    /// disagreement tenfold. A codec competes only if its error is within the limit.
     package init(ofCollectives rows: [CollectiveRow]) {
         let namesWorkers = Set(rows.map(\.workers)).count > 1
         let namesDensity = Set(rows.compactMap(\.algorithm.density)).count > 1
@@ -31,14 +31,14 @@ extension CollectiveRow {
     /// The row as a contestant; nil if it does not compete.
     package var entry: Contest.Entry? { algorithm.codec == nil || isWithinErrorLimit == true ? timing : nil }
 
-    /// The time to a tenth, whatever the codec's error.
+    /// The row's time to reduce the workers' disagreement tenfold, whatever the codec's error.
     package var timing: Contest.Entry? {
         guard let exchanges = exchangesToTenth.map(Double.init) else { return nil }
         var entry = Contest.Entry(
             name: algorithm.label, bytes: bytes, roundSeconds: samples.map { exchanges * $0 }, seconds: secondsToTenth)
         entry.measuredShare = measuredShare
         entry.isComparable = isComparable
-        entry.isWrong = wrong ?? 0 > 0
+        entry.isWrong = (wrong ?? 0) > 0
         return entry
     }
 }

@@ -44,9 +44,9 @@ import SwitchModel
         // Only the MPI call is timed, without our lock around it.
         case .library: return start + (unsafe communicator.libraryAllReduce(vector))
         case .pairs:
-            try unsafe exchange { _, found in
+            try unsafe exchange { _, result in
                 if spare.count == 0 { return }
-                unsafe copy(into: spare.floats.baseAddress!, from: found.baseAddress!, count: found.count)
+                unsafe copy(into: spare.floats.baseAddress!, from: result.baseAddress!, count: result.count)
             }
         case .compressed, .lists, .gossip: preconditionFailure("\(collective.label) has a type of its own")
         }
@@ -72,15 +72,15 @@ import SwitchModel
     func check() throws -> CollectiveCheck {
         let rank = communicator.rank
         let vector = unsafe vector
-        let own = factor(rank)
-        for i in 0..<vector.count { unsafe vector[i] = Float(own * (1 + i % 31)) }
+        let rankFactor = factor(rank)
+        for i in 0..<vector.count { unsafe vector[i] = Float(rankFactor * (1 + i % 31)) }
         try communicator.barrier()
         /// Counts the elements in `range` that differ from `factor` times the input of rank 0.
-        func wrong(_ found: UnsafeBufferPointer<Float>, _ range: Range<Int>, factor: Int) -> Int {
-            range.count { i in unsafe found[i] != Float(factor * (1 + i % 31)) }
+        func wrong(_ result: UnsafeBufferPointer<Float>, _ range: Range<Int>, factor: Int) -> Int {
+            range.count { i in unsafe result[i] != Float(factor * (1 + i % 31)) }
         }
         func chunk(_ c: Int) -> Range<Int> { vector.count * c / workers..<vector.count * (c + 1) / workers }
-        let found = UnsafeBufferPointer(vector)
+        let result = UnsafeBufferPointer(vector)
         if collective == .pairs {
             var count = 0
             try unsafe exchange { peer, theirs in count += unsafe wrong(theirs, theirs.indices, factor: factor(peer))
@@ -91,14 +91,14 @@ import SwitchModel
         let sum = (0..<workers).reduce(0) { $0 + factor($1) }
         let count =
             switch collective {
-            case .reduceScatter: unsafe wrong(found, chunk((rank + 1) % workers), factor: sum)
+            case .reduceScatter: unsafe wrong(result, chunk((rank + 1) % workers), factor: sum)
             case .allGather:
                 // Chunk c comes from rank c - 1.
                 (0..<workers).reduce(0) {
-                    unsafe $0 + wrong(found, chunk($1), factor: factor(($1 + workers - 1) % workers))
+                    unsafe $0 + wrong(result, chunk($1), factor: factor(($1 + workers - 1) % workers))
                 }
-            case .broadcast: unsafe wrong(found, found.indices, factor: factor(0))
-            default: unsafe wrong(found, found.indices, factor: sum)
+            case .broadcast: unsafe wrong(result, result.indices, factor: factor(0))
+            default: unsafe wrong(result, result.indices, factor: sum)
             }
         return CollectiveCheck(wrong: count)
     }

@@ -41,8 +41,8 @@ package struct ExchangeError: Sendable {
     private let workers: Int
     private let seed: UInt64
 
-    /// In a chunk of at least this length, equal messages of three workers show that the codec draws nothing.
-    private static let tellingLength = 4_096
+    /// If three workers encode a chunk of at least this length to equal messages, the codec counts as deterministic.
+    private static let lengthToShowDeterminism = 4_096
     /// The floats of all workers together on which a sum in 16 bits runs.
     private static let mostHalves = 1 << 21
 
@@ -61,6 +61,7 @@ package struct ExchangeError: Sendable {
     private var collective: CompressedCollective { exchange.route.collective }
     private var isRing: Bool { collective == .ring }
     private var chunkCount: Int { isRing || collective == .multiServer ? workers : 1 }
+    /// The elements of the chunk with the index `site`.
     private func chunk(_ site: Int) -> Range<Int> { count * site / chunkCount..<count * (site + 1) / chunkCount }
 
     /// The threads that work on chunks. Together they hold at most half of the chunks. A delegating codec has only one
@@ -89,15 +90,15 @@ package struct ExchangeError: Sendable {
             try sum(by: codec, into: &totals, stop: stop)
         } else if input.isShared {
             let threads = threads
-            let shares = try WorkerTeam(placement: .unpinned(workers: threads)).results { thread in
+            let totalsByThread = try WorkerTeam(placement: .unpinned(workers: threads)).results { thread in
                 try stride(from: thread, to: chunkCount, by: threads).map { site in
-                    var own = Totals()
-                    try average(site..<site + 1, into: &own, stop: stop)
-                    return own
+                    var chunkTotals = Totals()
+                    try average(site..<site + 1, into: &chunkTotals, stop: stop)
+                    return chunkTotals
                 }
             }
             // Add in the order of the chunks, so that the number of threads does not change the sums.
-            for site in 0..<chunkCount { totals.add(shares[site % threads][site / threads]) }
+            for site in 0..<chunkCount { totals.add(totalsByThread[site % threads][site / threads]) }
         } else {
             try average(0..<chunkCount, into: &totals, stop: stop)
         }
@@ -107,11 +108,11 @@ package struct ExchangeError: Sendable {
     /// Averages the chunks of adjacent sites.
     private func average(_ sites: Range<Int>, into totals: inout Totals, stop: StopRequest) throws {
         let range = chunk(sites.lowerBound).lowerBound..<chunk(sites.upperBound - 1).upperBound
-        let used = sites.filter { !chunk($0).isEmpty }
-        if used.isEmpty { return }
+        let nonemptySites = sites.filter { !chunk($0).isEmpty }
+        if nonemptySites.isEmpty { return }
         let result = try Vector(count: range.count)
         let gradients = try Gradients(input, count: count, workers: workers, seed: seed)
-        let coder = try Coder(configuration, longest: used.map { chunk($0).count }.max() ?? 0)
+        let coder = try Coder(configuration, longest: nonemptySites.map { chunk($0).count }.max() ?? 0)
         func part(_ site: Int) -> UnsafeMutablePointer<Float> {
             unsafe result.floats.baseAddress! + (chunk(site).lowerBound - range.lowerBound)
         }
@@ -120,21 +121,22 @@ package struct ExchangeError: Sendable {
                 values, count: count, CompressedAverage.draw(seed: seed, rank: rank, site: site, step: 0))
             coder.countMessage(rank: rank, site: site)
         }
-        let mayRepeat = input.isShared && range.count >= Self.tellingLength
+        let mayRepeat = input.isShared && range.count >= Self.lengthToShowDeterminism
         var firstMessage: [UInt8]?
         // On the ring, chunk c starts at rank c and goes round once.
         for turn in isRing ? Array(0..<2 * workers - 1) : gradients.ranksByFile {
-            let own = used.filter { !isRing || ($0..<$0 + workers).contains(turn) }
-            if own.isEmpty { continue }
+            let activeSites = nonemptySites.filter { !isRing || ($0..<$0 + workers).contains(turn) }
+            if activeSites.isEmpty { continue }
             if stop.isRequested { throw CancellationError() }
             let rank = turn % workers
+            // Ranks 0 to 2 have sent the same message, so all others would, too.
             if rank == 3, firstMessage != nil {
-                for other in rank..<workers { coder.countMessage(rank: other, site: own[0]) }
-                try unsafe coder.add(Float(workers - rank) / Float(workers), to: part(own[0]))
+                for other in rank..<workers { coder.countMessage(rank: other, site: activeSites[0]) }
+                try unsafe coder.add(Float(workers - rank) / Float(workers), to: part(activeSites[0]))
                 break
             }
             try unsafe gradients.read(rank) { gradient in
-                for site in own {
+                for site in activeSites {
                     let values = unsafe gradient + chunk(site).lowerBound
                     let length = chunk(site).count
                     if isRing {
@@ -151,7 +153,7 @@ package struct ExchangeError: Sendable {
             }
         }
         // A server compresses the mean once more.
-        for site in used where collective.hasServers {
+        for site in nonemptySites where collective.hasServers {
             let server = collective == .multiServer ? (rank: site, site: workers) : (rank: workers, site: 0)
             try unsafe encode(part(site), count: chunk(site).count, rank: server.rank, site: server.site)
             try unsafe coder.decode(into: part(site))
@@ -229,10 +231,10 @@ private final class Gradients {
     private let workers: Int
     private let seed: UInt64
     /// A worker's gradient, and the sum of those of the `summed` ranks. Both are empty for a shared input.
-    private let own: Vector
+    private let gradient: Vector
     private let sum: Vector
     private var summed: Set<Int> = []
-    /// The first rank whose gradient is `own`.
+    /// The first rank whose gradient is in `gradient`.
     private var loaded: Int?
 
     /// All ranks, in an order that reads each file once.
@@ -242,8 +244,8 @@ private final class Gradients {
         self.input = input
         self.workers = workers
         self.seed = seed
-        own = try Vector(count: input.isShared ? 0 : count)
-        sum = try Vector(count: own.count)
+        gradient = try Vector(count: input.isShared ? 0 : count)
+        sum = try Vector(count: gradient.count)
     }
 
     /// Calls `body` with the gradient of a rank.
@@ -252,11 +254,11 @@ private final class Gradients {
             return try unsafe values.withUnsafeBufferPointer { try unsafe body($0.baseAddress!) }
         }
         if loaded != input.source(of: rank) {
-            try input.gradient(count: own.count, seed: seed, rank: rank).fill(own, iteration: 0)
+            try input.gradient(count: gradient.count, seed: seed, rank: rank).fill(gradient, iteration: 0)
             loaded = input.source(of: rank)
         }
-        if summed.insert(rank).inserted { sum.add(times: own) }
-        try unsafe body(own.floats.baseAddress!)
+        if summed.insert(rank).inserted { sum.add(times: gradient) }
+        try unsafe body(gradient.floats.baseAddress!)
     }
 
     /// Adds the error of `result`, which has the elements in `range` of an average. All ranks must have been read.
@@ -264,10 +266,10 @@ private final class Gradients {
         var error = 0.0
         var norm = 0.0
         func add(_ exact: UnsafePointer<Float>, over divisor: Double) {
-            let found = unsafe result.floats
+            let average = unsafe result.floats
             for i in 0..<range.count {
                 let mean = unsafe Double(exact[range.lowerBound + i]) / divisor
-                let difference = unsafe Double(found[i]) - mean
+                let difference = unsafe Double(average[i]) - mean
                 error += difference * difference
                 norm += mean * mean
             }

@@ -1,4 +1,4 @@
-// Prices an exchange with the switch model, instead of running it. The main thread uses this code.
+// Predicts ("prices") an exchange's time with the switch model, instead of running it. The main thread uses this code.
 
 import Collectives
 import Compression
@@ -46,7 +46,7 @@ package final class ExchangePricing {
         return max(check, sweep.trial(bytes: bytes)?.memoryBytes ?? 0)
     }
 
-    /// What the prices of a prepared sweep do not take from the whole exchange.
+    /// Notes on where the predictions for a prepared sweep rest on a sample or on the first step.
     package func notes(on sweep: CollectiveSweep) -> [String] {
         guard let codec = sweep.collective.codec, let bytes = sweep.sizes.max() else { return [] }
         var notes: [String] = []
@@ -76,19 +76,21 @@ package final class ExchangePricing {
                 }
             }
             let cycle = messages.programs(0, Array(repeating: 1, count: sweep.workers))
+            let floatsPerMegabyte = 250_000
             let coding =
-                try sweep.codecTime.seconds(floats: 250_000) ?? measuredSeconds(sweep, bytes: bytes, round: round)
-            var found = CollectiveRound(
+                try sweep.codecTime.seconds(floats: floatsPerMegabyte)
+                ?? measuredSeconds(sweep, bytes: bytes, round: round)
+            var predicted = CollectiveRound(
                 bytes: bytes, done: seconds(perMegabyte: coding),
                 sentBytes: cycle.reduce(0) { $0 + $1.sentBytes } / Double(sweep.cycle), wrong: wrong)
             // Rows take the measured share from the first round.
             if round == 0, sweep.codecTime == .measured, coding > 0 {
-                found.codingSeconds = found.done[0] - seconds(perMegabyte: 0)[0]
+                predicted.codingSeconds = predicted.done[0] - seconds(perMegabyte: 0)[0]
             }
-            found.pricedCodingSeconds = coding
-            found.compressionRatio = messages.compressionRatio
-            found.relativeSquaredError = messages.relativeSquaredError
-            return found
+            predicted.pricedCodingSeconds = coding
+            predicted.compressionRatio = messages.compressionRatio
+            predicted.relativeSquaredError = messages.relativeSquaredError
+            return predicted
         }
     }
 
@@ -102,12 +104,13 @@ package final class ExchangePricing {
     private func messages(of sweep: CollectiveSweep, bytes: Int) throws -> Messages {
         if let exchange = sweep.exchange, let error = sweep.error(bytes: bytes) {
             let key = Case(bytes: bytes, route: exchange.sumsHalves ? exchange.route : nil)
-            let found = try totals[key] ?? sweep.limitClock.measuringErrors { try error.measure(stop: sweep.stop) }
-            totals[key] = found
+            let measured = try totals[key] ?? sweep.limitClock.measuringErrors { try error.measure(stop: sweep.stop) }
+            totals[key] = measured
             let average = try sweep.average(by: exchange, rank: 0, elements: bytes / 4)
-            return Messages(compressionRatio: found.compressionRatio, relativeSquaredError: found.relativeSquaredError)
-            {
-                [average.programs(codecSecondsPerMegabyte: $0, factors: $1).sending(found.sizes)]
+            return Messages(
+                compressionRatio: measured.compressionRatio, relativeSquaredError: measured.relativeSquaredError
+            ) {
+                [average.programs(codecSecondsPerMegabyte: $0, factors: $1).sending(measured.sizes)]
             }
         }
         guard let graph = sweep.gossip?.mixing.graph,
@@ -131,6 +134,7 @@ package final class ExchangePricing {
         var seconds = try trial.secondsPerMegabyte(iterations: 1) { gradients[$0 % gradients.count] }[0]
         if sweep.collective.codec?.delegatesCoding == true {
             // The trial has only the real time of such a codec. Leave out the share in which this process did not run.
+            // `clock()` counts microseconds of processor time.
             let used = Double(Glibc.clock() - start.used) / 1e6
             seconds *= min(1, used / (Double(monotonicNanoseconds() - start.real) / 1e9))
         }

@@ -8,7 +8,7 @@ import Messaging
 final class ListAllReduce: TimedCollective {
     private let sum: SparseSum
     private let communicator: Communicator
-    private let own = SparseVector(width: 1)
+    private let contribution = SparseVector(width: 1)
     private let elements: Int
     private let nonzeros: Int
     private let workers: Int
@@ -24,15 +24,15 @@ final class ListAllReduce: TimedCollective {
     }
 
     func prepare(iteration: Int) {
-        own.removeAll()
+        contribution.removeAll()
         var one: Float = 1
         for _ in 0..<(communicator.rank < workers ? nonzeros : 0) {
-            unsafe own.append(&one, count: 1, at: Int(stream.next(upperBound: UInt64(elements))))
+            unsafe contribution.append(&one, count: 1, at: Int(stream.next(upperBound: UInt64(elements))))
         }
     }
 
     func perform(from start: Double, iteration: Int) throws -> Double {
-        _ = try sum.sum(own, over: communicator)
+        _ = try sum.sum(contribution, over: communicator)
         return communicator.now
     }
 
@@ -41,9 +41,9 @@ final class ListAllReduce: TimedCollective {
         prepare(iteration: 0)
         let dense = try Vector(count: elements)
         guard let floats = unsafe dense.floats.baseAddress else { return CollectiveCheck(wrong: 0) }
-        unsafe own.entries.add(to: floats, scaledBy: 1)
+        unsafe contribution.entries.add(to: floats, scaledBy: 1)
         try communicator.allReduce(dense, by: .tree)
-        unsafe try sum.sum(own, over: communicator).entries.add(to: floats, scaledBy: -1)
+        unsafe try sum.sum(contribution, over: communicator).entries.add(to: floats, scaledBy: -1)
         return CollectiveCheck(wrong: (0..<elements).count { dense[$0] != 0 })
     }
 }

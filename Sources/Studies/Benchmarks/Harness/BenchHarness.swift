@@ -7,7 +7,7 @@ import Reporting
 package import Training
 
 /// Measures all cases of a benchmark once in each round. A case is thus timed at several moments, with different
-/// threads and memory, and next to its rivals. The spread of its rounds says how much it varies by chance.
+/// threads and memory, and next to its competitors. The spread of its rounds says how much it varies by chance.
 package struct BenchHarness {
     /// The number of rounds if the user asks for no other.
     package static let usualRounds = 5
@@ -83,34 +83,34 @@ package struct BenchHarness {
         _ cases: [Case], on placement: Placement?, label: (Case) -> String,
         _ body: (Case, _ round: Int) throws -> Result
     ) throws -> [[Result]] {
-        var found = cases.map { _ in [Result]() }
+        var results = cases.map { _ in [Result]() }
         readsRealClock = readsRealClock || placement != nil
         try probe(placement)
-        var expected: UInt64 = 0
+        var expectedNanoseconds: UInt64 = 0
         var dropped: Set<Int> = []
         for round in 0..<rounds where !stop.isRequested {
             let begin = clock.now
-            if round > 0 && begin + expected > deadline {
+            if round > 0 && begin + expectedNanoseconds > deadline {
                 fewestRounds = min(fewestRounds, round)
                 break
             }
-            for (index, one) in cases.enumerated() where !stop.isRequested && !dropped.contains(index) {
-                progress(label(one), Double(round * cases.count + index) / Double(rounds * cases.count))
+            for (index, benchCase) in cases.enumerated() where !stop.isRequested && !dropped.contains(index) {
+                progress(label(benchCase), Double(round * cases.count + index) / Double(rounds * cases.count))
                 do {
-                    found[index].append(try body(one, round))
+                    results[index].append(try body(benchCase, round))
                 } catch is CancellationError {
                     continue
                 } catch let error as InputError where outlives(error) {
                     dropped.insert(index)
-                    outOfMemory.append(label(one))
-                    if dropped.count == cases.count && found.allSatisfy(\.isEmpty) { throw error }
+                    outOfMemory.append(label(benchCase))
+                    if dropped.count == cases.count && results.allSatisfy(\.isEmpty) { throw error }
                 }
             }
             try probe(placement, isForced: probes.count < 2 && round == rounds - 1)
             // The first round also checks the results and estimates errors.
-            expected = (clock.now - begin) / (round == 0 ? 2 : 1)
+            expectedNanoseconds = (clock.now - begin) / (round == 0 ? 2 : 1)
         }
-        return found
+        return results
     }
 
     /// Spends further rounds on the cases that `undecided` returns, until there are none or the time is up.
@@ -121,10 +121,11 @@ package struct BenchHarness {
         // A further round may take as long as a planned one.
         guard addsRounds, isComplete, clock.now + spent / UInt64(fewestRounds) < deadline else { return }
         let end = min(deadline, clock.now + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
-        var expected: UInt64 = 0
+        var expectedNanoseconds: UInt64 = 0
         for round in rounds..<max(rounds, Self.mostRounds) {
             let begin = clock.now
-            guard !stop.isRequested, begin + expected < end, case let cases = undecided(), !cases.isEmpty else {
+            guard !stop.isRequested, begin + expectedNanoseconds < end, case let cases = undecided(), !cases.isEmpty
+            else {
                 return
             }
             progress("further rounds for undecided leaders", 1)
@@ -133,7 +134,7 @@ package struct BenchHarness {
             } catch let error as InputError where outlives(error) {
                 return
             }
-            expected = clock.now - begin
+            expectedNanoseconds = clock.now - begin
         }
     }
 

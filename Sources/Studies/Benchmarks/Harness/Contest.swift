@@ -21,7 +21,7 @@ package struct Contest {
         package var isInAnswer = true
         /// Whether a check has found wrong results. The contestant then competes at no size.
         package var isWrong = false
-        /// False if its cores had another distance than those of its rivals. Its comparisons then stay undecided.
+        /// False if its cores had another distance than those of its competitors. Its comparisons then stay undecided.
         package var isComparable = true
 
         /// `seconds` is the time that the table shows, so that the answer agrees with it. Default: the rounds' median.
@@ -42,8 +42,9 @@ package struct Contest {
         fileprivate var isUsable: Bool { (roundSeconds + [seconds]).allSatisfy { $0 > 0 && $0.isFinite } }
     }
 
+    /// The verdict on a contestant.
     package enum Place: String, Encodable {
-        /// All rivals are clearly slower.
+        /// All competitors are clearly slower.
         case fastest
         /// Equal to the leader within 5 percent.
         case equal
@@ -71,11 +72,11 @@ package struct Contest {
         var names: [String]
         /// The ratio of each size's runner-up to its leader.
         var leads: [TimeRatio]
-        /// The lowest end of any rival's interval.
+        /// The lowest end of any competitor's interval.
         var leastLead: Double
     }
 
-    /// The standing of each entry; nil if it has no rival.
+    /// The standing of each entry; nil if it has no competitor.
     package private(set) var standings: [Standing?]
     private let entries: [Entry?]
     /// The indices of the entries that compete with each other, the fastest first.
@@ -85,9 +86,9 @@ package struct Contest {
     package init(_ entries: [Entry?]) {
         self.entries = entries
         standings = entries.map { _ in nil }
-        let wrong = Set(entries.compactMap { $0?.isWrong == true ? $0?.name : nil })
+        let wrongNames = Set(entries.compactMap { $0?.isWrong == true ? $0?.name : nil })
         let usable = entries.enumerated().compactMap { index, entry in entry.map { (index: index, entry: $0) } }
-            .filter { $0.entry.isUsable && !wrong.contains($0.entry.name) }
+            .filter { $0.entry.isUsable && !wrongNames.contains($0.entry.name) }
         for field in usable.grouped(by: \.entry.field) {
             for rivals in field.sorted(by: { $0.entry.bytes < $1.entry.bytes }).grouped(by: \.entry.bytes) {
                 if rivals.count > 1 { judge(rivals.sorted { $0.entry.seconds < $1.entry.seconds }) }
@@ -95,6 +96,7 @@ package struct Contest {
         }
     }
 
+    /// Sets the standings of one heat: the entries of one field and size, the fastest first.
     private mutating func judge(_ ranked: [(index: Int, entry: Entry)]) {
         var places: Set<Place> = []
         for rival in ranked.dropFirst() {
@@ -122,8 +124,8 @@ package struct Contest {
     /// A line for each field and range of sizes; empty without two contestants.
     package var lines: [String] { linesByField.flatMap(\.self) }
 
-    /// The lines between those of each field's smallest and largest sizes, and then those of the smallest sizes. Noise can
-    /// give every size a line of its own.
+    /// The lines that a full screen may leave out: first those of the middle sizes, then those of the smallest sizes.
+    /// Noise can give every size a line of its own.
     package var extras: [BenchmarkResult.Extra] {
         let smaller = linesByField.map { $0.dropLast() }
         let lines = smaller.flatMap { $0.dropFirst() } + smaller.dropFirst().compactMap(\.first)
@@ -136,15 +138,16 @@ package struct Contest {
         }
     }
 
+    /// Merges the heats of adjacent sizes that have the same outcome.
     private func spans(of heats: [[Int]]) -> [Span] {
         var spans: [Span] = []
         for heat in heats {
             let ranked = heat.compactMap { index in
                 entries[index].flatMap { entry in standings[index].map { (entry, $0) } }
             }
-            let (leader, own) = ranked[0]
+            let (leader, leaderStanding) = ranked[0]
             var next = Span(
-                sizes: leader.bytes...leader.bytes, place: own.place,
+                sizes: leader.bytes...leader.bytes, place: leaderStanding.place,
                 names: ranked.filter { $0.1.place != .slower }.map(\.0.name), leads: [ranked[1].1.ratio],
                 leastLead: ranked.dropFirst().map(\.1.ratio.interval.lowerBound).min() ?? 1)
             if let last = spans.last, last.place == next.place,

@@ -4,6 +4,9 @@
 package import Measurement
 
 /// How the distance between two CPUs has changed, over all rounds of all cases that ran on them.
+///
+/// The distance is the time that a cache line takes between them. The host of a virtual machine can change it at any
+/// time, by moving the cores. The usual distance is the one at which most rounds ran.
 package final class DistanceLog {
     /// The rounds of one case.
     package struct Sorted<Round> {
