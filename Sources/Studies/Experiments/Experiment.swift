@@ -20,7 +20,7 @@ public final class Experiment {
     /// Runs on real clocks always execute one at a time.
     package var mostAtOnce: Int
     let scheduler: RunScheduler
-    /// Set if the runs are the lines of a staleness study.
+    /// Set if the runs are the configurations of a staleness study.
     var study: (plan: StudyPlan, owner: Study, trials: TrainedStudy)?
 
     /// Checks all runs, and starts none. Throws if one of them cannot work.
@@ -75,10 +75,10 @@ public final class Experiment {
     }
 
     package func resume(_ stored: [RunRecord], of path: String) throws -> Int {
-        let found = try FinishedRuns.match(stored, to: runs.map(\.identity), path: path)
-        try scheduler.take(found)
+        let matched = try FinishedRuns.match(stored, to: runs.map(\.identity), path: path)
+        try scheduler.take(matched)
         study?.trials.storedTables = stored.filter { $0.status == .interrupted }.flatMap(\.lossTables)
-        return found.count { $0 != nil }
+        return matched.count { $0 != nil }
     }
 
     /// Adopts earlier results: `finished` has a record or nil for each run. The runs whose indices are in `skipping`

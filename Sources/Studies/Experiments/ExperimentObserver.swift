@@ -3,6 +3,7 @@
 package import Platform
 package import Training
 
+/// The callbacks through which an experiment reports its progress and its results.
 package struct ExperimentObserver {
     /// Called periodically. If exactly one run is executing, the argument is its index and progress; otherwise it is
     /// nil.

@@ -17,8 +17,9 @@ enum FinishedRuns {
     static func match(_ stored: [RunRecord], to identities: [RunIdentity], path: String) throws(InputError)
         -> [RunRecord?]
     {
-        var open = Dictionary(grouping: identities.indices.reversed()) { identities[$0] }
-        var found = [RunRecord?](repeating: nil, count: identities.count)
+        // For each identity, the indices that still lack a record. The first comes last, for `popLast`.
+        var unmatched = Dictionary(grouping: identities.indices.reversed()) { identities[$0] }
+        var records = [RunRecord?](repeating: nil, count: identities.count)
         let place = "\(Setting("resume")): \(path)"
         for record in stored where record.status != .interrupted {
             guard let identity = record.identity else {
@@ -26,27 +27,27 @@ enum FinishedRuns {
                     at: place, found: "runs of an early version, which had other defaults", expected: otherFile)
             }
             // A sweep with two spellings of one value has stored the same run twice. Ignore the duplicate.
-            if open[identity] == [] && record.varied != nil && record.deterministic { continue }
-            guard let index = open[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
-            found[index] = record
+            if unmatched[identity] == [] && record.varied != nil && record.deterministic { continue }
+            guard let index = unmatched[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
+            records[index] = record
         }
         // Interrupted runs are repeated, but a file from a different command must not be overwritten.
         if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity,
-            open[other] == nil
+            unmatched[other] == nil
         {
             throw refusal(other, identities, at: place)
         }
-        return found
+        return records
     }
 
     /// An error that names a difference between a stored run and the most similar run of the experiment.
     private static func refusal(_ stored: RunIdentity, _ asked: [RunIdentity], at place: String) -> InputError {
         func differences(_ other: RunIdentity) -> [Setting] { RunIdentity.differences(among: [stored, other]) }
-        let alike = asked.filter { $0[.algorithm] == stored[.algorithm] }
-        let nearest = alike.min { differences($0).count < differences($1).count } ?? asked[0]
-        let all = alike.isEmpty ? [.algorithm] : differences(nearest)
-        let settings = all.filter { $0 != RunIdentity.methods }
-        if settings.isEmpty && !all.isEmpty {
+        let sameAlgorithm = asked.filter { $0[.algorithm] == stored[.algorithm] }
+        let nearest = sameAlgorithm.min { differences($0).count < differences($1).count } ?? asked[0]
+        let differing = sameAlgorithm.isEmpty ? [.algorithm] : differences(nearest)
+        let settings = differing.filter { $0 != RunIdentity.methods }
+        if settings.isEmpty && !differing.isEmpty {
             let methods = MethodRevision.changed(since: stored, in: nearest).map(\.name)
             let cause = methods.isEmpty ? "another method" : "another method for \(methods.listed("and"))"
             return InputError(at: place, found: "runs that were made with \(cause)", expected: otherFile)

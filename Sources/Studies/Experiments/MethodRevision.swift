@@ -32,7 +32,7 @@ struct MethodRevision: Sendable {
     private var text: String { "\(name) \(number)" }
 
     /// The entry in the identity of `request`; nil if it relies on no revised method. The revision of a study covers all
-    /// its methods, because its lines are matched by their identities.
+    /// its methods, because its configurations are matched by their identities.
     static func entry(of request: RunRequest, _ needs: RunNeeds) -> String? {
         let used = request.isOfStudy ? [study] : others.filter { $0.isUsed(request, needs) }
         return used.isEmpty ? nil : used.map(\.text).joined(separator: ", ")

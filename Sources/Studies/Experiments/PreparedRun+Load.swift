@@ -18,7 +18,7 @@ extension PreparedRun {
         let before = clock()
         let lost = Double.mean(of: team.lostShares(seconds: seconds))
         // Idle threads of the host's libraries may spin, too, but they are no other program.
-        let own = Double(clock() - before) / Double(CLOCKS_PER_SEC) / seconds / Double(team.count)
-        return max(0, min(lost, 1 - own))
+        let shareOfThisProcess = Double(clock() - before) / Double(CLOCKS_PER_SEC) / seconds / Double(team.count)
+        return max(0, min(lost, 1 - shareOfThisProcess))
     }
 }

@@ -79,6 +79,7 @@ public struct PreparedRun: Sendable {
     private var pilot: PilotResult?
     /// The initial step size to use if no pilot chooses one. Nil means `auto`.
     private let safeStepSize: Double?
+    /// See `RunRequest` for these two.
     private let pilotStepFactor: Double?
     private let earlierRuns: (length: Double, share: Double)?
 
@@ -141,13 +142,14 @@ public struct PreparedRun: Sendable {
         }
         var checked = options
         // The step size `auto` of many workers needs a slow estimate of the curvature, and a pilot would replace it.
-        if choice != nil, workers > 1, request.hasPilot, request.pilotStepFactor == nil, !request.tunesStepSize {
+        let pilotReplacesStep = request.hasPilot && request.pilotStepFactor == nil && !request.tunesStepSize
+        if choice != nil, workers > 1, pilotReplacesStep {
             checked.stepSize.start = try? TrainingRun.firstStepSize(of: problem, workers: 1, options)
         }
         let needs = try RunNeeds(problem: problem, workers: workers, evaluators: team.workers.count, options: checked)
         options.epochs = needs.epochs
         if let count = needs.rankThreads {
-            rankPlacement = if let own = request.placeOwnRanks { try own(count) } else { try place(count) }
+            rankPlacement = if let placeOwn = request.placeOwnRanks { try placeOwn(count) } else { try place(count) }
         } else {
             rankPlacement = nil
         }
@@ -183,18 +185,20 @@ public struct PreparedRun: Sendable {
     }
 
     private func makeTuner(for request: RunRequest) throws -> StepSizeTuner {
-        var own = options.stepSize
+        var givenSchedule = options.stepSize
         var annealed = options
-        own.start = nil
+        givenSchedule.start = nil
         annealed.stepSize = StepSize(needs.stepSize, annealing: .cosine())
-        let other = try? RunNeeds(
+        let annealedNeeds = try? RunNeeds(
             problem: problem, workers: workers, evaluators: placement.workers.count, options: annealed)
         // Some algorithms switch from shared memory to messages to follow a schedule. They may then need threads that
         // this run does not have.
-        let takesCosine = other.map { [needs.rankThreads, placement.workers.count].contains($0.rankThreads) } ?? false
-        let falling = takesCosine ? StepSize(nil, annealing: .cosine()) : own
+        let takesCosine =
+            annealedNeeds.map { [needs.rankThreads, placement.workers.count].contains($0.rankThreads) } ?? false
+        let decaying = takesCosine ? StepSize(nil, annealing: .cosine()) : givenSchedule
         var tuner = StepSizeTuner(
-            schedules: request.keepsSchedule || falling == StepSize(nil) ? [own] : [StepSize(nil), falling],
+            schedules: request.keepsSchedule || decaying == StepSize(nil)
+                ? [givenSchedule] : [StepSize(nil), decaying],
             near: needs.stepSize, seeds: request.seeds.sorted(), budget: request.tuningTrials)
         guard request.tunesByHeldOutRows else { return tuner }
         do { tuner.heldOut = try heldOutProblem(for: request) } catch {
@@ -306,9 +310,8 @@ public struct PreparedRun: Sendable {
     private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
         let record = result.record
         // `auto` is safe for plain SGD, so there a failure with it has another cause.
-        let mayBeTooLarge =
-            pilot?.stepSize != nil || pilot?.momentum != nil
-            || pilot?.saferStepSize != nil && options.optimizerWithState != nil
+        let differsFromAuto = pilot?.stepSize != nil || pilot?.momentum != nil
+        let mayBeTooLarge = differsFromAuto || (pilot?.saferStepSize != nil && options.optimizerWithState != nil)
         guard mayBeTooLarge, pilot?.wasDiscarded == nil, options.clock.processes == nil else { return nil }
         if record.status != .diverged {
             // With a decaying step size, a model can blow up and yet stay finite. Treat the run as failed only if both
@@ -349,7 +352,8 @@ public struct PreparedRun: Sendable {
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
         var options = options
-        options.attached.hasPilotedStep = options.replay?.hasPilotedStep ?? (pilot != nil && pilotStepFactor ?? 1 == 1)
+        let takesPilotStepUnscaled = pilot != nil && (pilotStepFactor ?? 1) == 1
+        options.attached.hasPilotedStep = options.replay?.hasPilotedStep ?? takesPilotStepUnscaled
         // The other MPI processes wait for this message, and then call `follow`.
         var message = ControlMessage(place)
         message.add(pilot == nil ? nil : options.stepSize.start)
@@ -363,8 +367,8 @@ public struct PreparedRun: Sendable {
             if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
             result = try training.run(progress: progress)
         }
-        if let again = try fallback(after: result, team: team) {
-            return try again.make(
+        if let retry = try fallback(after: result, team: team) {
+            return try retry.make(
                 team: team, stop: stop, probesLoad: probesLoad, checkpoint: checkpoint, progress: progress)
         }
         // A single look at the cores may catch a short disturbance.
@@ -382,18 +386,21 @@ public struct PreparedRun: Sendable {
         var record = labelled(record)
         record.theory = theory
         record.defaults = origin.defaults
-        var repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.pilotOnlyDefaults).map {
+        var optionsToRepeat = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.pilotOnlyDefaults).map {
             "\($0.0) \($0.1)"
         }
-        if let momentum = pilot?.momentum { repeating.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
+        if let momentum = pilot?.momentum {
+            optionsToRepeat.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)")
+        }
         if let share = options.stepRule.denseShare, pilotsDenseShare {
-            repeating.append("\(Setting.denseShare) \(share)")
+            optionsToRepeat.append("\(Setting.denseShare) \(share)")
         }
         // With a given step size, the run would lack its anchor or its blend.
-        if options.attached.anchor != nil || options.attached.blend != nil { repeating = [] }
+        if options.attached.anchor != nil || options.attached.blend != nil { optionsToRepeat = [] }
         let figures = [
             workerChoice?.figure, tuning?.figure,
-            pilot?.figure(repeatedBy: repeating.joined(separator: " "), share: stepShare(piloted: pilot?.stepSize)),
+            pilot?.figure(
+                repeatedBy: optionsToRepeat.joined(separator: " "), share: stepShare(piloted: pilot?.stepSize)),
         ]
         for case let figure? in figures { record.add(figure) }
         if awaitsStepSize { record.status = .interrupted }

@@ -116,11 +116,11 @@ final class RunScheduler {
         // Tune only a few series at a time and then run them, so that a long sweep has results to save early on.
         var untuned = series.filter { runs[$0.lowerBound].awaitsStepSize && $0.contains(where: isMissing) }[...]
         while let first = untuned.first {
-            let some = Array(
+            let group = Array(
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, call.mostAtOnce) : 1))
-            untuned.removeFirst(some.count)
-            try findStepSizes(of: some, call)
-            try makeMissing(some.flatMap(\.self))
+            untuned.removeFirst(group.count)
+            try findStepSizes(of: group, call)
+            try makeMissing(group.flatMap(\.self))
         }
         try chooseWorkers(of: series.filter { $0.contains(where: isMissing) }, stop: call.stop)
         try makeMissing(Array(runs.indices))
@@ -163,8 +163,8 @@ final class RunScheduler {
         var tuners = series.compactMap { runs[$0.lowerBound].tuner }
         while !call.stop.isRequested {
             var jobs: [Job] = []
-            for (place, seeds) in series.enumerated() {
-                if runs[seeds.lowerBound].options.hasHostedSteps && tuners[place].hasNoEffect {
+            for (position, seeds) in series.enumerated() {
+                if runs[seeds.lowerBound].options.hasHostedSteps && tuners[position].hasNoEffect {
                     throw InputError(
                         at: Setting("tune"),
                         found: "the same result at every step size for \(runs[seeds.lowerBound].label)",
@@ -173,10 +173,10 @@ final class RunScheduler {
                     )
                 }
                 let ordered = bySeed(seeds)
-                for task in tuners[place].next() {
+                for task in tuners[position].next() {
                     let index = ordered[task.seed]
-                    let job = Job(index: index, stepSize: tuners[place].stepSize(of: task.candidate)) { result, _ in
-                        tuners[place].add(result.record, of: task, isTarget: self.runs[index].options.isTarget)
+                    let job = Job(index: index, stepSize: tuners[position].stepSize(of: task.candidate)) { result, _ in
+                        tuners[position].add(result.record, of: task, isTarget: self.runs[index].options.isTarget)
                         self.trialCount += 1
                     }
                     jobs.append(job)
@@ -193,9 +193,10 @@ final class RunScheduler {
 
     /// The first run starts even after a stop request, so that there is always a record and a model.
     private func mayStart(_ job: Job, _ call: Call) -> Bool {
-        !call.stop.isRequested || job.stepSize == nil && records.allSatisfy { $0 == nil }
+        !call.stop.isRequested || (job.stepSize == nil && records.allSatisfy { $0 == nil })
     }
 
+    /// Executes the jobs. Those whose results do not depend on the machine's load run concurrently.
     private func make(_ jobs: [Job], _ call: Call) throws {
         let width = jobs.map { runs[$0.index] }.width(most: call.mostAtOnce)
         var together: [Job] = []
@@ -216,11 +217,14 @@ final class RunScheduler {
     ) -> Int {
         // The stack of each rank takes two of the 65,530 mappings that Linux allows by default. Each of a run's two
         // threads reserves addresses for its stack and for an arena of malloc.
-        let addresses = bytes + (workers << 19) + (160 << 20)
+        let mostRanks = 16_384
+        let addressesOfThreads = 160 << 20
+        let addresses = bytes + (workers << 19) + addressesOfThreads
         let fitting = [most, (freeBytes ?? .max) / 2 / max(1, bytes), (freeAddresses ?? .max) / addresses]
-        return max(1, fitting.reduce(16_384 / workers, min))
+        return max(1, fitting.reduce(mostRanks / workers, min))
     }
 
+    /// The run or tuning trial that `job` executes.
     private func run(_ job: Job) -> PreparedRun {
         withKnownComputeTime(job.stepSize.map(runs[job.index].trial) ?? runs[job.index])
     }
@@ -246,14 +250,14 @@ final class RunScheduler {
 
     private func makeAlone(_ job: Job, _ call: Call) throws {
         let run = run(job)
-        let own = run.placement == team.placement ? team : try WorkerTeam(placement: run.placement)
+        let runTeam = run.placement == team.placement ? team : try WorkerTeam(placement: run.placement)
         // A probe for each seed and trial would slow down many short runs.
         let probesLoad = job.stepSize == nil && job.index == seeds[job.index].lowerBound
-        let result = try run.make(team: own, stop: call.stop, probesLoad: probesLoad, checkpoint: call.checkpoint) {
+        let result = try run.make(team: runTeam, stop: call.stop, probesLoad: probesLoad, checkpoint: call.checkpoint) {
             call.observer.progress(job.stepSize == nil ? (job.index, $0) : nil)
         }
         learn(from: result.record, of: job.index)
-        job.end(result, own)
+        job.end(result, runTeam)
     }
 
     private func makeTogether(_ jobs: [Job], width: Int, _ call: Call) throws {

@@ -6,7 +6,10 @@ internal import Theory
 internal import Training
 
 /// Doubles the step size as long as each doubling clearly lowers the loss on held-out rows. Then chooses half of the
-/// best step size, as a safety margin. If the trials are almost the run itself, it gives up no sure gain for that margin.
+/// best step size, as a safety margin. If the trials closely resemble the run, it keeps a larger step size whose gain
+/// is certain.
+///
+/// Rung k of the `StepLadder` is the step size 2^k times `auto`.
 struct CautiousRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
@@ -37,7 +40,8 @@ struct CautiousRule: PilotRule {
         guard let share = setup.fit(share: usual, trials: trials) else { return PilotResult() }
         if let steps {
             let affordable = setup.budget.rows(ofEach: trials) / Double(setup.rowsPerStep)
-            setup.request.options.steps = max(1, Int(max(min(Double(steps), 20, affordable), share * Double(steps))))
+            let leastSteps = min(Double(steps), 20, affordable)
+            setup.request.options.steps = max(1, Int(max(leastSteps, share * Double(steps))))
         }
         let isLikeRun = share >= 0.5 && setup.request.options.epochs == epochs
         let isPrecise = isLikeRun && share * Double(problem.rowCount) >= Self.preciseRows
@@ -46,9 +50,9 @@ struct CautiousRule: PilotRule {
         var lossToBeat = Double.infinity
         for momentum in momenta {
             guard let ladder = StepLadder(setup, on: sample, momentum: momentum) else { return PilotResult() }
-            let found = try Self.climb(ladder, hasAllRows: share == 1)
-            if found.loss <= lossToBeat {
-                var rung = found.rung
+            let climbed = try Self.climb(ladder, hasAllRows: share == 1)
+            if climbed.loss <= lossToBeat {
+                var rung = climbed.rung
                 if isLikeRun { rung = try ladder.lastGain(from: rung, by: 1, margin: Self.largeGain) }
                 if isPrecise { rung = try Self.lastSafeGain(on: ladder, from: rung) }
                 if rung == 0 && setup.request.workers > 1 {
@@ -56,7 +60,7 @@ struct CautiousRule: PilotRule {
                     rung = try ladder.lastGain(from: 0, by: -1, margin: isPrecise ? StepLadder.leastGain : Self.margin)
                 }
                 result = try ladder.result(choosing: rung)
-                lossToBeat = found.lossToBeat
+                lossToBeat = climbed.lossToBeat
             }
         }
         return result
@@ -66,16 +70,16 @@ struct CautiousRule: PilotRule {
     /// edge of stability.
     private static func lastSafeGain(on ladder: StepLadder, from rung: Int) throws -> Int {
         let best = try ladder.lastGain(from: rung, by: 1)
-        guard best > rung, let least = try ladder.loss(at: best) else { return best }
+        guard best > rung, let bestLoss = try ladder.loss(at: best) else { return best }
         let next = try ladder.loss(at: best + 1) ?? .infinity
-        return next > least + 2 * largeGain * ladder.constantLoss ? best - 1 : best
+        return next > bestLoss + 2 * largeGain * ladder.constantLoss ? best - 1 : best
     }
 
     /// Doubles the step size until the loss stops improving. Returns the chosen rung (the number of doublings), the
     /// loss of the last clear improvement, and the loss that a further improvement would have to beat.
     static func climb(_ ladder: StepLadder, hasAllRows: Bool) throws -> (rung: Int, loss: Double, lossToBeat: Double) {
         var best = 0
-        var least = Double.infinity
+        var bestLoss = Double.infinity
         var previous = Double.infinity
         var lossToBeat = Double.greatestFiniteMagnitude
         try StepSizeSearch(rungs: 0...StepLadder.upwards.upperBound, below: 0, above: 1).run { rung in
@@ -84,20 +88,22 @@ struct CautiousRule: PilotRule {
             defer { previous = loss }
             // A model that has barely started to learn cannot improve by the margin in one doubling, so the search
             // continues.
-            guard loss < lossToBeat else { return (.usable, loss < previous && loss > (1 - 3 * margin) * constant) }
+            let isStartingToLearn = loss < previous && loss > (1 - 3 * margin) * constant
+            guard loss < lossToBeat else { return (.usable, isStartingToLearn) }
             best = rung
-            least = loss
+            bestLoss = loss
             lossToBeat = loss - margin * constant
             return (.usable, true)
         }
         // The run makes more updates than the trials, and the held-out rows may have been easy by chance. So the best
         // step size is halved for safety. The exception is a sample that has all rows, if the next doubling still
         // lowered the loss.
-        if hasAllRows, least.isFinite, StepLadder.upwards.contains(best + 1), let next = try ladder.loss(at: best + 1),
-            next < least
+        if hasAllRows, bestLoss.isFinite, StepLadder.upwards.contains(best + 1),
+            let next = try ladder.loss(at: best + 1),
+            next < bestLoss
         {
             best += 1
         }
-        return (max(0, best - 1), least, lossToBeat)
+        return (max(0, best - 1), bestLoss, lossToBeat)
     }
 }

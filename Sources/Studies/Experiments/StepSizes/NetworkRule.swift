@@ -4,8 +4,9 @@ internal import Losses
 internal import Measurement
 internal import Training
 
-/// Finds the best step size of the table. Then it moves the dense share in steps of 4 as long as that lowers the held-out
-/// loss, with the best step size for each share.
+/// Finds the best step size of the first layer's weights. Then it multiplies or divides the dense share by 4 as long as
+/// that lowers the held-out loss, with the best step size for each share. The dense share is the factor by which the
+/// steps of the dense layers are scaled.
 struct NetworkRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits. A network needs more rows than a linear model to show
     /// what its rare features gain.
@@ -36,15 +37,15 @@ struct NetworkRule: PilotRule {
         else { return PilotResult() }
         var result = PilotResult()
         guard var best = try climb(setup.afterShuffle, on: sample, &result) else { return PilotResult() }
-        let first = best.share
-        for factor in choosesShare ? [0.25, 4] : [] where best.share == first {
+        let initialShare = best.share
+        for factor in choosesShare ? [0.25, 4] : [] where best.share == initialShare {
             while let share = best.share.map({ $0 * factor }), Self.shares.contains(share) {
                 var other = best.setup
                 other.request.options.stepRule.denseShare = share
-                guard let found = try climb(other, on: sample, &result),
-                    found.loss < best.loss - Self.leastGain * best.constantLoss
+                guard let candidate = try climb(other, on: sample, &result),
+                    candidate.loss < best.loss - Self.leastGain * best.constantLoss
                 else { break }
-                best = found
+                best = candidate
             }
         }
         // The squared loss has unbounded gradients. Near its best step size, one large error can switch off all ReLUs.
@@ -64,15 +65,15 @@ struct NetworkRule: PilotRule {
         let higher = try ladder.best(along: StepLadder.upwards)
         let wanted = higher > 0 ? higher : try ladder.best(along: StepLadder.downwards, whileImproving: true)
         let rung = try ladder.stable(atMost: wanted)
-        let found = try ladder.result(choosing: rung)
-        result.rows = found.rows
-        for var trial in found.trials {
+        let ladderResult = try ladder.result(choosing: rung)
+        result.rows = ladderResult.rows
+        for var trial in ladderResult.trials {
             trial.denseShare = choosesShare ? setup.request.options.stepRule.denseShare : nil
             result.trials.append(trial)
         }
         guard let loss = try ladder.loss(at: rung) else { return nil }
         var best = Best(setup: setup, loss: loss, constantLoss: ladder.constantLoss)
-        if let size = found.stepSize { best.setup.request.options.stepSize.start = size }
+        if let size = ladderResult.stepSize { best.setup.request.options.stepSize.start = size }
         return best
     }
 }

@@ -32,10 +32,9 @@ struct OwnModelRule: PilotRule {
         return PilotResult()
     }
 
-    /// The number of trials that fit into the budget, and the rows of each; nil if too few fit.
-    ///
-    /// Each trial ends with an evaluation of all rows, and one more is made at the start. Where the model's own work
-    /// counts, an evaluation takes a third of an epoch. A short run spends most of its time on calls.
+    /// The number of trials that fit into the budget, and the rows of each; nil if too few fit. Each trial ends with an
+    /// evaluation of all rows, and one more is made at the start. An evaluation counts as a third of an epoch if the
+    /// model's own work dominates. In a short run calls dominate, and it counts as a tenth.
     private func length(of setup: PilotSetup) -> (trials: Int, rows: Double)? {
         let epoch = Double(setup.request.problem.rowCount)
         let step = Double(setup.rowsPerStep)
@@ -76,11 +75,12 @@ struct OwnModelRule: PilotRule {
     {
         let team = try WorkerTeam(placement: trial.placement)
         let ranks = try trial.rankPlacement.map { try WorkerTeam(placement: $0) }
-        let start = try Self.firstLoss(of: trial, team: team)
+        let initialLoss = try Self.firstLoss(of: trial, team: team)
         var result = PilotResult()
         result.rows = trial.problem.rowCount
         var best: (rung: Int, loss: Double)?
-        var lowest = 0
+        var lowestRung = 0
+        /// 4 to the power of `rung`.
         func factor(_ rung: Int) -> Double { Double(sign: .plus, exponent: 2 * rung, significand: 1) }
         do {
             try StepSizeSearch(rungs: 1 - trials...trials - 1, below: 1, above: 1).run { rung in
@@ -90,16 +90,16 @@ struct OwnModelRule: PilotRule {
                     trial.problem, workers: trial.workers, [trial.starting(at: size).options], evaluating: .training,
                     team: team, ranks: ranks, stop: stop)[0].loss
                 result.trials.append(PilotResult.Trial(stepSize: size, trainLoss: loss.isFinite ? loss : nil))
-                lowest = min(lowest, rung)
+                lowestRung = min(lowestRung, rung)
                 let isBest = loss < best?.loss ?? .infinity
                 if isBest { best = (rung, loss) }
-                if loss == start { return (.tooSmall, false) }
-                return loss < start ? (.usable, isBest) : (.tooLarge, false)
+                if loss == initialLoss { return (.tooSmall, false) }
+                return loss < initialLoss ? (.usable, isBest) : (.tooLarge, false)
             }
         } catch is CancellationError { return PilotResult() }
-        guard best?.loss != start else { return result }
+        guard best?.loss != initialLoss else { return result }
         // A run that is longer than its trials has more chances to diverge.
-        let chosen = factor(best?.rung ?? lowest - 1) / (isWholeRun ? 1 : 2)
+        let chosen = factor(best?.rung ?? lowestRung - 1) / (isWholeRun ? 1 : 2)
         result.stepSize = chosen == 1 ? nil : StepSize.rounded(chosen * automaticStepSize)
         return result
     }

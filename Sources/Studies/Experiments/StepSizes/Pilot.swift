@@ -13,7 +13,7 @@ package struct Pilot {
     private static let mostEpochs = 20
 
     private let machine: Topology
-    private var known: [Work: PilotResult] = [:]
+    private var cache: [Work: PilotResult] = [:]
 
     /// What decides a result. Runs share it if they differ only in their network. For some algorithms, the number of
     /// workers may differ, too.
@@ -38,13 +38,13 @@ package struct Pilot {
         else { return PilotResult() }
         let budget = PilotBudget(for: run, trial: needs)
         let work = Work(problem: ObjectIdentifier(problem as AnyObject), trial: identity, rows: budget.rows(ofEach: 1))
-        if let result = known[work] { return result }
+        if let result = cache[work] { return result }
         request.options.stepSize.start = needs.stepSize
         var result = try Self.rule(for: run).search(
             PilotSetup(request: request, budget: budget, machine: machine, mostAtOnce: mostAtOnce, stop: stop))
         if stop.isRequested { return nil }
         result.seconds = Double(monotonicNanoseconds() - start) / 1e9
-        known[work] = result
+        cache[work] = result
         return result
     }
 
@@ -62,15 +62,15 @@ package struct Pilot {
             options.algorithm.facts.dividesMinibatch && isBuiltIn && options.exchange.attack == nil
             && options.exchange.aggregate == nil && options.exchange.codec == nil && options.stepRule.clipNorm == nil
         let isSingle = run.workers == 1 && isBuiltIn && !options.hasHostedSteps
-        let isAlone = run.needs.isInPlace || dividesRows || isSingle
+        let usesOneWorker = run.needs.isInPlace || dividesRows || isSingle
         var request = RunRequest(
-            problem: run.problem, workers: isAlone || servesOneRank ? 1 : run.workers,
-            options: try options.forPilot(sendsMessages: !isAlone))
+            problem: run.problem, workers: usesOneWorker || servesOneRank ? 1 : run.workers,
+            options: try options.forPilot(sendsMessages: !usesOneWorker))
         request.options.shorten(toEpochs: mostEpochs)
         if dividesRows { request.options.batchSize = min(Int(Int32.max), options.batchSize * run.workers) }
         request.pilotsMomentum = run.pilotsMomentum
         request.pilotsDenseShare = run.pilotsDenseShare
-        if isAlone { request.options.partition = nil }
+        if usesOneWorker { request.options.partition = nil }
         request.placement = .none
         request.team = .unpinned(workers: 1)
         request.problemIdentity = RunIdentity()

@@ -4,6 +4,7 @@ internal import DataRows
 internal import Platform
 internal import Training
 
+/// The trial run of a pilot, with the budget and the machine that its trials may use.
 struct PilotSetup {
     /// Shorter trials cannot show whether a step size is stable.
     private static let fewestSteps = 10.0

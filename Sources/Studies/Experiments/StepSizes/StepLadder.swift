@@ -24,14 +24,15 @@ final class StepLadder {
     /// A search stops when the loss exceeds the lowest one by this share of `constantLoss`.
     private static let clearLoss = 0.01
 
-    private let first: PreparedRun
+    private let baseRun: PreparedRun
     private let momentum: Double?
     private let order: [Int]
     private let width: Int
     private let stop: StopRequest
     private let sampleRows: Int
+    /// The losses of the finished trials, by rung. That of a diverged trial is nil.
     private var losses: [Int: Double?] = [:]
-    private var asked: [Int] = []
+    private var askedRungs: [Int] = []
     /// The held-out loss of the best constant prediction. If that is infinite, a loss from the first trial replaces it.
     private(set) var constantLoss: Double
 
@@ -39,11 +40,11 @@ final class StepLadder {
     init?(_ setup: PilotSetup, on sample: any SampledProblem, momentum: Double? = nil, order: [Int] = [0] + upwards) {
         var request = setup.request
         request.problem = sample
-        guard let first = try? PreparedRun.all(of: request, on: setup.machine)[0] else { return nil }
-        self.first = first
+        guard let baseRun = try? PreparedRun.all(of: request, on: setup.machine)[0] else { return nil }
+        self.baseRun = baseRun
         self.momentum = momentum
         self.order = order
-        width = [first, first].width(most: min(setup.mostAtOnce, Self.mostAtOnce))
+        width = [baseRun, baseRun].width(most: min(setup.mostAtOnce, Self.mostAtOnce))
         stop = setup.stop
         sampleRows = sample.rowCount + (sample.summary.test?.rows ?? 0)
         constantLoss = sample.constantLoss
@@ -51,15 +52,17 @@ final class StepLadder {
 
     /// The held-out loss at the end of the trial for `rung`. Nil if the trial has diverged, or if a stop is requested.
     func loss(at rung: Int) throws -> Double? {
-        if !asked.contains(rung) { asked.append(rung) }
+        if !askedRungs.contains(rung) { askedRungs.append(rung) }
         if losses[rung] == nil {
             let later = order.drop { $0 != rung }.dropFirst().filter { losses[$0] == nil }
             let rungs = [rung] + later.prefix(max(0, width - 1))
-            let trials = rungs.map { first.starting(at: stepSize(at: $0), momentum: momentum) }
+            let trials = rungs.map { baseRun.starting(at: stepSize(at: $0), momentum: momentum) }
             try SideBySide().make(trials, width: width, stop: stop, by: Self.losses) { ended in
-                for (index, found) in ended {
-                    losses[rungs[index]] = .some(found?.end)
-                    if rungs[index] == 0, !constantLoss.isFinite, let found { constantLoss = found.start ?? found.end }
+                for (index, trialLosses) in ended {
+                    losses[rungs[index]] = .some(trialLosses?.end)
+                    if rungs[index] == 0, !constantLoss.isFinite, let trialLosses {
+                        constantLoss = trialLosses.start ?? trialLosses.end
+                    }
                 }
             }
         }
@@ -73,7 +76,8 @@ final class StepLadder {
         var least = try loss(at: 0) ?? .greatestFiniteMagnitude
         for rung in rungs {
             guard let loss = try loss(at: rung) else {
-                if whileImproving && rung < 0 && least == .greatestFiniteMagnitude { continue }
+                let haveAllDiverged = least == .greatestFiniteMagnitude
+                if whileImproving && rung < 0 && haveAllDiverged { continue }
                 break
             }
             guard loss <= least + (whileImproving ? 0 : Self.clearLoss * constantLoss) else { break }
@@ -88,8 +92,8 @@ final class StepLadder {
     /// Walks from `rung` by `step`, as long as each rung lowers the loss by the share `margin` of `constantLoss`.
     func lastGain(from rung: Int, by step: Int, margin: Double = StepLadder.leastGain) throws -> Int {
         var rung = rung
-        while (Self.lowest...Self.upwards.upperBound).contains(rung + step), let own = try loss(at: rung),
-            let next = try loss(at: rung + step), next < own - margin * constantLoss
+        while (Self.lowest...Self.upwards.upperBound).contains(rung + step), let current = try loss(at: rung),
+            let next = try loss(at: rung + step), next < current - margin * constantLoss
         { rung += step }
         return rung
     }
@@ -97,7 +101,7 @@ final class StepLadder {
     /// `rung` itself, unless its trial diverges. The search then walks down to the first trial that does not, and takes
     /// at least one more rung, because the run makes more updates than a trial. It continues while the loss improves.
     func stable(atMost rung: Int) throws -> Int {
-        let limit = first.options.optimizerWithState == nil ? Self.blownUp.plain : Self.blownUp.withOptimizer
+        let limit = baseRun.options.optimizerWithState == nil ? Self.blownUp.plain : Self.blownUp.withOptimizer
         func hasDiverged(_ rung: Int) throws -> Bool {
             guard let loss = try loss(at: rung) else { return true }
             return constantLoss > 0 && loss > limit * constantLoss
@@ -113,7 +117,7 @@ final class StepLadder {
     func result(choosing wanted: Int) throws -> PilotResult {
         let rung = try stable(atMost: wanted)
         var result = PilotResult()
-        result.trials = asked.map { PilotResult.Trial(stepSize: stepSize(at: $0), heldOutLoss: losses[$0] ?? nil) }
+        result.trials = askedRungs.map { PilotResult.Trial(stepSize: stepSize(at: $0), heldOutLoss: losses[$0] ?? nil) }
         result.rows = sampleRows
         result.stepSize = rung == 0 ? nil : stepSize(at: rung)
         result.momentum = momentum
@@ -121,7 +125,7 @@ final class StepLadder {
     }
 
     private func stepSize(at rung: Int) -> Double {
-        StepSize.rounded(Double(sign: .plus, exponent: rung, significand: first.needs.stepSize))
+        StepSize.rounded(Double(sign: .plus, exponent: rung, significand: baseRun.needs.stepSize))
     }
 
     @Sendable private static func losses(

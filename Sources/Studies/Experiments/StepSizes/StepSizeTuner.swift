@@ -12,6 +12,7 @@ internal import Training
 /// multiplied and divided by sqrt(2). The best four candidates finally run with all seeds. The lowest mean time to the
 /// target wins, and the mean loss breaks ties.
 struct StepSizeTuner {
+    /// A step size to try. `schedule` is an index into `schedules`.
     struct Candidate: Hashable {
         let schedule: Int
         /// The step size is sqrt(2) to this power.
@@ -33,6 +34,7 @@ struct StepSizeTuner {
     let schedules: [StepSize]
     /// The problem of the trials, if they are judged on held-out training rows.
     var heldOut: (any MinibatchProblem)?
+    /// The `power` at which the search begins.
     private let start: Int
     private let seeds: [UInt64]
     private let budget: Int?
@@ -40,6 +42,7 @@ struct StepSizeTuner {
     private var finalists: [Candidate] = []
     /// The finished trials, by candidate and seed index.
     private var trials: [Candidate: [Int: StepSizeTuning.Trial]] = [:]
+    /// The objective before training.
     private var firstObjective = Double.infinity
 
     /// Starts the search near `stepSize`. If `budget` is given, the search makes that many trials, all with the first
@@ -48,6 +51,7 @@ struct StepSizeTuner {
         self.schedules = schedules
         self.seeds = seeds
         self.budget = budget
+        // Step sizes of 2^-126 to 2^126 are normal numbers of type Float.
         start = 2 * min(126, max(-126, Int(log2(stepSize).rounded())))
     }
 
@@ -62,7 +66,7 @@ struct StepSizeTuner {
     mutating func next() -> [Task] {
         if let budget { return trials.count < budget ? nearest.map { [($0, 0)] } ?? [] : [] }
         if stage == .widening {
-            let wider = searched.flatMap(neighbours).filter(isOpen)
+            let wider = searched.flatMap(neighbours).filter(mayTry)
             if !wider.isEmpty { return wider.map { ($0, 0) } }
             stage = .refining
             return [-1, 1].map { (ranked[0].moved(by: $0), 0) }
@@ -85,17 +89,18 @@ struct StepSizeTuner {
 
     /// Whether the step size is being ignored: several trials have changed the loss, all to exactly the same value.
     var hasNoEffect: Bool {
-        let ends = Set(trials.values.map { $0[0]?.objective })
-        return trials.count > 1 && ends.count == 1 && ends.isDisjoint(with: [nil, firstObjective])
+        let finalObjectives = Set(trials.values.map { $0[0]?.objective })
+        return trials.count > 1 && finalObjectives.count == 1
+            && finalObjectives.isDisjoint(with: [nil, firstObjective])
     }
 
     /// The outcome of a search that has ended.
     var result: StepSizeTuning {
         func summary(_ candidate: Candidate) -> StepSizeTuning.Trial {
-            var first = all(candidate)[0]
-            if all(candidate).contains(where: { $0.blewUp == true }) { first.blewUp = true }
-            if all(candidate).count > 1, objective(candidate).isFinite { first.meanObjective = objective(candidate) }
-            return first
+            var trial = all(candidate)[0]
+            if all(candidate).contains(where: { $0.blewUp == true }) { trial.blewUp = true }
+            if all(candidate).count > 1, objective(candidate).isFinite { trial.meanObjective = objective(candidate) }
+            return trial
         }
         // If every finalist has diverged with some seed, the best remaining candidate is the safer choice.
         let stable = ranked.filter { finalists.contains($0) && objective($0).isFinite }
@@ -120,6 +125,7 @@ struct StepSizeTuner {
         Double.mean(of: all(candidate).map { $0.objective ?? .infinity })
     }
 
+    /// Whether the candidate was tried, and has diverged or ended above the objective before training.
     private func isTooLarge(_ candidate: Candidate) -> Bool {
         trials[candidate] != nil && !(objective(candidate) <= firstObjective)
     }
@@ -131,8 +137,9 @@ struct StepSizeTuner {
         return heldOut != nil && trials[larger] != nil && !objective(larger).isFinite
     }
 
-    private func isOpen(_ candidate: Candidate) -> Bool {
-        trials[candidate] == nil && abs(candidate.power - start) <= Self.reach && abs(candidate.power) <= 252
+    /// Whether the candidate is untried and within the range of the search.
+    private func mayTry(_ candidate: Candidate) -> Bool {
+        trials[candidate] == nil && abs(candidate.power - start) <= Self.reach && abs(candidate.power) <= 2 * 126
     }
 
     /// The candidates, best first. Ties go to the step size closest to the start. Among diverged trials, the smallest
@@ -149,11 +156,11 @@ struct StepSizeTuner {
     /// The step sizes just above and below the best one of a schedule. They must be tried before the best one is
     /// accepted.
     private func neighbours(in schedule: Int) -> [Candidate] {
-        let own = ranked.filter { $0.schedule == schedule }.map {
+        let outcomes = ranked.filter { $0.schedule == schedule }.map {
             (($0.power - start) / 2, isTooLarge($0) ? StepSizeSearch.Outcome.tooLarge : .usable)
         }
-        let best = own.first.flatMap { $1 == .usable ? $0 : nil }
-        return Self.search.next(after: Dictionary(uniqueKeysWithValues: own), best: best).map {
+        let best = outcomes.first.flatMap { $1 == .usable ? $0 : nil }
+        return Self.search.next(after: Dictionary(uniqueKeysWithValues: outcomes), best: best).map {
             Candidate(schedule: schedule, power: start + 2 * $0)
         }
     }
@@ -167,6 +174,6 @@ struct StepSizeTuner {
                 [distance, -distance].map { Candidate(schedule: schedule, power: best.power + $0) }
             }
         }
-        return ((isTooLarge(best) ? [-4, -8] : [4, -4, 2, -2]).map(best.moved) + wider).first(where: isOpen)
+        return ((isTooLarge(best) ? [-4, -8] : [4, -4, 2, -2]).map(best.moved) + wider).first(where: mayTry)
     }
 }

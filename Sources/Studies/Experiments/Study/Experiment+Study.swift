@@ -9,7 +9,7 @@ package import Training
 
 /// What makes the runs of an experiment a study.
 package struct StudyPlan {
-    /// One for each series of the experiment, followed by the other lines.
+    /// The configurations: one for each series of the experiment, followed by those that only have trials.
     package var lines: [PreparedLine]
     let budget: Double
     let clock: BudgetClock
@@ -22,10 +22,11 @@ package struct StudyPlan {
 }
 
 extension Experiment {
-    private static let onOverrun = "the study will take about"
+    private static let overrunPrefix = "the study will take about"
 
-    /// Times the lines briefly, and shortens those that are too slow. Call this before resuming, because it changes the
-    /// identities of their runs. Returns the note that the study will exceed its budget; nil if it will not.
+    /// Times the configurations briefly, and shortens those that are too slow. Call this before resuming, because it
+    /// changes the identities of their runs. Returns the note that the study will exceed its budget; nil if it will
+    /// not.
     @discardableResult package func begin(_ plan: StudyPlan, stop: StopRequest) throws -> String? {
         try wakeHost()
         let call = RunScheduler.Call(
@@ -46,13 +47,15 @@ extension Experiment {
         }
         let budget = Setting("budget")
         let overrun = owner.secondsOverBudget.map {
-            "\(Self.onOverrun) \(Quantity.seconds($0)), which is longer than its \(budget) of "
+            "\(Self.overrunPrefix) \(Quantity.seconds($0)), which is longer than its \(budget) of "
                 + "\(Quantity.seconds(plan.budget)); fewer \(Setting.workers) or \(Setting.epochs) would shorten it"
         }
         let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
-        let onLength = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
+        let shorteningNote = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
         let isShortAnyway = plan.lines[0].isQuick
-        let notes = [shortened.isEmpty || isShortAnyway ? nil : onLength, overrun].compactMap { $0.map { Note($0) } }
+        let notes = [shortened.isEmpty || isShortAnyway ? nil : shorteningNote, overrun].compactMap {
+            $0.map { Note($0) }
+        }
         for index in runs.indices { scheduler.runs[index].origin.notes += notes }
         return overrun
     }
@@ -69,7 +72,9 @@ extension Experiment {
         // The closures of the call refer to this experiment.
         defer { study = nil }
         trials.call = call
-        for index in runs.indices { scheduler.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onOverrun) } }
+        for index in runs.indices {
+            scheduler.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.overrunPrefix) }
+        }
         try owner.make()
         // A host that is not told of runs knows only the state of the latest, such as the statistics of batch
         // normalisation. So the last run must come after all trials.
@@ -87,6 +92,8 @@ extension Experiment {
         (runs[0].problem as? HostedProblem).flatMap { $0.facts.followsRuns ? nil : $0 }
     }
 
+    /// Makes a first request to an `unguidedHost`.
+    ///
     /// Such a host may start the threads of its workers only after its first request, so that must belong to no worker.
     private func wakeHost() throws {
         let clock = runs[0].options.clock
@@ -99,6 +106,7 @@ extension Experiment {
 }
 
 extension RunRecord {
+    /// Copies the study's results from an earlier record of the same run.
     fileprivate mutating func takeStudy(of other: RunRecord) {
         race = other.race
         rival = other.rival

@@ -1,4 +1,4 @@
-// Predicts how long the work of a line takes, from a few brief timings. One thread uses this code.
+// Predicts how long the work of a configuration (`Line`) takes, from a few brief timings. One thread uses this code.
 
 import Measurement
 
@@ -44,36 +44,36 @@ extension Ledger: TimeEstimates {
     }
 
     /// Times ever longer runs, until training outweighs setting them up. A pause of the machine can spoil a timing, so
-    /// the last one is repeated. A line that fails here counts as free: its real work will report the error.
+    /// the last one is repeated. A configuration that fails here counts as free: its real work will report the error.
     private func measure(_ line: Line, _ train: (_ rows: Double) throws -> Double) -> Pace {
-        var setUp = Double.infinity
+        var setUpSeconds = Double.infinity
         func time(_ rows: Double) throws -> (rows: Double, seconds: Double) {
             let begin = now()
             let used = try train(rows)
             let seconds = now() - begin
-            setUp = min(setUp, seconds)
+            setUpSeconds = min(setUpSeconds, seconds)
             return (max(1, used), seconds)
         }
         let longest = min(Self.longestTiming.share * line.plannedRows, Self.longestTiming.epochs * line.plan.epochRows)
         let mostRows = max(Self.growth.lowerBound * line.plan.fewestRows, longest)
         var rows = line.plan.fewestRows
         var growth = Self.growth.upperBound
-        var enough: Double { Self.shortestSeconds + Self.leastSetUps * setUp }
-        func isEnough(_ seconds: Double) -> Bool { rows == mostRows || seconds > enough }
+        var requiredSeconds: Double { Self.shortestSeconds + Self.leastSetUps * setUpSeconds }
+        func isEnough(_ seconds: Double) -> Bool { rows == mostRows || seconds > requiredSeconds }
         guard let first = try? time(rows) else { return (0, 0) }
         while true {
             rows = min(mostRows, growth * rows)
-            guard var last = try? time(rows) else { return (0, 0) }
+            guard var latest = try? time(rows) else { return (0, 0) }
             for retry in 0..<Self.mostRetries
-            where isEnough(last.seconds) && (retry == 0 || last.seconds < Self.secondsOfWait) {
-                if let again = try? time(rows) { last.seconds = min(last.seconds, again.seconds) }
+            where isEnough(latest.seconds) && (retry == 0 || latest.seconds < Self.secondsOfWait) {
+                if let again = try? time(rows) { latest.seconds = min(latest.seconds, again.seconds) }
             }
-            if isEnough(last.seconds) {
-                let added = max(last.seconds - setUp, Self.leastShareOfTraining * last.seconds)
-                return (added / max(last.rows - first.rows, last.rows / 2), setUp)
+            if isEnough(latest.seconds) {
+                let trainingSeconds = max(latest.seconds - setUpSeconds, Self.leastShareOfTraining * latest.seconds)
+                return (trainingSeconds / max(latest.rows - first.rows, latest.rows / 2), setUpSeconds)
             }
-            let needed = (enough / (last.seconds - setUp)).rounded(.up)
-            growth = min(Self.growth.upperBound, max(Self.growth.lowerBound, needed))
+            let neededGrowth = (requiredSeconds / (latest.seconds - setUpSeconds)).rounded(.up)
+            growth = min(Self.growth.upperBound, max(Self.growth.lowerBound, neededGrowth))
         }
     }
 }

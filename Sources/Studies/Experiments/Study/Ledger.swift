@@ -8,7 +8,7 @@ package typealias BudgetClock = @Sendable () -> Double
 
 package let realClock: BudgetClock = { Double(monotonicNanoseconds()) / 1e9 }
 
-/// The only part of a study that decides by the time which work is done.
+/// The time budget of a study. No other part of a study uses the clock to decide which work is done.
 ///
 /// Work is asked for in the order of its importance. A piece that does not fit is skipped, and later ones may still fit.
 final class Ledger {

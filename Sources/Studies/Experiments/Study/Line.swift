@@ -1,18 +1,19 @@
-// Holds all that a study knows about one line. One thread uses this code.
+// Holds all that a study knows about one configuration. One thread uses this code.
 
 import Measurement
 import Platform
 
-/// One algorithm with N workers: its plan, its progress and its results so far.
+/// A configuration (a "line" of the study's table): one algorithm with N workers, with its plan, its progress and its
+/// results so far. README.md in this folder defines the study's other terms.
 final class Line: Hashable {
     /// The position in the study's plan.
     let number: Int
     let plan: LinePlan
     let losses: LineLosses
     private var otherSingle: Line?
-    /// For a rival: the line whose cores it uses in another way.
+    /// For an alternative: the configuration whose cores it uses in another way.
     private(set) var rivalOf: Line?
-    /// The same line with trials on its own threads; nil unless `plan.needsRealTrials`.
+    /// The same configuration with trials on its own threads; nil unless `plan.needsRealTrials`.
     private(set) var onThreads: Line?
     private unowned let trials: any StudyTrials
 
@@ -20,11 +21,11 @@ final class Line: Hashable {
 
     /// The length of the long runs.
     var length: LinePlan.Length
-    /// Whether the line is too slow to tune, even at its shortest length.
+    /// Whether it is too slow to tune, even at its shortest length.
     var isLeftUntuned = false
     /// How long a long run takes, if that differs from a trial; nil until `Ledger` has timed some.
     var paceOfRuns: Ledger.Pace?
-    /// The seeds that the line is to have in the end; nil until the spread of its planned seeds is known.
+    /// The final number of seeds; nil until the spread of its planned seeds is known.
     var chosenSeeds: Int?
 
     // Results. Each search may be repeated with more seeds, and then replaces its result.
@@ -35,14 +36,15 @@ final class Line: Hashable {
     var speeds: [Double] = []
     var spans: [LineSpan] = []
     var rowsToTarget: RowsToTarget?
-    /// The rows to the target by the first search. Other lines begin their searches there.
+    /// The rows to the target by the first search. Other configurations begin their searches there.
     var firstRows: Double?
-    /// The rows to the target by the planned seeds. These alone decide whether the line gets more.
+    /// The rows to the target by the planned seeds. These alone decide whether it gets more seeds.
     var rowsOfPlannedSeeds: RowsToTarget?
+    /// The constant delay at which plain SGD needs twice the rows, and the number of seeds that found it.
     var tolerated: (delay: ToleratedDelay, seeds: Int)?
     /// Where the latest searches have ended. The next ones begin there.
     var placeOfRows, placeOfDelay: LossTable.Place?
-    /// Why the line has left the race.
+    /// Why it has left the race to the target loss.
     var omission: String?
     /// The error with which one of its trials has ended.
     var failure: (any Error)?
@@ -57,7 +59,7 @@ final class Line: Hashable {
         length = plan.lengths[0]
     }
 
-    /// A line for each plan.
+    /// A configuration for each plan.
     static func all(_ plans: [LinePlan], _ trials: any StudyTrials) -> [Line] {
         let losses = Dictionary(plans.map { ($0.identity, LineLosses($0.identity)) }) { first, _ in first }
         let lines = plans.enumerated().map { number, plan in
@@ -72,22 +74,22 @@ final class Line: Hashable {
     }
 
     private func withoutReplay() -> Line {
-        var real = plan
-        real.identity["trials"] = "on threads"
-        real.isReplayed = false
-        real.needsRealTrials = false
-        real.width = 1
-        real.stepsPerPass = 1
-        let line = Line(number, real, LineLosses(real.identity), trials)
+        var realPlan = plan
+        realPlan.identity["trials"] = "on threads"
+        realPlan.isReplayed = false
+        realPlan.needsRealTrials = false
+        realPlan.width = 1
+        realPlan.stepsPerPass = 1
+        let line = Line(number, realPlan, LineLosses(realPlan.identity), trials)
         line.otherSingle = single
         return line
     }
 
-    /// The line that has one worker of this algorithm, and no delays.
+    /// The configuration that has one worker of this algorithm, and no delays.
     var single: Line { otherSingle ?? self }
     var isSingle: Bool { otherSingle == nil }
     var hasRuns: Bool { plan.runCount > 0 }
-    /// Whether the line is still in the race, and its first search has not ended.
+    /// Whether it is still in the race, and its first search has not ended.
     var awaitsFirstAnswer: Bool { placeOfRows == nil && omission == nil }
 
     /// The rows of a long run, and the rows that it would have without a budget.

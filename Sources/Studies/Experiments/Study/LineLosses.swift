@@ -1,8 +1,8 @@
-// Holds the losses of a line's trials. One thread uses this code.
+// Holds the losses of a configuration's trials. One thread uses this code.
 
 import Measurement
 
-/// The losses that all lines with the same trials share.
+/// The losses that all configurations with the same trials share.
 ///
 /// Idle cores make **spare trials**, which a search will probably ask for. These enter the table only when it does. So
 /// the table, which is saved, does not depend on the number of cores.

@@ -1,23 +1,24 @@
-// Describes a line of a study in plain values, so that tests can script it.
+// Describes a configuration of a study in plain values, so that tests can script it.
 
 import Measurement
 
-/// What is known about a line before the study begins.
+/// What is known about a configuration (one algorithm with N workers) before the study begins. README.md in this folder
+/// defines the study's terms.
 struct LinePlan {
     typealias Length = (shortening: ChosenDefaults.Shortening?, rows: Double)
 
-    /// The lines with the same identity share their table of losses.
+    /// Configurations with the same identity share their table of losses.
     var identity = RunIdentity()
-    /// The number of the line that has one worker of this algorithm, and no delays.
+    /// The index of the configuration that has one worker of this algorithm, and no delays.
     var single = 0
-    /// The lines with the same value race to one target; nil if this line does not race.
+    /// Configurations with the same value race to one target loss; nil if this one does not race.
     var raceKey: RunIdentity?
-    /// The lines of one algorithm, with any N, have the same value.
+    /// The configurations of one algorithm, with any N, have the same value.
     var algorithm = ""
     var workers = 1
-    /// For a rival: the number of the line whose cores it uses in another way.
+    /// For an alternative: the index of the configuration whose cores it uses in another way.
     var rivalOf: Int?
-    /// The number of long runs, one for each seed. A rival has none, nor has a single worker outside the table.
+    /// The number of long runs, one for each seed. An alternative has none, nor has a single worker outside the table.
     var runCount = 1
     /// The lowest seed of the runs. The seeds of the trials follow from it.
     var seed: UInt64 = 1
@@ -41,7 +42,7 @@ struct LinePlan {
     var repeatCount = 0
     var hasGivenRepeats = false
     var hasControls = false
-    /// Whether the study only measures the line's tau and speed.
+    /// Whether the study only measures its tau and speed.
     var isQuick = false
 
     var isModelled = false

@@ -27,10 +27,11 @@ struct LossSearch {
     private static let shareOfFirstTrials = 0.0625
     /// The best step size falls about like 1 / sqrt(rows), so it halves for trials that are this much longer.
     private static let lengthsPerHalving = 4.0
-    /// The steps of each worker in the run that shows a line's delays. In fewer, the start would dominate them.
+    /// The steps of each worker in the run that shows a configuration's delays. In fewer, the start would dominate
+    /// them.
     private static let stepsOfDelays = (least: 64.0, usual: 256.0)
     /// A trial with this step size ends at the loss of the first model.
-    private static let standstill = 1e-30
+    private static let negligibleStepSize = 1e-30
 
     let lines: [Line]
     let ledger: Ledger
@@ -62,11 +63,11 @@ struct LossSearch {
     /// The loss of the best constant prediction, or of the first model if that is lower.
     func firstLoss(of line: Line) throws -> Double {
         if let constant = line.plan.constantLoss, !line.plan.continuesModel { return constant }
-        let place = Place(rows: line.plan.fewestRows, stepSize: Self.standstill)
+        let place = Place(rows: line.plan.fewestRows, stepSize: Self.negligibleStepSize)
         return min(line.plan.constantLoss ?? .infinity, try median(of: line, at: place, seeds: 1))
     }
 
-    /// The delays that one thread replays for a line; nil if its own workers make its trials.
+    /// The delays that one thread replays for a configuration; nil if its own workers make its trials.
     private func delays(of line: Line) throws -> StudyTrials.Delays? {
         let plan = line.plan
         guard plan.isReplayed else { return nil }
@@ -106,10 +107,10 @@ struct LossSearch {
             let ahead = Self.movesAhead.flatMap { moves in directions.map { $0 * moves } }
             let medians = try losses(of: line, at: [-1, 0, 1].map(place), seeds: seeds, likelyNext: ahead.map(place))
                 .compactMap(\.midpointMedian)
-            let (smaller, own, larger) = (medians[0], medians[1], medians[2])
-            if smaller < min(own, larger) || own == .infinity {
+            let (smaller, current, larger) = (medians[0], medians[1], medians[2])
+            if smaller < min(current, larger) || current == .infinity {
                 directions = [-1]
-            } else if larger < own {
+            } else if larger < current {
                 directions = [1]
             } else {
                 break
@@ -122,13 +123,14 @@ struct LossSearch {
     /// Where the searches of a table begin: at the best step size of one seed in short trials. One worker shows how far
     /// from `auto` that is.
     func firstPlace(of line: Line) throws -> Place {
-        let first = lines.first { $0.losses === line.losses } ?? line
-        let single = first.single
-        var step = first.plan.automaticStep
-        if single.losses !== first.losses && single.plan.hasTrials && !line.plan.hasGivenStep {
+        // Configurations that share a table must begin at the same place, so the first of them decides.
+        let owner = lines.first { $0.losses === line.losses } ?? line
+        let single = owner.single
+        var step = owner.plan.automaticStep
+        if single.losses !== owner.losses && single.plan.hasTrials && !line.plan.hasGivenStep {
             step *= try firstPlace(of: single).stepSize / single.plan.automaticStep
         }
-        let start = Place(rows: first.plan.rungRows(atMost: Self.shareOfFirstTrials * first.rows), stepSize: step)
+        let start = Place(rows: owner.plan.rungRows(atMost: Self.shareOfFirstTrials * owner.rows), stepSize: step)
         return try bestSteps(of: line, from: start, seeds: 1)[0]
     }
 

@@ -1,4 +1,4 @@
-// Derives the plain values of a study's line from its checked runs.
+// Derives the plain values of a study's configuration from its checked runs.
 
 import DataRows
 import Losses
@@ -12,7 +12,8 @@ extension PreparedLine {
     /// trials are too short for them to overlap.
     private static let fewOperations = 2e4
 
-    /// The plan of this line, which has the place `number` in `study`. At most `mostAtOnce` trials run at the same time.
+    /// The plan of this configuration, which has the index `number` in `study`. At most `mostAtOnce` trials run at the
+    /// same time.
     func plan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> LinePlan {
         let run = firstRun
         let recipe = TrialRecipe(run)
@@ -49,7 +50,7 @@ extension PreparedLine {
         return plan
     }
 
-    /// Says which threads make the trials, and which lines share them.
+    /// Says which threads make the trials, and which configurations share them.
     private func describeTrials(in plan: inout LinePlan, _ recipe: TrialRecipe, single: PreparedRun, mostAtOnce: Int) {
         let run = firstRun
         let isPlain = run.needs.isPlainSGDWithDelays && !run.hasHostedParts
@@ -57,12 +58,15 @@ extension PreparedLine {
         let differsFromSingle =
             run.identity.without([.seed, .straggler]) != single.identity.without([.seed, .straggler])
         plan.hasTrials = run.needs.mayBeRepeated && recipe.mayAnneal
-        plan.hasDelays = run.workers > 1 && !run.options.algorithm.facts.isSerial || differsFromSingle
+        let isParallel = run.workers > 1 && !run.options.algorithm.facts.isSerial
+        plan.hasDelays = isParallel || differsFromSingle
         // The delays of a straggler belong to its rows, which a histogram does not show.
-        plan.isReplayed = isPlain && !run.callsHost && (!plan.hasDelays || isSmall && run.identity[.straggler] == nil)
+        let mayReplayDelays = isSmall && run.identity[.straggler] == nil
+        plan.isReplayed = isPlain && !run.callsHost && (!plan.hasDelays || mayReplayDelays)
         plan.needsRealTrials =
             plan.isReplayed && plan.hasDelays && run.needs.isInPlace && run.placement.oversubscription <= 1
         plan.longestDelay = isPlain && run.needs.hasTwin ? recipe.longestDelay : 0
+        // In this histogram, tau is always 0.
         let plain = recipe.replaying([[0, 1]])
         let used = plan.isReplayed ? plain : recipe
         plan.width = TrialRecipe.width(of: [used], most: mostAtOnce)
@@ -108,7 +112,8 @@ extension PreparedLine {
         let problem = run.problem
         // One thread simulates all messages of a collective, and a ring has N for each worker.
         let isSimulatedRing = run.options.clock.kind.isVirtual && run.options.algorithm.facts.isDataParallel
-        let messages = isReplayed || run.needs.isInPlace ? 0 : isSimulatedRing ? Double(run.workers) : 1
+        let sendsNothing = isReplayed || run.needs.isInPlace
+        let messages: Double = if sendsNothing { 0 } else if isSimulatedRing { Double(run.workers) } else { 1 }
         let ofStep = run.callsHost ? Work.ofCallToHost : Work.ofMessage * messages
         let ofRow = Work.ofRow + problem.operationsPerRow / Work.operationsInUnit
         let judgedRows =

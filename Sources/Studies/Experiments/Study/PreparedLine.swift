@@ -1,4 +1,5 @@
-// Defines what the planning says about a line of a study: its checked runs, and the lengths that they may have.
+// Defines what the planning says about a configuration of a study: its checked runs, and the lengths that they may
+// have.
 
 import DataRows
 package import Measurement
@@ -6,9 +7,10 @@ import Messaging
 import Platform
 package import Training
 
-/// The checked runs of one line, and what the study adds to them.
+/// The checked runs of one configuration (an algorithm with N workers), and what the study adds to them.
 package struct PreparedLine {
-    /// Only the runs of the table are made. The other lines just have trials.
+    /// `run` is a row of the study's table, and only these get long runs. `single` is a baseline with one worker, and
+    /// `rival` an alternative use of another configuration's cores. Both only have trials.
     package enum Role: Equatable {
         case run, single
         case rival(of: Int)
@@ -19,14 +21,15 @@ package struct PreparedLine {
     private static let quickSteps = 256.0
     /// A shorter length must have less than this share of the planned rows, or it would save too little.
     private static let mostShareOfShorter = 0.75
-    /// Whole minibatches rarely fill whole epochs. Within this share, a length counts as whole, so that lines can share
-    /// their trials.
+    /// Whole minibatches rarely fill whole epochs. Within this share, a length counts as whole, so that configurations
+    /// can share their trials.
     private static let toleranceOfEpochs = 0.01
 
     /// One for each seed.
     package let runs: [PreparedRun]
     package let role: Role
-    /// The number of the line that has one worker of this algorithm; nil if that is this line, or if none is needed.
+    /// The index of the configuration that has one worker of this algorithm; nil if that is this one, or if none is
+    /// needed.
     package var single: Int?
     package var entersRace = false
     package var hasGivenStep = false
@@ -56,19 +59,20 @@ package struct PreparedLine {
     func lengths(fewestRows: Double) -> [LinePlan.Length] {
         let all = ([nil] + shortenings).map(length)
         guard isQuick else { return all }
-        // A line without runs is only timed, at any length.
+        // A configuration without runs is only timed, at any length.
         let rows = Self.quickSteps * fewestRows
         let quick: LinePlan.Length =
             role == .run ? all.first { $0.rows <= rows } ?? all[all.count - 1] : (nil, min(rows, all[0].rows))
         let clock = firstRun.options.clock.kind
         if clock.isVirtual { return [quick] }
-        // A program's own model, or an emulated network, may be so slow that the budget must cut runs further.
+        // A program's own model, or a modelled network, may be so slow that the budget must cut runs further.
         return all.filter { $0.rows >= quick.rows || firstRun.callsHost || clock.isModel }
     }
 
     var storedLength: LinePlan.Length? { stored.map { length(shortened == nil ? nil : $0.shortening) } }
 
-    /// Lengths of 2^k epochs below the planned one. With finer steps, noise would give each line another length.
+    /// Lengths of 2^k epochs below the planned one. With finer steps, noise would give each configuration another
+    /// length.
     private var shortenings: [ChosenDefaults.Shortening] {
         guard shortened != nil else { return [] }
         let run = runs[0]

@@ -1,4 +1,4 @@
-// Gives more seeds to the lines whose answer is imprecise. One thread uses this code.
+// Gives more seeds to the configurations whose answer is imprecise. One thread uses this code.
 
 import Measurement
 import Platform
@@ -8,18 +8,18 @@ extension Race {
     /// still become it.
     private static let closeToBaseline = 1.25
 
-    /// Sets `chosenSeeds` for the lines that have all their planned seeds, and for their baselines.
+    /// Sets `chosenSeeds` for the configurations that have all their planned seeds, and for their baselines.
     func chooseSeeds() {
         for line in admitted {
-            guard let own = line.rowsOfPlannedSeeds, !own.isLowerBound,
+            guard let rowsNeeded = line.rowsOfPlannedSeeds, !rowsNeeded.isLowerBound,
                 case let baselines = possibleBaselines(for: line), let baseline = baselines.first,
-                let single = baseline.rowsOfPlannedSeeds
+                let baselineRows = baseline.rowsOfPlannedSeeds
             else { continue }
             let seeds =
                 line.chosenSeeds
-                ?? Seeds.needed(for: own, over: single, errorOfSpeed: line.errorOfSpeed(over: baseline))
-            line.chosenSeeds = max(seeds, own.seeds ?? seeds)
-            // The luck of the baseline counts as much. Lines with the same trials must keep the same result.
+                ?? Seeds.needed(for: rowsNeeded, over: baselineRows, errorOfSpeed: line.errorOfSpeed(over: baseline))
+            line.chosenSeeds = max(seeds, rowsNeeded.seeds ?? seeds)
+            // The luck of the baseline counts as much. Configurations with the same trials must keep the same result.
             for other in admitted where (baselines + [line]).contains(where: { $0.losses === other.losses }) {
                 other.chosenSeeds = max(seeds, other.chosenSeeds ?? Seeds.planned(for: other))
             }
@@ -27,10 +27,10 @@ extension Race {
     }
 
     /// The searches with the chosen seeds. The seeds grow level by level, so that the budget can stop them at any
-    /// level. Single workers come first in each, because all other lines depend on them.
+    /// level. Single workers come first in each, because all other configurations depend on them.
     var searchesWithMoreSeeds: [TrialQueue.Search] {
         Seeds.levels.flatMap { seeds in
-            let due = admitted.filter { seeds > Seeds.planned(for: $0) && seeds <= $0.chosenSeeds ?? 0 }
+            let due = admitted.filter { seeds > Seeds.planned(for: $0) && seeds <= ($0.chosenSeeds ?? 0) }
             return (due.filter(\.isSingle) + due.filter { !$0.isSingle }).map { line in
                 (line, { try self.settleRows(of: line, seeds: seeds) })
             }
@@ -41,7 +41,8 @@ extension Race {
     private func possibleBaselines(for line: Line) -> [Line] {
         let singles = admitted.filter { $0.isSingle && $0.plan.raceKey == line.plan.raceKey }
         let times = singles.compactMap { single -> (line: Line, seconds: Double)? in
-            guard let rows = single.rowsOfPlannedSeeds, !rows.isLowerBound, let speed = single.speeds.median else {
+            guard let rows = single.rowsOfPlannedSeeds, !rows.isLowerBound, let speed = single.speeds.median
+            else {
                 return nil
             }
             return (single, rows.meanRows / speed)
@@ -52,7 +53,7 @@ extension Race {
 }
 
 extension Line {
-    /// The relative error of this line's speed over that of `other`, in the rounds at the usual distance.
+    /// The relative error of this configuration's speed over that of `other`, in the rounds at the usual distance.
     fileprivate func errorOfSpeed(over other: Line) -> Double {
         let ratios = zip(speeds, other.speeds).map(/)
         let rounds = DistanceStates(spans)?.usual.rounds ?? Array(ratios.indices)

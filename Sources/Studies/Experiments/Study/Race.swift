@@ -1,38 +1,39 @@
-// Finds the rows that each line needs to reach the target. One thread uses this code.
+// Finds the rows that each configuration needs to reach the target. One thread uses this code.
 
 import Measurement
 import Platform
 import Reporting
 
-/// The lines that race, and their targets. The lines on one problem and one clock share a target.
+/// The search for the rows with which each configuration (`Line`) reaches a target loss. Those on one problem and one
+/// clock share a target. README.md in this folder has the method, and defines waves, rungs and the other terms.
 final class Race {
-    /// With this many times the counted work per row of another, a line is timed late, and sets no target.
+    /// With this many times the counted work per row of another, a configuration is timed late, and sets no target.
     private static let farMoreWork = 8.0
     /// No search goes beyond this multiple of the planned length.
     private static let mostLengths = 16.0
-    /// A line that needs this many times the baseline's time is clearly slower, so its search ends.
+    /// A configuration that needs this many times the baseline's time is clearly slower, so its search ends.
     private static let mostTimesOfBaseline = 2.0
     /// It still tries this many times the baseline's rows, to show what its delays cost.
     private static let leastRowsOfBaseline = 4.0
-    /// A rival is searched for at this many N. The second fastest may need fewer rows than the fastest.
+    /// An alternative is searched for at this many N. The second fastest may need fewer rows than the fastest.
     private static let searchedRivals = 2
     /// The loss between two rungs is not exactly a power of the rows. In `Bench/Checks/Verdicts`, the mean of many
     /// studies differs from the true rows by up to twice this share.
     private static let interpolationError = 0.025
 
-    /// The lines to search for, with their single workers.
+    /// The configurations to search for, with their single workers.
     let lines: [Line]
     let search: LossSearch
     private let timings: Timings
     private(set) var targets: [RunIdentity?: Target] = [:]
-    /// The lines whose wave has begun.
+    /// The configurations whose wave has begun.
     private(set) var admitted: [Line] = []
     /// Those with far more work than the lightest single worker.
     private var heavyLines: Set<Line> = []
-    /// The lines of these waves that have long runs, whether they race or not.
+    /// The configurations of these waves that have long runs, whether they race or not.
     private var withRuns: [Line] = []
 
-    /// The lines begin with the speeds and the chosen seeds that a resumed record holds.
+    /// The configurations begin with the speeds and the chosen seeds that a resumed record holds.
     init(_ search: LossSearch) {
         let wanted = search.lines.filter { $0.plan.raceKey != nil && $0.progress.hasPlaceForResult }
         let races = Set(wanted.map(\.plan.raceKey))
@@ -49,7 +50,8 @@ final class Race {
         for line in lines where !line.plan.hasTrials && !line.plan.isQuick { line.omission = RaceResult.noCompleteRuns }
     }
 
-    /// Lets a wave of lines race, with their single workers and their rivals. Their long runs must have been made.
+    /// Lets a wave of configurations race, with their single workers and alternatives. Their long runs must have been
+    /// made.
     func admit(_ wave: [Line]) {
         withRuns = (withRuns + wave).sorted { $0.number < $1.number }
         let compared = withRuns + search.lines.filter { $0.rivalOf.map(withRuns.contains) == true }
@@ -57,7 +59,7 @@ final class Race {
         heavyLines = Set(search.lines.filter(isHeavy))
     }
 
-    /// The result of a line; nil if it does not race. `reason` says why a search has not ended.
+    /// The result of a configuration; nil if it does not race. `reason` says why a search has not ended.
     func result(of line: Line, reason: String) -> RaceResult? {
         guard lines.contains(line) else { return nil }
         var result = RaceResult()
@@ -80,13 +82,14 @@ final class Race {
         timings.time(admitted.filter { withSlowLines || !isSlowToTime($0) }, rounds: rounds)
     }
 
-    /// Such a line is timed when its own search begins, because its timing could take the time of all other answers.
-    /// On a modelled clock, only a rival needs a run of several workers, and that run is as long as the others.
+    /// Such a configuration is timed when its own search begins, because its timing could take the time of all other
+    /// answers.
+    /// On a modelled clock, only an alternative needs a run of several workers, and that run is as long as the others.
     private func isSlowToTime(_ line: Line) -> Bool {
         line.plan.isModelled ? !line.hasRuns && !line.isSingle : heavyLines.contains(line)
     }
 
-    /// Gives a slow line its first rounds, together with the other lines of its algorithm.
+    /// Gives a slow configuration its first rounds, together with the others of its algorithm.
     private func timeLate(_ line: Line) throws {
         guard isSlowToTime(line) && line.lacksFirstRounds && line.omission == nil else { return }
         try search.queue.requireFirstTurn()
@@ -98,18 +101,19 @@ final class Race {
         workPerRow(of: line) >= Self.farMoreWork * (singles(beside: line).map(workPerRow).min() ?? .infinity)
     }
 
-    /// The work for each row, as a multiple of its gradient's. Only long runs count it, so a single worker without
-    /// runs takes the count of a line that it serves.
+    /// The work for each row, as a multiple of its gradient's. Only long runs count it, so a single worker without runs
+    /// takes the count of a configuration that it serves.
     private func workPerRow(of line: Line) -> Double {
         let counted = withRuns.first { $0.single == line } ?? line
         return 1 + counted.passOverRows
     }
 
-    /// Whether a rival is one of the fastest among those of its algorithm. Its speed peaks at some N, and falls beyond.
+    /// Whether an alternative is one of the fastest among those of its algorithm. Its speed peaks at some N, and falls
+    /// beyond.
     private func isAmongFastest(_ rival: Line) throws(Ledger.OutOfTime) -> Bool {
         guard let speed = rival.firstSpeed else { throw Ledger.OutOfTime() }
         let others = admitted.filter { $0.rivalOf != nil && $0.single == rival.single }
-        return others.count { $0.firstSpeed ?? 0 > speed } < Self.searchedRivals
+        return others.count { ($0.firstSpeed ?? 0) > speed } < Self.searchedRivals
     }
 
     // MARK: The target and the baseline
@@ -120,18 +124,19 @@ final class Race {
             .distinct
     }
 
-    /// The single workers that set the target of a line. Of those with the same trials, the longest stands for all.
-    private func setters(for line: Line) -> [Line] {
+    /// The single workers that set the target of a configuration. Of those with the same trials, the longest stands for
+    /// all.
+    private func targetSetters(for line: Line) -> [Line] {
         singles(beside: line).filter { !heavyLines.contains($0) }
             .grouped { $0.plan.hasGivenStep ? ObjectIdentifier($0) : ObjectIdentifier($0.losses) }
             .compactMap { same in same.max { $0.rows < $1.rows } }
     }
 
-    /// About what the baseline needs, by the first searches.
-    private func firstBaseline(among setters: [Line]) throws -> (rows: Double, seconds: Double) {
-        for setter in setters where setter.placeOfRows == nil { try findRows(of: setter, seeds: Seeds.fewest) }
-        let arrived = setters.compactMap { setter in
-            setter.firstRows.map { (rows: $0, seconds: $0 / (setter.firstSpeed ?? .infinity)) }
+    /// The rows and seconds that the baseline needs, as estimated by the first searches.
+    private func firstBaseline(among targetSetters: [Line]) throws -> (rows: Double, seconds: Double) {
+        for single in targetSetters where single.placeOfRows == nil { try findRows(of: single, seeds: Seeds.fewest) }
+        let arrived = targetSetters.compactMap { single in
+            single.firstRows.map { (rows: $0, seconds: $0 / (single.firstSpeed ?? .infinity)) }
         }
         if let first = arrived.min(by: { $0.seconds < $1.seconds }) { return first }
         throw Target.Missing(description: "no single worker was seen to reach the target")
@@ -139,46 +144,46 @@ final class Race {
 
     // MARK: The rows needed
 
-    /// Gives a line its `rowsToTarget`, with `seeds` seeds.
+    /// Gives a configuration its `rowsToTarget`, with `seeds` seeds.
     func findRows(of line: Line, seeds: Int) throws {
         let known = line.placeOfRows == nil ? nil : line.rowsToTarget
-        if let known, known.isLowerBound || known.seeds ?? 0 >= seeds { return }
+        if let known, known.isLowerBound || (known.seeds ?? 0) >= seeds { return }
         try timeLate(line)
         try line.unlessOmitted(in: search.ledger) {
             if line.rivalOf != nil, try !isAmongFastest(line) {
                 throw Target.Missing(description: RaceResult.notFastest)
             }
-            let setters = setters(for: line)
-            if setters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
-            let target = try targets[line.plan.raceKey] ?? Target(of: setters, search)
+            let targetSetters = targetSetters(for: line)
+            if targetSetters.isEmpty { throw Target.Missing(description: RaceResult.noCompleteRuns) }
+            let target = try targets[line.plan.raceKey] ?? Target(of: targetSetters, search)
             targets[line.plan.raceKey] = target
 
             var mostRows = Self.mostLengths * line.plannedRows
             let start: LossTable.Place
-            if setters.contains(where: { $0.losses === line.losses }) {
+            if targetSetters.contains(where: { $0.losses === line.losses }) {
                 start = try line.placeOfRows ?? target.approach(for: line, search)
             } else {
-                let baseline = try firstBaseline(among: setters)
+                let baseline = try firstBaseline(among: targetSetters)
                 start = try line.placeOfRows ?? search.guess(for: line, rows: line.plan.rungRows(atMost: baseline.rows))
-                let inTime = Self.mostTimesOfBaseline * baseline.seconds * (line.firstSpeed ?? 0)
-                mostRows = min(mostRows, max(Self.leastRowsOfBaseline * baseline.rows, inTime))
+                let rowsInTime = Self.mostTimesOfBaseline * baseline.seconds * (line.firstSpeed ?? 0)
+                mostRows = min(mostRows, max(Self.leastRowsOfBaseline * baseline.rows, rowsInTime))
             }
             try climb(line, to: target, from: start, mostRows: mostRows, seeds: seeds)
         }
     }
 
-    /// Like `findRows`, but the real threads decide if they must. They begin where the replay has ended, whose result
-    /// stays until they have one.
+    /// Like `findRows`, but with trials on real threads if a replay is only a guide. They begin where the replay has
+    /// ended, whose result stays until they have one.
     func settleRows(of line: Line, seeds: Int) throws {
-        guard let real = line.onThreads else { return try findRows(of: line, seeds: seeds) }
-        guard let guide = real.placeOfRows ?? line.placeOfRows, let target = targets[line.plan.raceKey],
-            line.rowsToTarget?.isLowerBound == false, real.rowsToTarget?.seeds ?? 0 < seeds
+        guard let threaded = line.onThreads else { return try findRows(of: line, seeds: seeds) }
+        guard let guide = threaded.placeOfRows ?? line.placeOfRows, let target = targets[line.plan.raceKey],
+            line.rowsToTarget?.isLowerBound == false, (threaded.rowsToTarget?.seeds ?? 0) < seeds
         else { return }
-        real.placeOfRows = guide
-        try real.unlessOmitted(in: search.ledger) {
-            try climb(real, to: target, from: guide, mostRows: Self.mostLengths * line.plannedRows, seeds: seeds)
-            line.rowsToTarget = real.rowsToTarget
-            line.rowsOfPlannedSeeds = real.rowsOfPlannedSeeds
+        threaded.placeOfRows = guide
+        try threaded.unlessOmitted(in: search.ledger) {
+            try climb(threaded, to: target, from: guide, mostRows: Self.mostLengths * line.plannedRows, seeds: seeds)
+            line.rowsToTarget = threaded.rowsToTarget
+            line.rowsOfPlannedSeeds = threaded.rowsOfPlannedSeeds
         }
     }
 
@@ -197,23 +202,24 @@ final class Race {
             line.rowsToTarget = rows
         }
         let isFirst = line.placeOfRows == nil
-        let (last, crossing) = try target.enclose(for: line, from: start, isNear: !isFirst, seeds: seeds, search) {
+        let (lastRung, crossing) = try target.enclose(for: line, from: start, isNear: !isFirst, seeds: seeds, search) {
             rung in
             // This bound stays if the time runs out, or if no longer trial reaches the target.
             if isFirst && rung.missesWithAllSeeds { keep(rung, nil) }
             var next = rung.best
             next.rows *= rung.reaches ? 0.5 : 2
             let mayLengthen = rung.best.rows < mostRows && (rung.hasLearnt || rung.best.rows < line.plannedRows)
-            return (rung.reaches ? next.rows >= line.plan.fewestRows : mayLengthen) ? next : nil
+            let mayContinue = rung.reaches ? next.rows >= line.plan.fewestRows : mayLengthen
+            return mayContinue ? next : nil
         }
-        if last.reaches {
-            keep(last, crossing)
+        if lastRung.reaches {
+            keep(lastRung, crossing)
             line.firstRows = isFirst ? line.rowsToTarget?.meanRows : line.firstRows
         } else if !isFirst {
             // With only the first seeds, a bound needs all of them to miss. With more, their median is enough.
-            keep(last, nil)
+            keep(lastRung, nil)
         }
-        line.placeOfRows = last.best
+        line.placeOfRows = lastRung.best
         guard seeds == Seeds.planned(for: line) else { return }
         line.rowsOfPlannedSeeds = line.rowsToTarget
         if line.rowsToTarget == nil { throw Target.Missing(description: "most of its trials missed the target") }
@@ -221,7 +227,7 @@ final class Race {
 }
 
 extension Line {
-    /// Does `work`, unless the line has left the race. An error ends the race of this line alone.
+    /// Does `work`, unless the configuration has left the race. An error ends only its own race.
     func unlessOmitted(in ledger: Ledger, _ work: () throws -> Void) throws {
         guard omission == nil else { return }
         do {

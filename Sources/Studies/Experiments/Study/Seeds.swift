@@ -1,13 +1,16 @@
-// Decides how many seeds the searches of a line get.
+// Decides how many seeds the searches of a configuration get.
 
 import Glibc
 import Measurement
 
+/// The numbers of seeds for the trials of a study. A cell is the trials of all seeds at one length, step size and
+/// delay.
+///
 /// A search that stopped after lucky seeds would be biased, so these numbers are fixed before their seeds are tried.
 enum Seeds {
     /// The fewest seeds that have a median and an error.
     static let fewest = 3
-    /// Enough for a useful error. Cheap lines get them before any line gets more.
+    /// Enough for a useful error. Cheap configurations get them before any other gets more.
     static let usual = 8
     /// The numbers of seeds that a search may have.
     static let levels = [fewest, 5, usual, 16, TargetCrossing.mostSeeds]
@@ -29,7 +32,8 @@ enum Seeds {
     /// The seeds that test whether a long run's step size is safe. Three would often miss that a fifth of all diverge.
     static func atEdgeOfStability(of line: Line) -> Int { 2 * affordable(for: line, rows: line.plannedRows) - fewest }
 
-    /// The seeds with which "sooner" should get its wanted error, from the results of the planned seeds alone.
+    /// The seeds with which the speed-up in time to the target should get its wanted error, from the results of the
+    /// planned seeds alone.
     ///
     /// This is Stein's two-stage rule. Few seeds may understate their spread, and Student's t allows for that.
     static func needed(for own: RowsToTarget, over baseline: RowsToTarget, errorOfSpeed: Double) -> Int {
@@ -37,9 +41,10 @@ enum Seeds {
         let wantedError = RaceResult.wantedError
         let otherErrors = hypot(errorOfSpeed, own.interpolationError(over: baseline))
         guard hypot(error, otherErrors) > wantedError else { return seeds }
-        let allowed = max(leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - otherErrors * otherErrors)
-        let caution = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
-        let needed = Double(seeds) * pow(caution * error, 2) / allowed
+        let allowedVariance = max(
+            leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - otherErrors * otherErrors)
+        let smallSampleFactor = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
+        let needed = Double(seeds) * pow(smallSampleFactor * error, 2) / allowedVariance
         return levels.first { $0 >= seeds && Double($0) >= needed } ?? TargetCrossing.mostSeeds
     }
 

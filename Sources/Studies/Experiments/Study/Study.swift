@@ -11,11 +11,11 @@ final class Study {
     /// Tuning and the long runs take at most this share, even if the runs take twice their expected time. That limit
     /// matters only if the machine has become slower since the lengths were chosen.
     private static let mostShareOfRuns = 0.8
-    /// The first answers leave a quarter of the time, so that a slow line cannot take all from the quick ones.
+    /// The first answers leave a quarter of the time, so that a slow configuration cannot take all from the quick ones.
     private static let shareOfFirstAnswers = 0.75
-    /// The first prices leave half of the time to the seeds, without which the answer is often undecided.
+    /// The first repeats leave half of the time to the seeds, without which the answer is often undecided.
     private static let shareOfFirstPrices = 0.5
-    /// A line's first answer is worth ten times the work of further seeds.
+    /// A configuration's first answer is worth ten times the work of further seeds.
     private static let worthOfFirstAnswer = 10.0
     /// The time after which new results are saved again.
     private static let secondsBetweenSaves = 5.0
@@ -30,7 +30,7 @@ final class Study {
     private lazy var race = Race(search)
     private var savedAt = 0.0
 
-    /// Times the lines briefly, and chooses the lengths of their runs.
+    /// Times the configurations briefly, and chooses the lengths of their runs.
     init(_ plans: [LinePlan], _ trials: any StudyTrials, budget: Double, on clock: @escaping BudgetClock) {
         self.trials = trials
         lines = Line.all(plans, trials)
@@ -74,7 +74,7 @@ final class Study {
         }
     }
 
-    /// Makes the runs without tuning, and times the lines in turns.
+    /// Makes the runs without tuning, and times the configurations in turns.
     private func makeQuickly() throws {
         defer { save(reason: RaceResult.onlySpeeds, []) }
         try makeRuns(of: lines.filter(\.hasRuns))
@@ -87,22 +87,22 @@ final class Study {
     // MARK: The long runs
 
     private func tune(_ wave: [Line]) throws {
-        func tune(_ some: [Line]) throws {
+        func tune(_ configurations: [Line]) throws {
             try search.queue.complete(
-                some.map { [search] line in
+                configurations.map { [search] line in
                     (line, { line.tuning = try search.tuning(of: line, rows: line.rows).tuning })
                 })
         }
-        let open = wave.filter { $0.plan.isTuned && $0.progress.awaitsStep }
-        try tune(open.filter(\.plan.mustBeTuned))
+        let untuned = wave.filter { $0.plan.isTuned && $0.progress.awaitsStep }
+        try tune(untuned.filter(\.plan.mustBeTuned))
         let share = max(Self.leastShare, Self.mostShareOfRuns - 2 * lengths.secondsOfRuns / ledger.budget)
         try ledger.stage(share: share) {
-            // The slowest lines have been cut most, and come last.
-            try tune(open.filter { !$0.plan.mustBeTuned && !$0.isLeftUntuned }.sorted { $0.rows > $1.rows })
+            // The slowest configurations have been cut most, and come last.
+            try tune(untuned.filter { !$0.plan.mustBeTuned && !$0.isLeftUntuned }.sorted { $0.rows > $1.rows })
         }
     }
 
-    /// Makes the long runs of a wave, lets its lines race, and sets the time that they have for this.
+    /// Makes the long runs of a wave, lets its configurations race, and sets the time that they have for this.
     private func makeRuns(of wave: [Line]) throws {
         try trials.makeRuns(of: wave)
         takeCountedWork()
@@ -114,7 +114,7 @@ final class Study {
 
     // MARK: The answers
 
-    /// Gives each line its speed and its rows to the target, with the fewest rounds and seeds.
+    /// Gives each configuration its speed and its rows to the target, with the fewest rounds and seeds.
     private func makeFirstAnswers() throws {
         race.time(rounds: Timings.firstRounds, withSlowLines: false)
         try complete(race.admitted.map(firstSearch))
@@ -127,8 +127,8 @@ final class Study {
         race.time(rounds: Timings.allRounds, withSlowLines: true)
     }
 
-    /// A search that has not fitted into the first stage may use the rest of the budget without finishing. So the lines
-    /// that have an answer first get their planned seeds and a price.
+    /// A search that has not fitted into the first stage may use the rest of the budget without finishing. So the
+    /// configurations that have an answer first get their planned seeds and an excess loss.
     private func refineAnsweredLines() throws {
         let answered = race.admitted.filter { !$0.awaitsFirstAnswer }
         try complete(answered.flatMap(furtherSearches))
@@ -147,20 +147,20 @@ final class Study {
         let planned = Seeds.planned(for: line)
         let usual = min(Seeds.usual, planned)
         let guide: WeighedSearch = (Double(usual), (line, { [race] in try race.findRows(of: line, seeds: usual) }))
-        let ofRows = [usual, planned].map { [race] seeds -> WeighedSearch in
+        let rowSearches = [usual, planned].map { [race] seeds -> WeighedSearch in
             (Double(seeds), (line, { try race.settleRows(of: line, seeds: seeds) }))
         }
         // The tolerated tau builds on the rows of the planned seeds, so it must not come before them.
-        let ofTau = [Seeds.fewest, usual].map { [race] seeds -> WeighedSearch in
+        let delaySearches = [Seeds.fewest, usual].map { [race] seeds -> WeighedSearch in
             (Double(planned), (line, { try race.findToleratedDelay(of: line, seeds: seeds) }))
         }
-        return (line.onThreads == nil ? [] : [guide]) + ofRows + ofTau
+        return (line.onThreads == nil ? [] : [guide]) + rowSearches + delaySearches
     }
 
     /// Makes the searches, those with the least counted work first.
     private func complete(_ searches: [WeighedSearch]) throws {
-        func work(_ one: WeighedSearch) -> Double {
-            one.trials * one.search.line.work(rows: one.search.line.plan.epochRows)
+        func work(_ weighed: WeighedSearch) -> Double {
+            weighed.trials * weighed.search.line.work(rows: weighed.search.line.plan.epochRows)
         }
         try search.queue.complete(searches.sorted { work($0) < work($1) }.map(\.search))
     }
@@ -169,7 +169,7 @@ final class Study {
 
     private static let notEnded = "the study has not ended"
 
-    /// Gives each line the fullest table that a resumed record has for it.
+    /// Gives each configuration the fullest table that a resumed record has for it.
     private func restore() {
         for table in trials.tables.sorted(by: { $0.trialCount < $1.trialCount }) {
             (lines + lines.compactMap(\.onThreads)).first { $0.plan.identity == table.identity }?.losses.table = table

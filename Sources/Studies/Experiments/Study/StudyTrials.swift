@@ -2,7 +2,7 @@
 
 import Measurement
 
-/// What the long runs of a line have so far.
+/// What the long runs of a configuration have so far.
 struct LineProgress {
     /// Whether runs are missing, and no other has fixed their step size.
     var awaitsStep = false
@@ -19,11 +19,11 @@ struct LineProgress {
     var stored: RaceResult?
 }
 
-/// Complete runs of one line and one length.
+/// Complete runs of one configuration and one length.
 struct TrialOrder {
     let line: Line
     let trials: [StudyTrials.Trial]
-    /// If set, one thread replays these delays, instead of the line's own workers.
+    /// If set, one thread replays these delays, instead of the configuration's own workers.
     let delays: StudyTrials.Delays?
 
     var rows: Double { trials[0].place.rows }
@@ -57,9 +57,9 @@ protocol StudyTrials: AnyObject {
     )
     /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.
     func watchingDistance(during round: () -> Void) -> LineSpan?
-    /// Makes the missing long runs of these lines, with their `tuning`.
+    /// Makes the missing long runs of these configurations, with their `tuning`.
     func makeRuns(of lines: [Line]) throws
-    /// Completes the repeats of each line to its count.
+    /// Completes the repeats of each configuration to its count.
     func makeRepeats(_ orders: [RepeatOrder]) throws
     func makeControls(of line: Line, seconds: Double) throws
 

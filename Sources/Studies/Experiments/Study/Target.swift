@@ -4,7 +4,10 @@ import Glibc
 import Measurement
 import Platform
 
-/// The loss of a good model, to which the lines on one problem and one clock race.
+/// The loss of a good model, to which the configurations on one problem and one clock race.
+///
+/// The **floor** is the loss that very long runs would approach. The **gap** of a loss is the logarithm of its distance
+/// to the floor, divided by the target's distance. A gap of at most 0 reaches the target.
 struct Target {
     /// Thrown with the reason why there is nothing to race for.
     struct Missing: Error, CustomStringConvertible { let description: String }
@@ -36,15 +39,16 @@ struct Target {
     private var scale: Double
     /// The length of the longest trials that set the target.
     private let rows: Double
+    /// How far trials may miss the target and still count as reaching it: see `eased`.
     private var allowedGap = 0.0
 
-    /// `singles` are the lines of one worker that set the target. Each keeps its own length. Otherwise a slow worker
-    /// that the budget has cut would ease the target for all.
+    /// `singles` are the configurations of one worker that set the target. Each keeps its own length. Otherwise a slow
+    /// worker that the budget has cut would ease the target for all.
     init(of singles: [Line], _ search: LossSearch) throws {
-        let first = singles[0].plan
-        let reference = first.constantLoss != nil && !first.continuesModel ? "a constant prediction" : "the first model"
+        let plan = singles[0].plan
+        let reference = plan.constantLoss != nil && !plan.continuesModel ? "a constant prediction" : "the first model"
         start = try search.firstLoss(of: singles[0])
-        record = first.target
+        record = plan.target
         rows = singles.map(\.rows).max() ?? 0
         if record.isGiven {
             guard start.isFinite, start > record.loss else {
@@ -59,7 +63,7 @@ struct Target {
         }
         var loss = start - Self.shareOfGain * (start - best)
         // Without a constant, the first loss can be so high that a few steps make most of the gain.
-        for single in singles where first.constantLoss == nil {
+        for single in singles where plan.constantLoss == nil {
             // Above twice the best loss, a short trial may still be learning the mean of the labels.
             for parts in Self.partsOfOwnModel where parts == Self.partsOfOwnModel[0] || loss - best > abs(best) {
                 let rows = max(single.rows / parts, single.plan.fewestRows)
@@ -150,16 +154,16 @@ struct Target {
         next: (Rung) -> LossTable.Place?
     ) throws -> (last: Rung, crossing: TargetCrossing?) {
         func walk(from start: LossTable.Place, on grid: LossSearch.Grid) throws -> (Rung, TargetCrossing?) {
-            var last = try rung(of: line, near: start, seeds: seeds, on: grid, search)
-            while let place = next(last) {
-                let other = try rung(of: line, near: place, seeds: seeds, on: grid, search)
-                if other.reaches != last.reaches {
-                    let (missing, reaching) = last.reaches ? (other, last) : (last, other)
+            var current = try rung(of: line, near: start, seeds: seeds, on: grid, search)
+            while let place = next(current) {
+                let neighbour = try rung(of: line, near: place, seeds: seeds, on: grid, search)
+                if neighbour.reaches != current.reaches {
+                    let (missing, reaching) = current.reaches ? (neighbour, current) : (current, neighbour)
                     return (reaching, self.crossing(of: line, missing: missing, reaching: reaching))
                 }
-                last = other
+                current = neighbour
             }
-            return (last, nil)
+            return (current, nil)
         }
         if isNear { return try walk(from: start, on: .halfSteps) }
         let (last, crossing) = try walk(from: start, on: .powersOfTwo)

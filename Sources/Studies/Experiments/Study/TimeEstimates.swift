@@ -1,4 +1,4 @@
-// Predicts how long the work of a line takes. One thread uses this code.
+// Predicts how long the work of a configuration (`Line`) takes. One thread uses this code.
 
 /// A source of predicted times: the `Ledger` times brief runs, and `CountedWork` uses only the sizes of the problem.
 protocol TimeEstimates {

@@ -1,9 +1,10 @@
-// Measures the rows per second of a study's lines. One thread uses this code, and nothing else trains meanwhile.
+// Measures the rows per second of a study's configurations. One thread uses this code, and nothing else trains
+// meanwhile.
 
 import Measurement
 import Platform
 
-/// Times the lines in turns, so that a change of the machine's speed affects all.
+/// Times the configurations in turns, so that a change of the machine's speed affects all.
 struct Timings {
     /// The fewest rounds that have a median and an error, and the rounds that a study wants.
     static let firstRounds = 3
@@ -18,20 +19,20 @@ struct Timings {
     /// With fewer steps of each worker, a timing would show only their start.
     private static let fewestSteps = 64.0
 
-    /// All lines that are to be timed, now or later.
+    /// All configurations that are to be timed, now or later.
     let lines: [Line]
     let ledger: Ledger
 
-    /// Completes the speeds of `chosen` to `rounds`. On a modelled clock, one run is enough. If the cores are moved, up
-    /// to as many rounds again replace those that then do not count.
+    /// Completes the speeds of `chosen` to `rounds`. On a modelled clock, one run is enough. If the host of a virtual
+    /// machine moves the cores, some rounds do not count. Up to `rounds` further ones replace them.
     func time(_ chosen: [Line], rounds: Int) {
         for round in 0..<2 * rounds {
             let lacksRounds = round < rounds || chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
-            let due = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
-            guard lacksRounds, due.contains(where: { $0.omission == nil }) else { continue }
-            // A line that the budget refuses is not due in later rounds, and the others go on without it.
-            let span = ledger.trials.watchingDistance { for line in due { try? timeOnce(line) } }
-            for line in due where line.speeds.count > round && line.spans.count == round {
+            let pending = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
+            guard lacksRounds, pending.contains(where: { $0.omission == nil }) else { continue }
+            // A configuration that the budget refuses is left out of later rounds, and the others continue.
+            let span = ledger.trials.watchingDistance { for line in pending { try? timeOnce(line) } }
+            for line in pending where line.speeds.count > round && line.spans.count == round {
                 if let span { line.spans.append(span) }
             }
         }

@@ -6,12 +6,12 @@ import Reporting
 import Training
 
 extension TrainedStudy {
-    private static let onBudget = "\(Setting("budget")) left time for fewer "
+    private static let budgetNotePrefix = "\(Setting("budget")) left time for fewer "
 
-    /// The indices of a line's runs in `longRuns`.
+    /// The indices of a configuration's runs in `longRuns`.
     func runs(of line: Line) -> Range<Int> { line.hasRuns ? longRuns.series[line.number] : 0..<0 }
 
-    /// The index of the run whose record holds the results of a line. A line without runs uses that of another line.
+    /// The index of the run whose record holds the results of a configuration. One without runs uses another's.
     private func holder(of line: Line) -> Int { holder(ofLine: line.number) }
 
     private func holder(ofLine number: Int) -> Int {
@@ -58,21 +58,21 @@ extension TrainedStudy {
     var tables: [LossTable] { storedTables + longRuns.records.flatMap { $0?.lossTables ?? [] } }
 
     func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String]) {
-        let own = longRuns.records.indices.filter { longRuns.records[$0] != nil && !longRuns.skipped.contains($0) }
-        guard let fallback = own.first else { return }
-        let notes = lacking.isEmpty ? [] : [Note(Self.onBudget + lacking.listed("and") + " than planned")]
+        let recorded = longRuns.records.indices.filter { longRuns.records[$0] != nil && !longRuns.skipped.contains($0) }
+        guard let fallback = recorded.first else { return }
+        let notes = lacking.isEmpty ? [] : [Note(Self.budgetNotePrefix + lacking.listed("and") + " than planned")]
         let withRivals = results.map(\.line).filter { $0.rivalOf != nil }.map(holder(of:))
-        for index in own {
-            // A study that is resumed with more workers may have another rival.
+        for index in recorded {
+            // A study that is resumed with more workers may have another alternative.
             if !withRivals.isEmpty && !withRivals.contains(index) { longRuns.records[index]?.rival = nil }
             longRuns.records[index]?.lossTables = []
-            longRuns.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.onBudget) }
+            longRuns.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.budgetNotePrefix) }
             longRuns.records[index]?.notes += notes
         }
         let withTrials = results.map(\.line) + results.compactMap(\.line.onThreads)
         for sharing in withTrials.grouped(by: \.plan.identity) where sharing[0].losses.table.trialCount > 0 {
             let holder = holder(of: sharing[0])
-            longRuns.records[own.contains(holder) ? holder : fallback]?.lossTables.append(sharing[0].losses.table)
+            longRuns.records[recorded.contains(holder) ? holder : fallback]?.lossTables.append(sharing[0].losses.table)
         }
         for (line, race) in results {
             for (index, record) in finishedRuns(of: line) {
@@ -85,7 +85,7 @@ extension TrainedStudy {
         call.observer.amended()
     }
 
-    /// A rival has no record of its own, so it gets its own key in that of another line.
+    /// An alternative has no record of its own, so it gets a key in that of another configuration.
     private func save(_ race: RaceResult, of line: Line) {
         let algorithm = prepared(line).firstRun.options.algorithm.description
         switch prepared(line).role {
@@ -101,6 +101,8 @@ extension RaceResult {
     func mayReplace(_ stored: RaceResult?) -> Bool {
         guard let stored, let known = stored.own else { return true }
         guard let own else { return false }
-        return target != stored.target || own.seeds ?? 0 >= known.seeds ?? 0 && (known.isReplayed || !own.isReplayed)
+        let hasAsManySeeds = (own.seeds ?? 0) >= (known.seeds ?? 0)
+        let isAsRealistic = known.isReplayed || !own.isReplayed
+        return target != stored.target || (hasAsManySeeds && isAsRealistic)
     }
 }

@@ -9,14 +9,15 @@ import Training
 /// The trials of a study on this machine.
 final class TrainedStudy: StudyTrials {
     let lines: [PreparedLine]
-    /// The first has the long runs, in the order of their lines. The second has those of the other lines,
-    /// which are never made. It only searches for their step sizes, if the user has asked for that.
+    /// The first has the long runs, in the order of their configurations. The second has those of the others, which are
+    /// never made. It only searches for their step sizes, if the user has asked for that.
     let longRuns, others: RunScheduler
     var call: RunScheduler.Call
     /// The tables of interrupted runs in a resumed record.
     var storedTables: [LossTable] = []
     /// The runs that get no more repeats, because a repeat has failed.
     var closedRuns: Set<Int> = []
+    /// The threads of the latest trial, which the next one reuses if it has the same placements.
     private var teams: (threads: [Placement?], team: WorkerTeam, ranks: WorkerTeam?)?
     private let sideBySide = SideBySide()
     /// Reading the free memory takes longer than a small trial, so it is read again only after a second.
@@ -34,7 +35,7 @@ final class TrainedStudy: StudyTrials {
 
     var isStopped: Bool { call.stop.isRequested }
 
-    /// A line's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
+    /// A configuration's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
     private func run(of line: Line, isSearched: Bool = false) throws -> PreparedRun {
         let scheduler = prepared(line).role == .run ? longRuns : others
         let seeds = scheduler.series[line.number - (scheduler === longRuns ? 0 : longRuns.series.count)]
@@ -45,8 +46,8 @@ final class TrainedStudy: StudyTrials {
         let clock = run.options.clock
         guard clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace else { return run }
         // Otherwise each trial would measure the time of a minibatch, and get another value.
-        let own = TrialRecipe(run)
-        let seconds = try train(own.timed(rows: own.fewestRows), own).computeSeconds
+        let recipe = TrialRecipe(run)
+        let seconds = try train(recipe.timed(rows: recipe.fewestRows), recipe).computeSeconds
         longRuns.computeSeconds[RunScheduler.Minibatch(run)] = seconds
         return longRuns.withKnownComputeTime(run)
     }
@@ -78,8 +79,8 @@ final class TrainedStudy: StudyTrials {
     }
 
     private func recipe(of order: TrialOrder) throws -> TrialRecipe {
-        let own = TrialRecipe(try run(of: order.line))
-        return order.delays.map(own.replaying) ?? own
+        let recipe = TrialRecipe(try run(of: order.line))
+        return order.delays.map(recipe.replaying) ?? recipe
     }
 
     private func trials(of order: TrialOrder) throws -> Trials {
@@ -94,17 +95,17 @@ final class TrainedStudy: StudyTrials {
         rows: Double, seconds: Double, delays: Delays?
     ) {
         let run = try run(of: line)
-        let own = TrialRecipe(run)
+        let recipe = TrialRecipe(run)
         // In shared memory, the planned length decides how tau is recorded. Ranks would be slowed by a time limit.
         let limit = run.needs.isInPlace ? seconds : nil
-        var options = own.timed(rows: limit == nil ? rows : run.usualRows)
+        var options = recipe.timed(rows: limit == nil ? rows : run.usualRows)
         options.maxSeconds = limit
         if forSpeed && run.needs.isInPlace { options.staleness = options.staleness.sparingSpeed }
-        let result = try Stage.controls.time { try train(options, own) }
+        let result = try Stage.controls.time { try train(options, recipe) }
         return (result.rows, result.seconds, result.delays)
     }
 
-    /// It watches the line with the most workers that have cores of their own.
+    /// It watches the cores of the configuration with the most workers that have cores of their own.
     private lazy var watch: CacheLineWatch? = {
         let real = lines.map(\.runs[0]).filter { run in
             !run.options.clock.kind.isVirtual && run.options.clock.processes == nil
@@ -156,18 +157,18 @@ final class TrainedStudy: StudyTrials {
         let width = passes.count > 1 ? width(of: all.map(\.recipe)) : 1
         let outcomes = Result {
             try make(passes, width: width, on: all[0].recipe.threads) { pass, team, ranks, stop in
-                let own = all[pass.owner]
+                let trials = all[pass.owner]
                 return Result {
                     try TrialResult.all(
-                        own.recipe.problem, workers: own.recipe.workers, pass.runs.map { own.runs[$0] },
-                        evaluating: own.figures, team: team, ranks: ranks, stop: stop)
+                        trials.recipe.problem, workers: trials.recipe.workers, pass.runs.map { trials.runs[$0] },
+                        evaluating: trials.figures, team: team, ranks: ranks, stop: stop)
                 }
             }
         }
         return all.indices.map { owner in
             Result {
-                let own = try zip(passes, outcomes.get()).filter { $0.0.owner == owner }
-                return try own.flatMap { try zip($0.runs, $1.get()) }.sorted { $0.0 < $1.0 }.map(\.1)
+                let ownedPasses = try zip(passes, outcomes.get()).filter { $0.0.owner == owner }
+                return try ownedPasses.flatMap { try zip($0.runs, $1.get()) }.sorted { $0.0 < $1.0 }.map(\.1)
             }
         }
     }
@@ -229,13 +230,14 @@ final class TrainedStudy: StudyTrials {
     }
 
     func makeControls(of line: Line, seconds: Double) throws {
-        let open = repeatableRuns(of: line).filter { $1.gradientError == nil && $1.controls == nil }
+        let pending = repeatableRuns(of: line).filter { $1.gradientError == nil && $1.controls == nil }
         var scope = StudyScope()
         scope.explainsRun = true
-        scope.secondsOfControls = seconds / Double(open.count)
-        try explain(open.map { ($0.index, scope) })
+        scope.secondsOfControls = seconds / Double(pending.count)
+        try explain(pending.map { ($0.index, scope) })
     }
 
+    /// Makes the repeats and control runs of each scope, and adds their results to the record with that index.
     private func explain(_ orders: [(index: Int, scope: StudyScope)]) throws {
         let jobs = orders.compactMap { index, scope in
             longRuns.records[index].map {
@@ -243,11 +245,11 @@ final class TrainedStudy: StudyTrials {
             }
         }
         let width = jobs.allSatisfy(\.run.isIndependentOfLoad) ? jobs.map(\.run).width(most: call.mostAtOnce) : 1
-        for some in width > 1 ? [jobs] : jobs.map({ [$0] }) {
+        for group in width > 1 ? [jobs] : jobs.map({ [$0] }) {
             call.observer.progress(nil)
-            let threads = (some[0].run.placement, some[0].run.rankPlacement)
+            let threads = (group[0].run.placement, group[0].run.rankPlacement)
             let records = try Stage.controls.time {
-                try make(some, width: width, on: threads) { job, team, ranks, stop in
+                try make(group, width: width, on: threads) { job, team, ranks, stop in
                     var record = job.record
                     let run = job.run
                     let explainer = try RunExplainer(
@@ -257,7 +259,7 @@ final class TrainedStudy: StudyTrials {
                     return record
                 }
             }
-            for (job, record) in zip(some, records) {
+            for (job, record) in zip(group, records) {
                 longRuns.records[job.index] = record
                 if record.repeats.count < job.scope.repeatCount { closedRuns.insert(job.index) }
             }

@@ -27,14 +27,14 @@ final class TrialQueue {
 
     init(_ ledger: Ledger) { self.ledger = ledger }
 
-    /// Makes the searches; the first is the most urgent. Those of one line follow each other. If the budget refuses a
-    /// search, it is skipped with the later ones of its line.
+    /// Makes the searches; the first is the most urgent. Those of one configuration follow each other. If the budget
+    /// refuses a search, it is skipped with the later ones of its configuration.
     func complete(_ searches: [Search]) throws {
-        var open = searches
-        while !open.isEmpty {
+        var pending = searches
+        while !pending.isEmpty {
             var waiting: [Search] = []
             var refused: Set<Line> = []
-            for search in open where !refused.contains(search.line) {
+            for search in pending where !refused.contains(search.line) {
                 do {
                     if isFull || waiting.contains(where: { $0.line == search.line }) { throw Waiting() }
                     try search.make()
@@ -45,7 +45,7 @@ final class TrialQueue {
                 }
             }
             makeBatch()
-            open = waiting
+            pending = waiting
         }
     }
 
@@ -96,6 +96,7 @@ final class TrialQueue {
         return seconds <= max(Self.mostDelay.factor * ofFirst, Self.mostDelay.shareOfBudget * ledger.budget)
     }
 
+    /// The expected time of `orders` side by side: that of the longest, or all their work spread over the cores.
     private func seconds(of orders: [TrialOrder]) -> Double {
         let alone = orders.map { ledger.seconds(ofTrials: $0.trials.count, of: $0.line, rows: $0.rows) }
         let work = orders.map { Double($0.trials.count) * ledger.seconds(ofTrials: 1, of: $0.line, rows: $0.rows) }
@@ -158,6 +159,7 @@ extension TrialOrder {
     /// An order for each trial.
     fileprivate var singly: [TrialOrder] { trials.map { TrialOrder(line: line, trials: [$0], delays: delays) } }
 
+    /// Whether both orders have trials at the same place of the same table.
     fileprivate func sharesCells(with other: TrialOrder) -> Bool {
         line.losses === other.line.losses && !Set(trials.map(\.place)).isDisjoint(with: other.trials.map(\.place))
     }

@@ -1,4 +1,4 @@
-// Derives the trials of a study's line from one of its runs. Any one thread may use this code.
+// Derives the trials of a study's configuration from one of its runs. Any one thread may use this code.
 
 import DataRows
 import Losses
@@ -42,14 +42,14 @@ struct TrialRecipe: Sendable {
         problem = run.problem
         workers = run.needs.ranks == 1 ? 1 : run.workers
         options = run.options.withoutOutputs
-        let isAlone = options.clock.kind.isVirtual || !options.clock.kind.isModel && run.needs.ranks == 1
-        threads = isAlone ? nil : (run.placement, run.rankPlacement)
-        let test = problem.summary.test?.rows
+        let needsOneThread = options.clock.kind.isVirtual || (!options.clock.kind.isModel && run.needs.ranks == 1)
+        threads = needsOneThread ? nil : (run.placement, run.rankPlacement)
+        let testRows = problem.summary.test?.rows
         let maySample = problem is any SampledProblem && run.options.targetLoss == nil
-        if maySample && test ?? problem.rowCount >= Self.manyRows {
-            figures = test == nil ? [.training, .sample] : [.heldOut, .testSample]
+        if maySample && (testRows ?? problem.rowCount) >= Self.manyRows {
+            figures = testRows == nil ? [.training, .sample] : [.heldOut, .testSample]
         } else {
-            figures = test == nil ? .training : .heldOut
+            figures = testRows == nil ? .training : .heldOut
         }
         plannedRows = run.usualRows
         callsHost = run.callsHost
@@ -96,14 +96,14 @@ struct TrialRecipe: Sendable {
         return UInt64(Double(Self.mostBytesOfDelays) / bytes)
     }
 
-    /// Plain SGD on one thread, whose delays are drawn from `histogram`.
+    /// Plain SGD on one thread, whose delays are drawn from `histogram`, which has pairs of a tau and its count.
     func replaying(_ histogram: [[UInt64]]) -> TrialRecipe {
-        var tail = histogram.reduce(0) { $0 + $1[1] } / Self.rarityOfLongDelays
-        let usual = histogram.last { pair in
-            defer { tail -= min(tail, pair[1]) }
-            return pair[1] > tail
+        var rareCount = histogram.reduce(0) { $0 + $1[1] } / Self.rarityOfLongDelays
+        let longestUsual = histogram.last { pair in
+            defer { rareCount -= min(rareCount, pair[1]) }
+            return pair[1] > rareCount
         }
-        let longest = min(usual?[0] ?? 0, longestDelay)
+        let longest = min(longestUsual?[0] ?? 0, longestDelay)
         var replay = self
         replay.workers = 1
         replay.threads = nil
