@@ -44,8 +44,8 @@ package struct AlgorithmChoice {
         self.purpose = purpose
         // Most optimizers make the steps dense, and hogwild would make one for each row.
         let ofStepRule: [Setting] = optimizer.skipsZeros ? [] : [.momentum, .nesterov, .clipGradient, .optimizer]
-        let needingName = isHosted ? nil : ofStepRule.first(where: given.contains)
-        let inPlace = isHosted || needingName != nil ? [] : [Algorithm(Hogwild.self)]
+        let denseStepSetting = isHosted ? nil : ofStepRule.first(where: given.contains)
+        let inPlace = isHosted || denseStepSetting != nil ? [] : [Algorithm(Hogwild.self)]
         let all =
             purpose == .staleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
         defaultAlgorithms = all.filter { SettingUse.firstUnsupported([$0], given) == nil }
@@ -54,13 +54,13 @@ package struct AlgorithmChoice {
                 "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
-        if let needingName {
+        if let denseStepSetting {
             let reason = SettingUse.firstUnsupported([Algorithm(Hogwild.self)], given).map {
                 "it cannot use \($0.setting)"
             }
             notes.append(
                 "hogwild is left out, because "
-                    + (reason ?? "with \(needingName) it runs only if \(Setting.algorithm) names it"))
+                    + (reason ?? "with \(denseStepSetting) it runs only if \(Setting.algorithm) names it"))
         }
         omissionNotes = purpose == .staleness && named == nil ? notes : []
         onlyWeightDecayExcludesHogwild =
@@ -98,6 +98,7 @@ package struct AlgorithmChoice {
         return focus.map { [all[$0.index]] } ?? all
     }
 
+    /// All algorithms of the comparison on rows of this kind, including those outside the `focus`.
     func compared(on kind: RowKind) -> [Algorithm] {
         if let named { return named }
         if purpose == .staleness { return defaultAlgorithms }

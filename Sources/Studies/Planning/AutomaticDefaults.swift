@@ -33,9 +33,9 @@ struct AutomaticDefaults {
         return (1...cores).last { workers in
             let workerBatch = batchSize ?? globalBatchSize / workers
             let costFactor = workers > Self.workersPerCache ? 4 : 1
-            return
-                (batchSize == nil ? workerBatch * workers == globalBatchSize : workerBatch * workers <= globalBatchSize)
-                && workerBatch >= costFactor * Self.minimum.batchSize
+            let totalBatch = workerBatch * workers
+            let fitsGlobalBatch = batchSize == nil ? totalBatch == globalBatchSize : totalBatch <= globalBatchSize
+            return fitsGlobalBatch && workerBatch >= costFactor * Self.minimum.batchSize
                 && Double(workerBatch) * operationsPerRow >= Double(costFactor) * Self.minimum.operationsPerUpdate
                 && Double(rows / workers) * operationsPerRow >= Self.minimum.operationsPerEpoch
         } ?? 1
@@ -43,7 +43,8 @@ struct AutomaticDefaults {
 
     /// The number of epochs: `usual`, or more if that would give too few updates.
     func epochs(usual: Int) -> Int {
-        let wanted = globalBatchSize.map { 1_500 * $0 } ?? 4_000
-        return max(usual, min(Self.maxEpochs, wanted / rows))
+        // Aim for 1,500 minibatches, or for 4,000 rows without a global batch size.
+        let wantedRows = globalBatchSize.map { 1_500 * $0 } ?? 4_000
+        return max(usual, min(Self.maxEpochs, wantedRows / rows))
     }
 }

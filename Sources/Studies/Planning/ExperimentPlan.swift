@@ -102,6 +102,7 @@ package struct ExperimentPlan {
         return try Placement(request.placement, workers: min(count, most), after: earlier, on: machine)
     }
 
+    /// Fills `series` and `head` from the variants.
     private mutating func plan() throws {
         series = []
         head = ""
@@ -124,12 +125,13 @@ package struct ExperimentPlan {
             add((machine.notices + slowClock + limits + dataNotes + runNotes).distinct, to: first..<series.count)
         }
         // If the variants differ in N, the table shows N and this line is omitted.
-        head =
-            Set(lines.filter { !$0.isEmpty }).count == 1 || variants[0].request.clock == .mpi
-            ? lines.last { !$0.isEmpty } ?? "" : ""
+        let headLines = lines.filter { !$0.isEmpty }
+        let showsHead = Set(headLines).count == 1 || variants[0].request.clock == .mpi
+        head = showsHead ? headLines.last ?? "" : ""
         removeDuplicateRuns()
     }
 
+    /// Adds the notes to all runs of the series with these indices.
     mutating func add(_ notes: [String], to places: Range<Int>) {
         let notes = notes.map { Note($0) }
         for index in places {
@@ -228,17 +230,18 @@ package struct ExperimentPlan {
     /// The main loop of MPI processes other than process 0: joins each run that process 0 starts, until there are no
     /// more.
     package func follow(stop: StopRequest) throws {
-        var known = [PreparedRun]()
-        var key = (0, 0)
+        var preparedRuns = [PreparedRun]()
+        var preparedFor = (0, 0)
         // Errors are ignored here: either process 0 has ended, or it reports the error itself.
         while var message = try? variants[0].request.processes?.group.receive(from: 0),
             let next = message.take(PreparedRun.Place?.self)
         {
-            if key != (next.variant, next.workers) {
-                key = (next.variant, next.workers)
-                known = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(\.self)
+            if preparedFor != (next.variant, next.workers) {
+                preparedFor = (next.variant, next.workers)
+                preparedRuns = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(
+                    \.self)
             }
-            let run = known[next.number]
+            let run = preparedRuns[next.number]
             let stepSize = message.take(Double?.self)
             let momentum = message.take(Double?.self)
             let share = message.take(Double?.self)

@@ -8,6 +8,7 @@ internal import Preparation
 internal import Reporting
 internal import Training
 
+/// The `TrainingRows` of a problem that reads its own rows.
 struct HostedRows: TrainingRows {
     let problem: any MinibatchProblem
     let format: DataFormat? = nil

@@ -7,8 +7,9 @@ package import SwitchModel
 extension NetworkCost {
     /// The network in a few words, such as `10 Gbps, latency 50 us`.
     package var summary: String {
+        func bandwidth(_ secondsPerMegabyte: Double) -> String { Quantity.bitRate(8e6 / secondsPerMegabyte) }
         func text(_ latency: Double, _ transfer: Double) -> String {
-            "\(Quantity.bitRate(8e6 / transfer)), latency \(Quantity.seconds(latency))"
+            "\(bandwidth(transfer)), latency \(Quantity.seconds(latency))"
         }
         let others = text(latencySeconds, secondsPerMegabyte)
         guard let links else { return others }
@@ -16,15 +17,14 @@ extension NetworkCost {
         func rates(_ transfers: [Double]) -> String {
             let slowest = transfers.max() ?? 0
             let fastest = transfers.min() ?? 0
-            return Quantity.bitRate(8e6 / slowest)
-                + (slowest == fastest ? "" : " to \(Quantity.bitRate(8e6 / fastest))")
+            return bandwidth(slowest) + (slowest == fastest ? "" : " to \(bandwidth(fastest))")
         }
         let access = links.accesses
         let parts: [String?] = [
             links.groups.isEmpty ? nil : "\(within) within \(Quantity.plural(links.groups.count, "group"))",
             links.pairCount == 0 ? nil : "\(Quantity.plural(links.pairCount, "one-way link")) of their own",
             "\(others) otherwise",
-            links.site.map { "each group shares \(Quantity.bitRate(8e6 / $0)) to the outside" },
+            links.site.map { "each group shares \(bandwidth($0)) to the outside" },
             access.isEmpty
                 ? nil
                 : "\(Quantity.plural(access.count, "rank")) with \(rates(access.map(\.up))) up and "

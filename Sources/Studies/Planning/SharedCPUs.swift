@@ -40,9 +40,9 @@ package enum SharedCPUs {
         }
         let alike = neighbours.filter { $0.rule == "\(rule)" && $0.cpus == machine.usableCPUs }.map(\.process)
         earlier.withLock { $0 = alike.filter { $0 < group.process } }
-        let own = ProcessCPUs(on: machine, among: neighbours.map(\.cpus))
-        let found = try group.share(ControlMessage(own)).map { $0.first(ProcessCPUs.self) }
-        cpusOfProcesses.withLock { $0 = found }
+        let ofThisProcess = ProcessCPUs(on: machine, among: neighbours.map(\.cpus))
+        let ofAllProcesses = try group.share(ControlMessage(ofThisProcess)).map { $0.first(ProcessCPUs.self) }
+        cpusOfProcesses.withLock { $0 = ofAllProcesses }
     }
 }
 

@@ -87,13 +87,15 @@ extension VariantData {
     /// over a constant prediction. Random parts of a table gave up to a quarter of that lead, and the months of a year
     /// over half.
     private func hasChangedMuch(_ record: RunRecord) -> Bool {
-        let losses = [record.points[0], record.points[record.points.count - 1]].map { $0.trainLoss ?? $0.loss }
-        let gain = losses[0] - losses[1]
-        if gain > 0.2 * losses[0] { return true }
-        guard gain > 0.02 * losses[0],
+        func loss(at index: Int) -> Double { record.points[index].trainLoss ?? record.points[index].loss }
+        let firstLoss = loss(at: 0)
+        let lastLoss = loss(at: record.points.count - 1)
+        let gain = firstLoss - lastLoss
+        if gain > 0.2 * firstLoss { return true }
+        guard gain > 0.02 * firstLoss,
             let constant = (rows.problem as? any SampledProblem)?.constantTrainingLoss
         else { return false }
-        return gain > 0.4 * (constant - losses[1])
+        return gain > 0.4 * (constant - lastLoss)
     }
 
     /// Notes on `--partition`: mixed or missing column values, and runs that cannot weight workers by their row counts.

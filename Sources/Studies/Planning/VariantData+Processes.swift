@@ -36,13 +36,14 @@ extension VariantData {
     func processNotes(workers: Int) -> [String] {
         guard let layout = request.processes else { return [] }
         var notes = request.stop == nil ? [layout.bindingNote].compactMap(\.self) : []
-        let used = layout.process(of: workers - 1) + 1
-        if rowsByProcess != nil, used < layout.group.count {
-            let last = layout.group.count - 1
+        let usedProcesses = layout.process(of: workers - 1) + 1
+        if rowsByProcess != nil, usedProcesses < layout.group.count {
+            let lastProcess = layout.group.count - 1
             notes.append(
                 "no worker runs in "
-                    + (used == last
-                        ? "process \(last), so its file is" : "processes \(used) to \(last), so their files are")
+                    + (usedProcesses == lastProcess
+                        ? "process \(lastProcess), so its file is"
+                        : "processes \(usedProcesses) to \(lastProcess), so their files are")
                     + " not used")
         }
         return notes

@@ -134,9 +134,10 @@ package struct VariantData {
     var hasPilot: Bool {
         if case .pilot = request.stepSizeChoice { return true }
         let isTraining = request.algorithms.purpose == .training
-        guard !request.hasGivenStep, isTraining || request.clock == .mpi && !request.isQuick else { return false }
-        guard let own = request.problem else { return true }
-        return (own as? HostedProblem).map { $0.facts.stepSize == nil } ?? false
+        let isFullStudyOverMPI = request.clock == .mpi && !request.isQuick
+        guard !request.hasGivenStep, isTraining || isFullStudyOverMPI else { return false }
+        guard let ownProblem = request.problem else { return true }
+        return (ownProblem as? HostedProblem).map { $0.facts.stepSize == nil } ?? false
     }
 
     /// By default, a run with a program's own algorithm, codec or optimizer gets no pilot. That code may keep a state,
@@ -173,8 +174,9 @@ package struct VariantData {
         if let rows = automatic?.globalBatchSize {
             defaults.batchSize = request.batchSize ?? max(1, (rows + workers / 2) / workers)
         }
-        let most = request.workers?.max() ?? largestWorkerCount ?? workers
-        let rowsPerWorker = algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / most)
+        let mostWorkers = request.workers?.max() ?? largestWorkerCount ?? workers
+        let rowsPerWorker =
+            algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / mostWorkers)
         return try algorithms.map { algorithm throws(InputError) in
             var options = try request.options(of: algorithm, on: kind)
             var defaults = defaults
@@ -216,7 +218,7 @@ package struct VariantData {
         if options.stepRule.optimizer.facts.sumsSquares, options.stepSize.decay < 1, kind == .sparse {
             options.stepSize = StepSize(nil, decay: 0.7).stretched(from: usualEpochs, to: options.epochs)
         }
-        // A network still learns when a step size that falls in each epoch has become tiny.
+        // A decay by epoch would make the steps tiny while a neural network is still learning.
         if rows.problem is SparseNetworkProblem, facts.rowUse != .allRows {
             options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
             options.derived.epochsOfStepSize = nil
@@ -228,8 +230,8 @@ package struct VariantData {
     private var batchSizeOfStudy: Int? {
         if request.isExample && request.batchSize == nil { return ExampleStudy.batchSize }
         let isNetwork = rows.networkRecord?.hidden.isEmpty == false || rows.problem is SparseNetworkProblem
-        let isOpen = request.batchSize == nil && request.stepSizeChoice == nil
-        return isNetwork && isOpen && request.algorithms.purpose == .staleness ? 32 : nil
+        let hasDefaultSteps = request.batchSize == nil && request.stepSizeChoice == nil
+        return isNetwork && hasDefaultSteps && request.algorithms.purpose == .staleness ? 32 : nil
     }
 
     /// The same rows and settings for the preview of a study.

@@ -52,7 +52,7 @@ package struct VariantRequest {
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
     package var now: BudgetClock = realClock
     package var freeBytes: () -> Int? = { availableMemoryBytes() }
-    /// False if a study neither shows nor saves its details, such as the prices and the control runs.
+    /// False if a study neither shows nor saves its details, such as the excess losses and the control runs.
     package var needsDetails = true
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?

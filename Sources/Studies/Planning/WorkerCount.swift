@@ -108,14 +108,14 @@ extension VariantData {
 
     /// The worker counts to try if `preferred` is invalid: smaller ones, then larger ones, and finally one per core.
     private func alternatives(to preferred: Int) -> [Int] {
-        let most = 256
-        let first = checkError(workers: preferred)
+        let largestCount = 256
+        let errorAtPreferred = checkError(workers: preferred)
         // More workers cannot help if memory is short, or if the error does not depend on N.
-        let needsMore = first != nil && first != checkError(workers: most)
-        let others =
+        let needsMore = errorAtPreferred != nil && errorAtPreferred != checkError(workers: largestCount)
+        let candidates =
             Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
-            + Array(stride(from: preferred + 1, through: needsMore ? most : 0, by: 1))
-        return (others + [limitedByRows(coresOfDefaults), coresOfDefaults]).filter { $0 != preferred }
+            + Array(stride(from: preferred + 1, through: needsMore ? largestCount : 0, by: 1))
+        return (candidates + [limitedByRows(coresOfDefaults), coresOfDefaults]).filter { $0 != preferred }
     }
 
     /// The error that N `workers` would cause, or nil. This check is quick, because it does not read the rows.

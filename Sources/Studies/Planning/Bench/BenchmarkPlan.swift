@@ -44,7 +44,8 @@ package struct BenchmarkPlan {
     private let request: BenchmarkRequest
     private let planned: any PlannedBenchmark
 
-    /// Unless the request fixes the rounds, none begins that would end after this time. Errors do not count.
+    /// Unless the request fixes the rounds, none begins that would end after this time. The time to measure codec
+    /// errors does not count.
     private static let usualSeconds = 40.0
 
     /// `notes` are those of the front end.
@@ -67,13 +68,13 @@ package struct BenchmarkPlan {
     ) throws -> BenchmarkResult {
         let hasFixedRounds = request.givenRounds != nil
         // Processes cannot end early or leave out a case, because they would have to agree on it.
-        let isAlone = request.clock != .mpi
+        let isOneProcess = request.clock != .mpi
         var harness = BenchHarness(
             rounds: request.rounds(usual: planned.usualRounds),
             mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, 0.9 * (request.maxSeconds ?? .infinity)),
-            countsErrors: request.maxSeconds != nil, stop: isAlone ? stop : StopRequest(), on: machine)
+            countsErrors: request.maxSeconds != nil, stop: isOneProcess ? stop : StopRequest(), on: machine)
         harness.addsRounds = planned.isNoisy && !hasFixedRounds && request.iterations == nil
-        harness.outlivesLackOfMemory = isAlone
+        harness.outlivesLackOfMemory = isOneProcess
         harness.progress = progress
 
         var (rows, result) = try planned.measure(in: &harness)
@@ -99,9 +100,9 @@ package struct BenchmarkPlan {
 
     /// A line for each contestant that has failed its check.
     static func wrongResults(in rows: [BenchmarkResult.Row]) -> [String] {
-        rows.filter { $0.wrong > 0 }.grouped(by: \.name).map { own in
-            "\(own[0].name) cannot win, because a check found wrong results: "
-                + Quantity.grouped(own.reduce(0) { $0 + $1.wrong })
+        rows.filter { $0.wrong > 0 }.grouped(by: \.name).map { failedRows in
+            "\(failedRows[0].name) cannot win, because a check found wrong results: "
+                + Quantity.grouped(failedRows.reduce(0) { $0 + $1.wrong })
         }
     }
 }

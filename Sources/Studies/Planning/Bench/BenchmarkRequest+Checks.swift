@@ -39,34 +39,34 @@ extension BenchmarkRequest {
         for case (let place, let value?, let range) in counts where !range.contains(value) {
             throw InputError(at: place, found: "\(value)", expected: "\(range.lowerBound) to \(range.upperBound)")
         }
-        try require(maxError ?? 0 >= 0, "--max-error", "needs a number of at least 0")
-        try require(maxSeconds ?? 1 > 0, "--max-seconds", "needs a positive time")
+        try require((maxError ?? 0) >= 0, "--max-error", "needs a number of at least 0")
+        try require(maxSeconds.map { $0 > 0 } ?? true, "--max-seconds", "needs a positive time")
         try require((0..<Double.infinity).contains(computeSeconds ?? 0), "--compute", "needs a time of at least 0")
 
         let hasInput = input != nil || !inputNames.isEmpty || tensors != nil
-        let ofNetwork = !networks.isEmpty || computeSeconds != nil || straggler != nil || codecTime != nil
-        let ofCollectives =
+        let hasNetworkSettings = !networks.isEmpty || computeSeconds != nil || straggler != nil || codecTime != nil
+        let hasCollectiveSettings =
             !collectives.isEmpty || !ownCollectives.isEmpty || clock != .native || fitsNetwork || workerCounts.count > 1
-        let ofCodecs = !codecs.isEmpty || hasInput || maxError != nil
+        let hasCodecSettings = !codecs.isEmpty || hasInput || maxError != nil
         try require(
-            subject == .collectives || !ofCollectives, "collectives, clocks and several worker counts",
+            subject == .collectives || !hasCollectiveSettings, "collectives, clocks and several worker counts",
             "need the subject collectives")
         try require(
             subject == .mailboxes || mailboxes.isEmpty, "--mailbox", "needs the subject mailboxes")
         try require(
-            subject != .mailboxes || !ofCodecs && workers ?? 2 == 2, "mailboxes",
+            subject != .mailboxes || (!hasCodecSettings && (workers ?? 2) == 2), "mailboxes",
             "have two workers, and take no codec or input")
         try require(subject == .codecs || draws == nil, "--draws", "needs the subject codecs")
         try require(subject != .codecs || placements.count < 2, "--placement", "needs one value for codecs")
         try require(subject == .collectives || inputNames.count < 2, "--input", "needs one file for bench codecs")
-        try require(clock.isModel || !ofNetwork, "a modelled network or time", "needs --clock virtual or wall")
+        try require(clock.isModel || !hasNetworkSettings, "a modelled network or time", "needs --clock virtual or wall")
         try require(clock == .mpi || ranksPerProcess == 1, "--ranks-per-process", "needs --clock mpi")
         try require(clock == .virtual || timelineEvents == 0, "a timeline", "needs --clock virtual")
         try require(
             maxSeconds == nil || clock == .native && iterations == nil, "--max-seconds",
             "needs --clock native, and cannot be combined with -n")
         try require(
-            !fitsNetwork || !ofCodecs && computeSeconds == nil, "--fit",
+            !fitsNetwork || !hasCodecSettings && computeSeconds == nil, "--fit",
             "cannot be combined with a codec, an input or --compute")
         try require(placements.count < 2 || clock == .native || clock == .wall, "--placement", "needs one value")
     }

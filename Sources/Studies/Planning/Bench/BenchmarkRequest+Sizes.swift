@@ -1,4 +1,4 @@
-// Chooses the vector sizes for all benchmarks. A range of sizes has the letters of nccl-tests.
+// Chooses the vector sizes for all benchmarks. As in nccl-tests, `-b`, `-e` and `-f` give a range of sizes.
 
 import Benchmarks
 import Platform
@@ -8,7 +8,8 @@ extension BenchmarkRequest {
     var hasSizeRange: Bool { smallestBytes != nil || largestBytes != nil || sizeFactor != nil }
     /// The sizes if they are a list, in ascending order.
     var listedSizes: [Int]? {
-        givenSizes != nil || givenSubject == nil && !hasSizeRange && inputNames.isEmpty ? Set(sizes).sorted() : nil
+        let usesDefaultList = givenSubject == nil && !hasSizeRange && inputNames.isEmpty
+        return givenSizes != nil || usesDefaultList ? Set(sizes).sorted() : nil
     }
     var hasSizes: Bool { smallestBytes != nil || hasLargestSize }
     var hasLargestSize: Bool { largestBytes != nil || listedSizes != nil }

@@ -30,22 +30,22 @@ extension BenchmarkRequest {
         if named.isEmpty, maxError != nil || codecTime != nil {
             throw InputError(at: maxError != nil ? "--max-error" : "--codec-time", "needs \(Setting.codec)")
         }
-        let usual = try named.map { codec throws(InputError) in try codec.usualRoute(shapes: gradient.shapes) }
-        var found: [SweptCollective]
+        let routes = try named.map { codec throws(InputError) in try codec.usualRoute(shapes: gradient.shapes) }
+        var selected: [SweptCollective]
         if !collectives.isEmpty {
-            found = try namedCollectives(codecs: usual.map(\.codec))
+            selected = try namedCollectives(codecs: routes.map(\.codec))
         } else if !named.isEmpty {
-            found = [.allReduce(.multiServer)] + usual.map { .compressed($0.route, $0.codec) }
+            selected = [.allReduce(.multiServer)] + routes.map { .compressed($0.route, $0.codec) }
         } else {
-            found = ownCollectives.isEmpty ? usualCollectives : []
+            selected = ownCollectives.isEmpty ? usualCollectives : []
         }
         let hasHalves = named.contains { gradient.halfFormat == nil ? $0.hasHalfFloats : gradient.isStored(as: $0) }
-        if asksForChoice, !hasHalves, let first = found.firstIndex(where: \.isCompressedAllReduce) {
+        if asksForChoice, !hasHalves, let first = selected.firstIndex(where: \.isCompressedAllReduce) {
             // bf16 cannot overflow, and stochastic rounding needs no error feedback.
             let halves = try CodecConfiguration(parsing: "\(gradient.halfFormat ?? "bf16"):rounding=stochastic")
-            found.insert(.compressed(.coded(.multiServer), halves), at: first)
+            selected.insert(.compressed(.coded(.multiServer), halves), at: first)
         }
-        return found.distinct + ownCollectives.sorted { $0.key < $1.key }.map { .own(.init(name: $0, sum: $1)) }
+        return selected.distinct + ownCollectives.sorted { $0.key < $1.key }.map { .own(.init(name: $0, sum: $1)) }
     }
 
     /// Whether the user has named this codec.
@@ -55,20 +55,20 @@ extension BenchmarkRequest {
         guard let layout = processes else {
             return AllReduceAlgorithm.allCases.filter { clock == .native || $0 != .direct }.map { .allReduce($0) }
         }
-        let isOneEach = layout.ranksPerProcess == 1 && workerCounts.allSatisfy { $0 == layout.capacity }
-        return [.allReduce(.ring)] + (isOneEach ? [.library] : [])
+        let hasOneRankPerProcess = layout.ranksPerProcess == 1 && workerCounts.allSatisfy { $0 == layout.capacity }
+        return [.allReduce(.ring)] + (hasOneRankPerProcess ? [.library] : [])
     }
 
     private func namedCollectives(codecs: [CodecConfiguration]) throws(InputError) -> [SweptCollective] {
         let option = Setting.algorithm
-        let found = try SweptCollective.all(named: collectives, codecs: codecs, at: "\(option)")
-        if clock != .mpi && found.contains(.library) {
+        let selected = try SweptCollective.all(named: collectives, codecs: codecs, at: "\(option)")
+        if clock != .mpi && selected.contains(.library) {
             throw InputError(at: "\(option) \(SweptCollective.library.name)", "needs --clock mpi")
         }
-        if clock.isModel, let silent = found.first(where: { !$0.sendsMessages }) {
+        if clock.isModel, let silent = selected.first(where: { !$0.sendsMessages }) {
             throw InputError(at: "\(option) \(silent.name)", "needs --clock native, because it sends no messages")
         }
-        return found
+        return selected
     }
 }
 

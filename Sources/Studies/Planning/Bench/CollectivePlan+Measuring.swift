@@ -1,4 +1,4 @@
-// Measures the sweeps of a benchmark of collectives, and words the result. The workers' threads measure.
+// Measures the sweeps of a benchmark of collectives, and formats the result. The workers' threads measure.
 
 import Benchmarks
 import Collectives
@@ -11,12 +11,12 @@ import Training
 
 extension CollectivePlan: PlannedBenchmark {
     var inputPaths: [String] { gradient.paths }
-    var isNoisy: Bool { request.clock == .native || request.clock == .virtual && timesCodecs && !hasRandomDelays }
+    var isNoisy: Bool { request.clock == .native || (request.clock == .virtual && timesCodecs && !hasRandomDelays) }
 
     func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult) {
         let workers = placements[0].workers.count
-        let timesCores = request.clock == .native && !request.comparesPlacements
-        let pingPong = timesCores && workers > 1 ? try pingPongSeconds(stop: harness.stop) : nil
+        let timesOnePlacement = request.clock == .native && !request.comparesPlacements
+        let pingPong = timesOnePlacement && workers > 1 ? try pingPongSeconds(stop: harness.stop) : nil
         var result = BenchmarkResult()
         let sweeps = try sweeps(in: &harness) { result.timeline = $0 }
         let rows = sweeps.flatMap(\.self)
@@ -42,7 +42,7 @@ extension CollectivePlan: PlannedBenchmark {
             result.tables += "broadcast sends the whole vector down a binomial tree\n"
         }
         if request.comparesPlacements { result.tables += DistanceOutline.legend(placements) }
-        if timesCores { result.tables += placements[0].distanceLine(in: harness) }
+        if timesOnePlacement { result.tables += placements[0].distanceLine(in: harness) }
         if let pingPong { result.tables += "ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n" }
         for fit in fits {
             let line = fit.line(namingWorkers: workerCounts.count > 1)
@@ -81,8 +81,8 @@ extension CollectivePlan: PlannedBenchmark {
             // With one placement, the widest pair of all worker counts stands for the machine.
             let common = request.comparesPlacements ? nil : try harness.distanceLog(of: placements[0])
             for index in parts.indices where parts[index].sweep.workers > 1 {
-                let own = request.comparesPlacements ? parts[index].placement : nil
-                parts[index].distanceLog = try own.flatMap { try harness.distanceLog(of: $0) } ?? common
+                let comparedPlacement = request.comparesPlacements ? parts[index].placement : nil
+                parts[index].distanceLog = try comparedPlacement.flatMap { try harness.distanceLog(of: $0) } ?? common
             }
         }
         do {
@@ -105,14 +105,14 @@ extension CollectivePlan: PlannedBenchmark {
     private func notesOnLists(_ rows: [CollectiveRow]) throws -> [String] {
         let coded = rows.filter { $0.exchange?.codec.omitsZeros == false }
         guard let bytes = coded.map(\.bytes).max(), bytes > 0 else { return [] }
-        let list = try gradient.numbers.listBytes(count: bytes / 4)
+        let listBytes = try gradient.numbers.listBytes(count: bytes / 4)
         let longer = coded.filter {
-            $0.bytes == bytes && Double(bytes) / ($0.compressionRatio ?? .infinity) > Double(list)
+            $0.bytes == bytes && Double(bytes) / ($0.compressionRatio ?? .infinity) > Double(listBytes)
         }
         let names = longer.compactMap(\.algorithm.codec?.description).distinct
-        guard list < bytes, !names.isEmpty else { return [] }
+        guard listBytes < bytes, !names.isEmpty else { return [] }
         return [
-            "a plain list of a worker's nonzeros takes \(Quantity.bytes(list)), less than with \(names.abridged); "
+            "a plain list of a worker's nonzeros takes \(Quantity.bytes(listBytes)), less than with \(names.abridged); "
                 + "gradient-aggregation sends such lists for sparse rows, and \(Setting.codec) nonzeros times them"
         ]
     }

@@ -32,7 +32,7 @@ struct CollectivePlan {
     let usualRounds: Int
     /// Whether the times include the real time of codecs.
     let timesCodecs: Bool
-    /// Whether the switch model prices the exchanges that it can, so that they need not run.
+    /// Whether the switch model predicts ("prices") the exchanges that it can, so that they need not run.
     private let isPriced: Bool
     /// Whether AllReduces are priced as steps of training, because the question is about a gradient. The lists of
     /// contestants and of bandwidths play no part, so that a row has the same time next to any other.
@@ -70,7 +70,7 @@ struct CollectivePlan {
             throw InputError(at: "networks", "need different bandwidths, and equal links within each")
         }
         collectives = try request.sweptCollectives(for: gradient)
-        timesCodecs = request.codecTime ?? .measured == .measured && collectives.contains { $0.codec != nil }
+        timesCodecs = (request.codecTime ?? .measured) == .measured && collectives.contains { $0.codec != nil }
         isPriced = request.clock == .virtual && request.asksForChoice && request.timelineEvents == 0
         usualRounds = request.clock == .native || isPriced && timesCodecs ? BenchHarness.usualRounds : 1
         if request.clock == .virtual, request.givenRounds != nil, !timesCodecs {
@@ -79,13 +79,14 @@ struct CollectivePlan {
         let asked = try Self.askedSizes(request, collectives, gradient)
         let counts = try Self.workerCounts(request, collectives, networks[0], files: gradient.fileCount)
         let placed = try request.place(workers: counts?.last)
-        let most = placed.placements[0].workers.count
+        let mostWorkers = placed.placements[0].workers.count
         placements = placed.placements
-        workerCounts = counts ?? [most]
+        workerCounts = counts ?? [mostWorkers]
         let contestants = collectives.count * workerCounts.count * placements.count
         sizes = request.sizesInTime(
-            request.hasLargestSize ? asked : Self.affordable(asked, workers: most, request), contestants: contestants)
-        hasRandomDelays = try Self.straggler(request, workers: most).isDrawn
+            request.hasLargestSize ? asked : Self.affordable(asked, workers: mostWorkers, request),
+            contestants: contestants)
+        hasRandomDelays = try Self.straggler(request, workers: mostWorkers).isDrawn
         if request.seed != nil, !hasRandomDelays, !collectives.contains(where: \.acceptsSeed) {
             throw InputError(
                 at: "\(Setting.seed)", "needs \(Setting.straggler) lognormal or exponential, or \(Setting.codec)")
@@ -94,10 +95,14 @@ struct CollectivePlan {
         // On the virtual clock all workers share one thread, so their placement does not matter.
         if request.clock == .native || request.clock == .wall { notes = placed.notes }
         if let note = request.processes?.bindingNote { notes.append(note) }
-        if sizes.count < asked.count { notes.append("with \(most) workers " + BenchmarkRequest.note(onEndOf: sizes)) }
+        if sizes.count < asked.count {
+            notes.append("with \(mostWorkers) workers " + BenchmarkRequest.note(onEndOf: sizes))
+        }
         notes += request.notesOnTime(bytes: sizes[sizes.count - 1], contestants: contestants)
-        notes += gradient.notes + gradient.notes(onWorkers: workerCounts) + networks[0].notes(workers: most, servers: 0)
-        if gradient.numbers.isShared, most > 1, collectives.contains(where: \.isCompressedAllReduce) {
+        notes +=
+            gradient.notes + gradient.notes(onWorkers: workerCounts)
+            + networks[0].notes(workers: mostWorkers, servers: 0)
+        if gradient.numbers.isShared, mostWorkers > 1, collectives.contains(where: \.isCompressedAllReduce) {
             notes.append("all workers have the same gradient; different ones can have much larger errors")
         }
         try addParts()
@@ -143,17 +148,17 @@ struct CollectivePlan {
         }
         guard let layout = request.processes else { return counts }
         let servers = collectives.map { $0.ranks(workers: 2) - 2 }.max() ?? 0
-        let found = counts ?? [max(1, layout.capacity - servers)]
-        if let workers = found.last, workers + servers > layout.capacity {
+        let chosenCounts = counts ?? [max(1, layout.capacity - servers)]
+        if let workers = chosenCounts.last, workers + servers > layout.capacity {
             throw InputError(
                 at: "\(Setting.workers)", found: "\(workers)" + (servers > 0 ? " and a server" : ""),
                 expected: "at most \(Quantity.plural(layout.capacity, "rank")): start more processes, or raise "
                     + "--ranks-per-process")
         }
-        if collectives.contains(.library) && (layout.ranksPerProcess > 1 || found != [layout.capacity]) {
+        if collectives.contains(.library) && (layout.ranksPerProcess > 1 || chosenCounts != [layout.capacity]) {
             throw InputError(at: SweptCollective.library.name, "needs exactly one worker in each process")
         }
-        return found
+        return chosenCounts
     }
 
     /// The sizes that fit into the memory budget. The first size is always kept. A rank needs up to four vectors.
@@ -171,15 +176,15 @@ struct CollectivePlan {
         if model.isTrace {
             throw InputError(at: "\(place) \(model.text)", "cannot be used with `relaxed bench collectives`")
         }
-        if model != .none, request.computeSeconds ?? 0 == 0 { throw InputError(at: place, "needs --compute") }
+        if model != .none, (request.computeSeconds ?? 0) == 0 { throw InputError(at: place, "needs --compute") }
         return model
     }
 
-    // MARK: Rivals without a codec
+    // MARK: Baselines without a codec
 
     /// The AllReduces that a codec must beat: the fastest on each modelled network, or all that may be the fastest.
     /// There are none if the user only asks for the times of named collectives.
-    private func rivals(workers: Int) throws(InputError) -> [SweptCollective] {
+    private func baselines(workers: Int) throws(InputError) -> [SweptCollective] {
         guard collectives.contains(where: \.isCompressedAllReduce), request.collectives.isEmpty || request.asksForChoice
         else { return [] }
         guard request.clock.isModel else {
@@ -221,8 +226,8 @@ struct CollectivePlan {
     private mutating func addParts() throws(InputError) {
         let rules = try request.placementRules()
         for workers in workerCounts {
-            let own = collectives.flatMap { $0.contestants(workers: workers, seed: request.seed ?? 1) }
-            let all = try (rivals(workers: workers) + own).distinct
+            let requested = collectives.flatMap { $0.contestants(workers: workers, seed: request.seed ?? 1) }
+            let all = try (baselines(workers: workers) + requested).distinct
             for collective in all {
                 for rule in rules { try add(collective, among: all.count, workers: workers, by: rule) }
             }
@@ -297,7 +302,8 @@ struct CollectivePlan {
         let hasNeighbour = placement.workers[..<workers].contains {
             $0.core == server.core && $0.package == server.package
         }
-        if server.core == nil ? placement.oversubscription > 1 : hasNeighbour {
+        let sharesCore = server.core == nil ? placement.oversubscription > 1 : hasNeighbour
+        if sharesCore {
             notes.insert("the parameter server shares a core with a worker", at: 0)
         }
     }
@@ -365,12 +371,12 @@ struct CollectivePlan {
         throws(InputError) -> [Double]
     {
         let cost = network.placingServers(after: sweep.workers)
-        try requireEnd(messages: Double(sweep.messageCount * sizes.count))
+        try requireFeasible(messages: Double(sweep.messageCount * sizes.count))
         let first = sizes.map { sweep.predictedSeconds(over: cost, bytes: $0, steps: 0..<1)[0] }
         try requireFinite(first)
         sweep.iterations = first.map { modelledIterations(sweep, predicted: $0, straggler) }
         messages += sweep.iterations.reduce(0) { $0 + Double($1 + 2) * Double(sweep.messageCount) }
-        try requireEnd(messages: messages)
+        try requireFeasible(messages: messages)
         var predicted: [Double] = []
         for i in sizes.indices {
             let timed = sweep.steps(size: i)
@@ -394,11 +400,13 @@ struct CollectivePlan {
     private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
         if let n = request.iterations { return n }
         if request.clock == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }
-        let most = if straggler.isDrawn { 20 } else if sweep.collective.isPredictable || isPriced { 1 } else { 5 }
-        return min(max(300_000 / max(1, sweep.messageCount), 2), most)
+        let mostIterations =
+            if straggler.isDrawn { 20 } else if sweep.collective.isPredictable || isPriced { 1 } else { 5 }
+        return min(max(300_000 / max(1, sweep.messageCount), 2), mostIterations)
     }
 
-    private func requireEnd(messages: Double) throws(InputError) {
+    /// Throws if a modelled clock would have to carry too many messages.
+    private func requireFeasible(messages: Double) throws(InputError) {
         guard messages > Double(Self.mostMessages) else { return }
         throw InputError(
             at: "--clock \(request.clock.rawValue)",

@@ -11,12 +11,12 @@ import Reporting
 extension BenchmarkRequest {
     /// The request's own numbers, or the random ones that it names; nil if it names files.
     func inputWithoutFile() throws(InputError) -> CodecInput? {
-        let own: CodecInput? = input.map { .recorded($0, path: "input") }
+        let given: CodecInput? = input.map { .recorded($0, path: "input") }
         guard inputNames.count < 2,
-            let found = own ?? CodecInput(named: inputNames.first ?? CodecInput.heavyTailed.name)
+            let numbers = given ?? CodecInput(named: inputNames.first ?? CodecInput.heavyTailed.name)
         else { return nil }
         guard tensors == nil else { throw InputError(at: "--tensors", "needs a file as --input") }
-        return found
+        return numbers
     }
 
     static func inputFile(_ name: String) throws(InputError) -> Checkpoint {
@@ -108,13 +108,15 @@ struct ExchangedGradient {
     private static func files(of name: String) -> [String] {
         let exists = FileManager.default.fileExists(atPath: name)
         let folder = exists ? name : folderName(name)
-        guard name != "-", let all = try? FileManager.default.contentsOfDirectory(atPath: folder) else { return [name] }
-        func matches(_ pattern: String) -> [String] { all.filter { unsafe fnmatch(pattern, $0, FNM_PERIOD) == 0 } }
+        guard name != "-", let entries = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
+            return [name]
+        }
+        func matches(_ pattern: String) -> [String] { entries.filter { unsafe fnmatch(pattern, $0, FNM_PERIOD) == 0 } }
         let isCheckpoint = !matches("*" + CheckpointLayout.indexSuffix).isEmpty || matches("*.safetensors").count == 1
         if exists && isCheckpoint { return [name] }
-        let found = (exists ? ["*.npz", "*.npy", "*.safetensors", "*.f32"] : [baseName(name)]).flatMap(matches)
+        let fileNames = (exists ? ["*.npz", "*.npy", "*.safetensors", "*.f32"] : [baseName(name)]).flatMap(matches)
         let prefix = folder.last == "/" ? folder : folder + "/"
-        return found.isEmpty ? [name] : found.sorted { ($0.count, $0) < ($1.count, $1) }.map { prefix + $0 }
+        return fileNames.isEmpty ? [name] : fileNames.sorted { ($0.count, $0) < ($1.count, $1) }.map { prefix + $0 }
     }
 
     /// The tensors of a worker's file, in the order of the first worker's. Throws unless names and shapes agree. A file
@@ -122,14 +124,16 @@ struct ExchangedGradient {
     private static func tensors(of file: Checkpoint, like first: [StoredTensor], matching pattern: String?)
         throws(InputError) -> [StoredTensor]
     {
-        let own = try file.floats(matching: pattern).tensors
+        let stored = try file.floats(matching: pattern).tensors
         let expected = "the tensors and shapes of the first worker's file"
-        guard own.count == first.count else {
-            throw InputError(at: file.name, found: Quantity.plural(own.count, "tensor"), expected: expected)
+        guard stored.count == first.count else {
+            throw InputError(at: file.name, found: Quantity.plural(stored.count, "tensor"), expected: expected)
         }
-        let byName = Dictionary(own.map { ($0.name, $0) }) { tensor, _ in tensor }
+        let byName = Dictionary(stored.map { ($0.name, $0) }) { tensor, _ in tensor }
         return try first.map { tensor throws(InputError) in
-            if let found = own.count == 1 ? own[0] : byName[tensor.name], found.shape == tensor.shape { return found }
+            if let match = stored.count == 1 ? stored[0] : byName[tensor.name], match.shape == tensor.shape {
+                return match
+            }
             throw InputError(
                 at: file.name, found: "no \"\(tensor.name)\" of the shape \(tensor.shape)", expected: expected)
         }

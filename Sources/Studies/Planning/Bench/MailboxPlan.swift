@@ -6,6 +6,7 @@ import Platform
 import Reporting
 import Training
 
+/// The mailboxes, sizes and placements to measure.
 struct MailboxPlan: PlannedBenchmark {
     private(set) var notes: [String]
     private let request: BenchmarkRequest
@@ -37,7 +38,7 @@ struct MailboxPlan: PlannedBenchmark {
             throw InputError(at: "--mailbox", found: "\(twice[0]) twice", expected: "each mailbox once")
         }
         return try request.mailboxes.map { name throws(InputError) in
-            if let found = MailboxContest(rawValue: name) { return found }
+            if let mailbox = MailboxContest(rawValue: name) { return mailbox }
             throw InputError(at: "--mailbox", unknown: name, expected: MailboxContest.allCases.map(\.name))
         }
     }
@@ -70,32 +71,34 @@ struct MailboxPlan: PlannedBenchmark {
         let stop = harness.stop
         let machine = harness.machine
         let rounds = harness.rounds
-        let all = try placements.flatMap { placement in
+        let cases = try placements.flatMap { placement in
             let log = try harness.distanceLog(of: placement)
             return mailboxes.flatMap { mailbox in
                 sizes.map { (placement: placement, log: log, mailbox: mailbox, bytes: $0) }
             }
         }
-        let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * all.count)
+        let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * cases.count)
         func round(_ round: Int, of index: Int) throws -> MailboxRound {
-            let one = all[index]
-            var (times, span) = try one.log.timing {
-                try one.mailbox.measure(
-                    bytes: one.bytes, batches: request.iterations ?? max(4, 20 / rounds),
-                    warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: one.placement),
+            let benchCase = cases[index]
+            var (times, span) = try benchCase.log.timing {
+                try benchCase.mailbox.measure(
+                    bytes: benchCase.bytes, batches: request.iterations ?? max(4, 20 / rounds),
+                    warmUps: request.warmUps ?? max(1, 5 / rounds), team: WorkerTeam(placement: benchCase.placement),
                     stop: stop, deadline: monotonicNanoseconds(in: secondsEach))
             }
             times.span = span
-            times.seconds = machine.seconds(times.seconds, of: one.mailbox.name, bytes: one.bytes, round: round)
+            times.seconds = machine.seconds(
+                times.seconds, of: benchCase.mailbox.name, bytes: benchCase.bytes, round: round)
             return times
         }
-        let found = try harness.measure(
-            Array(all.indices), on: placements.last, label: { all[$0].mailbox.name },
+        let roundsByCase = try harness.measure(
+            Array(cases.indices), on: placements.last, label: { cases[$0].mailbox.name },
             { index, number in try round(number, of: index) })
-        return zip(all, found).compactMap { one, times in
+        return zip(cases, roundsByCase).compactMap { benchCase, times in
             if times.isEmpty { return nil }
-            var row = MailboxRow(one.mailbox, bytes: one.bytes, times, in: one.log, isChecked: request.checksResults)
-            row.compared = single == nil ? one.placement : nil
+            var row = MailboxRow(
+                benchCase.mailbox, bytes: benchCase.bytes, times, in: benchCase.log, isChecked: request.checksResults)
+            row.compared = single == nil ? benchCase.placement : nil
             return row
         }
     }

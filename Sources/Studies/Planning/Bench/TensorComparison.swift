@@ -102,7 +102,8 @@ struct TensorComparison: PlannedBenchmark {
     {
         func hasTime() -> Bool { harness.isComplete && !(harness.isOverdue && plan.request.maxSeconds != nil) }
         let count = tensors.reduce(0) { $0 + $1.count }
-        guard hasTime(), (count + largest).multiplied(by: 4) <= plan.request.freeBytes ?? .max else { return }
+        func fits(_ bytes: Int) -> Bool { bytes <= (plan.request.freeBytes ?? .max) }
+        guard hasTime(), fits((count + largest).multiplied(by: 4)) else { return }
         let gradient = CodecInput.recorded(try file.joined(tensors).values, path: path)
         for index in totals.indices where hasTime() {
             harness.progress("errors in training", Double(index) / Double(totals.count))
@@ -111,10 +112,10 @@ struct TensorComparison: PlannedBenchmark {
             let step = ExchangeError(
                 CompressedExchange(codec, by: route, hasFeedback: true), of: gradient, count: count,
                 workers: WorkerCount.usual, seed: plan.seed)
-            guard step.memoryBytes <= plan.request.freeBytes ?? .max, let found = try? step.measure(stop: harness.stop)
+            guard fits(step.memoryBytes), let errorTotals = try? step.measure(stop: harness.stop)
             else { continue }
             // Report a tiny error as 0: even with a lossless codec, averaging causes rounding errors.
-            let error = found.relativeSquaredError ?? 0
+            let error = errorTotals.relativeSquaredError ?? 0
             totals[index].trainingError = error <= ErrorLimit.rounding ? 0 : error
         }
     }
@@ -139,12 +140,13 @@ struct TensorComparison: PlannedBenchmark {
         let bench = try CodecBench(count: largest, team: team)
         let counts = tensors.map(\.count)
         let efforts = file.vector != nil ? [CodecEffort(vectorOf: largest)] : CodecEffort.ofTensors(counts)
-        let work = Double(counts.reduce(0, +))
+        let totalElements = Double(counts.reduce(0, +))
         func sweep(_ codec: CodecConfiguration, tensor index: Int) -> CodecSweep {
-            plan.sweep(codec, shape: tensors[index].shape, usual: efforts[index], share: Double(counts[index]) / work)
+            plan.sweep(
+                codec, shape: tensors[index].shape, usual: efforts[index], share: Double(counts[index]) / totalElements)
         }
         var measured: [Int] = []
-        var done = 0
+        var doneElements = 0
         // Progress goes by tensors, not by the codecs of one tensor.
         let progress = harness.progress
         harness.progress = { _, _ in }
@@ -152,8 +154,8 @@ struct TensorComparison: PlannedBenchmark {
         var rows = [[CodecRow]](repeating: [], count: plan.configurations.count)
         var faults: [(tensor: String, error: InputError)] = []
         for (index, tensor) in tensors.enumerated() where !harness.stop.isRequested {
-            progress("tensor \(index + 1) of \(tensors.count)", Double(done) / work)
-            done += tensor.count
+            progress("tensor \(index + 1) of \(tensors.count)", Double(doneElements) / totalElements)
+            doneElements += tensor.count
             let source = try file.file(of: tensor)
             if let fault = try bench.load(tensor, from: source) {
                 faults.append((tensor.name, fault))
@@ -172,8 +174,8 @@ struct TensorComparison: PlannedBenchmark {
         if faults.count == tensors.count { throw faults[0].error }
         func undecided() -> [Int] {
             let choices = CodecChoices(rows.map(CodecTotal.init), largestError: plan.request.maxError)
-            let open = rows.indices.filter { choices.isUndecided(plan.configurations[$0]) }
-            return Set(open + (plan.request.isDetailed ? contest(rows).undecided : [])).sorted()
+            let undecidedCodecs = rows.indices.filter { choices.isUndecided(plan.configurations[$0]) }
+            return Set(undecidedCodecs + (plan.request.isDetailed ? contest(rows).undecided : [])).sorted()
         }
         try harness.measureFurther(undecided) { codecs, _ in
             for (place, index) in measured.enumerated() {

@@ -23,8 +23,8 @@ struct VectorComparison: PlannedBenchmark {
         let recorded = input.recordedCount.flatMap { request.hasSizes ? nil : 4 * $0 }
         // By default, measure only one size. That is enough to choose a codec, and takes a tenth of the time.
         let isSweep = request.hasSizes || request.isExhaustive
-        let usual = isSweep ? (1 << 10, 64 << 20) : (4 << 20, 4 << 20)
-        let asked = try request.sweptSizes(smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
+        let usual: (smallest: Int, largest: Int) = isSweep ? (1 << 10, 64 << 20) : (4 << 20, 4 << 20)
+        let asked = try request.sweptSizes(smallest: recorded ?? usual.smallest, largest: recorded ?? usual.largest)
         // If time is short, a smaller size takes the place of the single default.
         let isSingle = !isSweep && recorded == nil
         let candidates = isSingle ? [256, 64, 16, 4].map { asked[0] / $0 } + asked : asked
@@ -123,7 +123,7 @@ struct VectorComparison: PlannedBenchmark {
 
     private func rows(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> [CodecRow] {
         let bench = try CodecBench(count: largest / 4, team: team)
-        // Rivals of one size are timed one after the other, but the rows are ordered by codec.
+        // The codecs of one size are timed one after the other, but the rows are ordered by codec.
         let sweeps = sizes.flatMap { bytes in
             plan.configurations.map {
                 plan.sweep(
@@ -136,11 +136,11 @@ struct VectorComparison: PlannedBenchmark {
         // The answer is about the largest size. Only --details also names the fastest codec of each size.
         func undecided() -> [Int] {
             let all = outcomes.compactMap(\.self)
-            let last = all.indices.suffix(plan.configurations.count)
-            let totals = last.map { CodecTotal([CodecRow(outcome: all[$0], tensor: nil)]) }
+            let ofLargestSize = all.indices.suffix(plan.configurations.count)
+            let totals = ofLargestSize.map { CodecTotal([CodecRow(outcome: all[$0], tensor: nil)]) }
             let choices = CodecChoices(totals, largestError: plan.request.maxError)
-            let open = last.filter { choices.isUndecided(all[$0].configuration) }
-            return Set(open + (plan.request.isDetailed ? contest(all).undecided : [])).sorted()
+            let undecidedCases = ofLargestSize.filter { choices.isUndecided(all[$0].configuration) }
+            return Set(undecidedCases + (plan.request.isDetailed ? contest(all).undecided : [])).sorted()
         }
         try harness.measureFurther(undecided) { cases, _ in
             for index in cases {

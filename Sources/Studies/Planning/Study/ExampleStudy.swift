@@ -3,13 +3,13 @@
 internal import Preparation
 internal import Training
 
-/// A network on the bundled flights. Its minibatches take long enough for workers to pay, and it is wide enough for
-/// staleness to matter. A linear model shows neither.
+/// A neural network on the bundled flights. Its minibatches take long enough for more workers to help, and it is wide
+/// enough for staleness to matter. A linear model shows neither.
 enum ExampleStudy {
     static let hidden = [16, 256]
     static let batchSize = 128
 
-    /// The network overfits after one epoch. So there are more only to give each worker 100 updates.
+    /// The fewest epochs that give each worker 100 updates, but at most 40. The model overfits after one epoch.
     static func epochs(rows: Int, workers: Int, batchSize: Int) -> Int {
         min(40, Int((100 * Double(workers) * Double(batchSize) / Double(rows)).rounded(.up)))
     }

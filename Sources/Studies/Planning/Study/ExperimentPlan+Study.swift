@@ -1,4 +1,5 @@
-// Lists the lines of `relaxed staleness`, and the extra runs that each gets. The main thread uses this code.
+// Lists the configurations ("lines") of `relaxed staleness`, and the extra runs that each gets. The main thread uses
+// this code.
 
 internal import Experiments
 internal import Measurement
@@ -40,10 +41,10 @@ extension VariantData {
         let isLargest = run.workers == counts.max() || algorithm.facts.isSerial
         scope.explainsRun =
             isLargest && run.options.needsStaleness && run.needs.comparesGradients && request.needsDetails
-        let hasPrice = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
+        let hasExcessLoss = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
         // On a modelled clock, the repeats also give the speed-up its error.
         let servesOnlyDetails = findsBestSteps && request.repeats == nil && request.clock == .native && run.workers > 1
-        guard hasPrice, mayCompare(run, counts: counts), request.needsDetails || !servesOnlyDetails else {
+        guard hasExcessLoss, mayCompare(run, counts: counts), request.needsDetails || !servesOnlyDetails else {
             return scope
         }
         // The repeats of all seeds are pooled.
@@ -66,12 +67,12 @@ extension ExperimentPlan {
     /// study may set 64 MiB aside for spare models and rows.
     private static let surprisingMemory = (factor: 3, leastBytes: 80 << 20)
 
-    /// The lines of the study. They keep the lengths that the `stored` runs have.
+    /// The configurations of the study. They keep the lengths that the `stored` runs have.
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
         var lines = try series.indices.map { try prepareLine(ofSeries: $0, resuming: stored) }
         let hasRepeats = lines.contains { $0.scope.repeatCount > 0 }
-        if request.repeats ?? 0 > 0 && !hasRepeats {
+        if (request.repeats ?? 0) > 0 && !hasRepeats {
             throw InputError(
                 at: Setting("repeats"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
@@ -90,8 +91,8 @@ extension ExperimentPlan {
             try addSingle(of: index, loaded, to: &lines)
         }
         if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {
-            for own in series.indices.map(\.self).grouped(by: { series[$0].loaded.number }) {
-                try addRivals(of: own, to: &lines)
+            for ofVariant in series.indices.map(\.self).grouped(by: { series[$0].loaded.number }) {
+                try addRivals(of: ofVariant, to: &lines)
             }
         }
         let points = Set(series.map(\.loaded.request.names.swept)).count
@@ -127,23 +128,24 @@ extension ExperimentPlan {
     /// The index of a series' algorithm in its variant.
     private static func algorithmNumber(of runs: [PreparedRun]) -> Int { (runs[0].place?.number ?? 0) / runs.count }
 
-    /// Gives line `index` its single worker, which gets a line of its own unless it has one.
+    /// Links configuration `index` to that of its single worker, and adds the latter if it is missing.
     private func addSingle(of index: Int, _ loaded: VariantData, to lines: inout [PreparedLine]) throws {
-        let own = lines[index]
+        let line = lines[index]
         let runs = try loaded.seriesWithOneWorker(
-            like: own.runs[0], algorithm: Self.algorithmNumber(of: own.runs), team: placement(of: 1, for: loaded))
+            like: line.runs[0], algorithm: Self.algorithmNumber(of: line.runs), team: placement(of: 1, for: loaded))
         let known = lines.firstIndex { $0.runs[0].identity == runs[0].identity }
         lines[index].single = known ?? lines.count
         guard known == nil else { return }
         var single = PreparedLine(runs, role: .single)
-        single.entersRace = own.entersRace
-        single.hasGivenStep = own.hasGivenStep
-        single.isQuick = own.isQuick
+        single.entersRace = line.entersRace
+        single.hasGivenStep = line.hasGivenStep
+        single.isQuick = line.isQuick
         lines.append(single)
     }
 
-    /// Adds the best other use of the cores of a variant's lines, unless the user has named the algorithms. On real
-    /// threads, its speed peaks at some N, so it gets a line for each N whose workers have cores of their own.
+    /// Adds the best other use of the cores of a variant's configurations, unless the user has named the algorithms. On
+    /// real threads, its speed peaks at some N, so it gets a configuration for each N whose workers have cores of their
+    /// own.
     private func addRivals(of numbers: [Int], to lines: inout [PreparedLine]) throws {
         let loaded = series[numbers[0]].loaded
         guard loaded.request.algorithms.named == nil else { return }
@@ -151,7 +153,7 @@ extension ExperimentPlan {
             let run = lines[number].runs[0]
             return lines[number].entersRace && run.workers > 1 && run.placement.oversubscription <= 1
         }
-        // At each N, the last algorithm gets the rival: that is hogwild, if the study has it.
+        // At each N, the last algorithm gets the alternative: that is hogwild, if the study has it.
         let byWorkers = parallel.grouped { lines[$0].runs[0].workers }.compactMap(\.last)
         let all = byWorkers.sorted { lines[$0].runs[0].workers < lines[$1].runs[0].workers }.map { number in
             let run = lines[number].runs[0]
@@ -163,13 +165,13 @@ extension ExperimentPlan {
         }
     }
 
-    /// Adds `copies` as the rival of a line, or synchronous SGD if that is nil.
+    /// Adds `copies` as the alternative to a configuration, or synchronous SGD if that is nil.
     private func addRival(_ copies: Algorithm?, of number: Int, _ loaded: VariantData, to lines: inout [PreparedLine])
         throws
     {
-        let own = lines[number]
-        let run = own.runs[0]
-        // If the rival cannot use the settings or does not fit into memory, the verdict speaks only of the other lines.
+        let line = lines[number]
+        let run = line.runs[0]
+        // If the alternative cannot use the settings or does not fit into memory, the verdict leaves it out.
         guard
             let other = try? loaded.with(
                 copies ?? Algorithm(GradientAggregation.self), batchSize: run.options.batchSize),
@@ -177,16 +179,19 @@ extension ExperimentPlan {
         else { return }
         var rival = PreparedLine(runs, role: .rival(of: number))
         rival.entersRace = true
-        rival.hasGivenStep = own.hasGivenStep
-        rival.isQuick = own.isQuick
-        rival.single = own.single
+        rival.hasGivenStep = line.hasGivenStep
+        rival.isQuick = line.isQuick
+        rival.single = line.single
         lines.append(rival)
         // One worker of synchronous SGD has its own speed.
         if copies == nil { try addSingle(of: lines.count - 1, other, to: &lines) }
     }
 
-    /// Throws if the extra runs do not fit. Twins keep the order of all updates, in at most half of the memory that the
-    /// run leaves. If that is too little, they are left out, and the repeats compare the run with one worker alone.
+    /// Throws if the extra runs do not fit.
+    ///
+    /// A twin repeats a run's updates with fresh gradients. It keeps their order, in at most half of the memory that
+    /// the run leaves. If that is too little, twins are left out, and the repeats compare the run with one worker
+    /// alone.
     private mutating func checkMemory(of line: inout PreparedLine, series index: Int, freeBytes: Int?) throws {
         let run = line.runs[0]
         guard line.scope.explainsRun || line.scope.repeatCount > 0 else { return }

@@ -130,11 +130,11 @@ public struct StalenessRequest: Sendable {
 
     /// The settings in which `options` differ from the defaults, so that the algorithms can be checked against them.
     private var givenSettings: Set<Setting> {
-        var own = options
+        var given = options
         var usual = TrainingOptions()
-        own.algorithm = Algorithm(GradientAggregation.self)
-        usual.algorithm = own.algorithm
-        let identities = [own, usual].map { options in
+        given.algorithm = Algorithm(GradientAggregation.self)
+        usual.algorithm = given.algorithm
+        let identities = [given, usual].map { options in
             var identity = RunIdentity()
             identity.add(options)
             return identity
@@ -146,15 +146,16 @@ public struct StalenessRequest: Sendable {
         func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
             if !condition { throw InputError(at: place, problem) }
         }
+        func isNilOrPositive(_ value: Int?) -> Bool { value.map { $0 > 0 } ?? true }
         try require(!seeds.isEmpty && Set(seeds).count == seeds.count, "seeds", "needs at least one, and each once")
         try require(algorithms?.isEmpty != true, "algorithms", "needs at least one")
         try require(
-            workers?.isEmpty != true && workers?.allSatisfy { $0 > 0 } != false, "workers", "needs positive numbers")
-        try require(epochs ?? 1 > 0, "epochs", "needs a positive number")
-        try require(batchSize ?? 1 > 0, "batchSize", "needs a positive number")
-        try require(repeats ?? 0 >= 0, "repeats", "needs a number of at least 0")
+            workers.map { !$0.isEmpty && $0.allSatisfy { $0 > 0 } } ?? true, "workers", "needs positive numbers")
+        try require(isNilOrPositive(epochs), "epochs", "needs a positive number")
+        try require(isNilOrPositive(batchSize), "batchSize", "needs a positive number")
+        try require((repeats ?? 0) >= 0, "repeats", "needs a number of at least 0")
         try require(budgetSeconds.map { $0 > 0 && $0 <= 1e9 } ?? true, "budgetSeconds", "needs a positive number")
-        try require(ranksPerProcess ?? 1 > 0, "ranksPerProcess", "needs a positive number")
+        try require(isNilOrPositive(ranksPerProcess), "ranksPerProcess", "needs a positive number")
         try require(ranksPerProcess == nil || !options.clock.kind.isModel, "ranksPerProcess", "needs the native clock")
         try data.check()
         let choice = try AlgorithmChoice(

@@ -47,14 +47,15 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
         return "the study \(wasStopped ? "was interrupted" : "is incomplete"): " + parts.joined(separator: "; ")
     }
 
-    /// The lines of the study's table: one for each algorithm and N, with its tau, its speed-up, how much sooner it
-    /// reaches the target, and its price.
+    /// The rows of the study's table: one for each algorithm and N, with its tau, its speed-up, how much sooner it
+    /// reaches the target, and its excess loss.
     public var rows: [StudyRow] { StudyReport(records).rows }
 
-    /// The line of the best other use of the same cores, for each point of a sweep. Empty if the algorithms were named.
+    /// The row of the best alternative use of the same cores, for each point of a sweep. Empty if the algorithms were
+    /// named.
     public var rivals: [StudyRow] { StudyReport(records).rivals }
 
-    /// Sentences on which N arrives first, on the price of N workers and its parts, and on where the time went.
+    /// Sentences on which N arrives first, on the excess loss of N workers and its parts, and on where the time went.
     public var verdicts: [String] { StalenessFindings(records).sentences }
 
     public var description: String {
@@ -62,7 +63,7 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
         return StudyReport(records).text + notes.map { Note($0).description.wrapped() + "\n" }.joined()
     }
 
-    /// The tables that `--details` adds: the step sizes, the losses, the prices and the control runs.
+    /// The tables that `--details` adds: the step sizes, the losses, the excess losses and the control runs.
     public var details: String { StudyDetails(StudyReport(records)).tables }
 
     /// Saves the record that `relaxed staleness --json` writes, from which `relaxed report` draws figures.

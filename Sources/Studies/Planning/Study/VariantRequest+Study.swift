@@ -24,7 +24,8 @@ extension VariantRequest {
     /// The default budget for each point of a sweep, in seconds.
     var usualBudget: Double { isQuick ? 2 : 60 }
 
-    /// Whether the study tunes the step size of each line. A time limit leaves open over which length it would fall.
+    /// Whether the study tunes the step size of each configuration. With a time limit, the length over which it should
+    /// decay is unknown.
     var tunesEachLine: Bool {
         purpose == .staleness && !hasGivenStep && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil
     }
@@ -67,7 +68,7 @@ extension VariantRequest {
         func refuse(_ other: String, if isAsked: Bool) throws(InputError) {
             if isAsked { throw InputError(at: Setting("quick"), "cannot be combined with \(other)") }
         }
-        try refuse("\(Setting("repeats"))", if: repeats ?? 0 > 0)
+        try refuse("\(Setting("repeats"))", if: (repeats ?? 0) > 0)
         try refuse("\(Setting("tune"))", if: tuning != nil)
         if case .pilot = stepSizeChoice { try refuse("\(Setting.stepSize) pilot", if: true) }
     }

@@ -106,7 +106,7 @@ struct SurveyParts {
         }
     }
 
-    /// The README's study. With less than `leastSecondsOfNetwork`, it would leave its lines untuned.
+    /// The README's study. With less than `leastSecondsOfNetwork`, it would leave its configurations untuned.
     private func network(within seconds: Double) -> Job {
         let budget = rounded(seconds, atLeast: 1e-3)
         let counts = WorkerCount.doubling(upTo: workers)

@@ -86,13 +86,13 @@ public struct SurveyRequest: Sendable {
         var shown: Set<Note> = []
         var probes: [[Double]] = []
         func completed(warnings: [String] = []) -> SurveyRecord {
-            var whole = record
-            whole.facts.seconds = elapsed()
+            var snapshot = record
+            snapshot.facts.seconds = elapsed()
             let load = MachineLoad(probes: probes)
-            whole.facts.loadOfOthers = load.mean
-            whole.facts.loadOfBusiestCore = load.worst
-            whole.warnings += warnings
-            return whole
+            snapshot.facts.loadOfOthers = load.mean
+            snapshot.facts.loadOfBusiestCore = load.worst
+            snapshot.warnings += warnings
+            return snapshot
         }
         for (index, part) in parts.enumerated() {
             if stop.isRequested {
@@ -100,18 +100,18 @@ public struct SurveyRequest: Sendable {
                 continue
             }
             probes.append(team.lostShares(seconds: min(0.2, budgetSeconds / 200)))
-            let later = parts[index...].map(\.share).reduce(0, +)
-            let begin = elapsed()
-            let seconds = max(0, budgetSeconds * (1 - Self.reserve) - begin) * part.share / later
+            let remainingShares = parts[index...].map(\.share).reduce(0, +)
+            let partStart = elapsed()
+            let seconds = max(0, budgetSeconds * (1 - Self.reserve) - partStart) * part.share / remainingShares
             for round in 0..<part.rounds {
-                let before = elapsed()
-                progress(part.name, min(1, before / budgetSeconds))
+                let roundStart = elapsed()
+                progress(part.name, min(1, roundStart / budgetSeconds))
                 do {
                     let job = try part.job(seconds, round)
                     let json = try job.run(stop) { if shown.insert($0).inserted { noted($0) } }
                     let command = (["relaxed"] + job.words.map(\.shellWord)).joined(separator: " ")
                     try record.add(
-                        Array(json.utf8), of: .init(name: part.name, command: command, seconds: elapsed() - before))
+                        Array(json.utf8), of: .init(name: part.name, command: command, seconds: elapsed() - roundStart))
                     save(completed(warnings: ["the survey got no further than the part \(part.name)"]))
                 } catch let error as InputError where index == 0 && round == 0 {
                     throw error
@@ -122,7 +122,8 @@ public struct SurveyRequest: Sendable {
                     break
                 }
                 if stop.isRequested { record.warnings.append("the part \(part.name) was interrupted") }
-                if stop.isRequested || 2 * elapsed() - before > begin + seconds { break }
+                // Stop if another round of the same length would exceed the part's time.
+                if stop.isRequested || 2 * elapsed() - roundStart > partStart + seconds { break }
             }
         }
         return completed()

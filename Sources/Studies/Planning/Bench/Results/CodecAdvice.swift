@@ -1,4 +1,4 @@
-// Words what `bench` and `advise` add to a recommended codec. The main thread uses this code.
+// Holds the texts that `bench` and `advise` add to a recommended codec. The main thread uses this code.
 
 package import Collectives
 import Platform

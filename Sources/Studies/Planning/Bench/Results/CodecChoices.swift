@@ -66,15 +66,15 @@ struct CodecChoices {
     init(_ totals: [CodecTotal], largestError: Double?) {
         givenLimit = largestError
         hasTensors = totals[0].tensorCount > 1
-        let right = totals.filter { $0.outcomes.allSatisfy { $0.wrong ?? 0 == 0 } }
+        let correct = totals.filter { $0.outcomes.allSatisfy { ($0.wrong ?? 0) == 0 } }
         smallest = largestError.flatMap { limit in
-            right.filter { $0.worst.error <= limit }.min { $0.encodedBytes < $1.encodedBytes }
+            correct.filter { $0.worst.error <= limit }.min { $0.encodedBytes < $1.encodedBytes }
         }
         self.totals = totals
-        all = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worst.error)
-        let keeping = right.filter { !$0.configuration.hampersAdam }
-        forAdam = Self.choices(among: keeping, for: totals[0], largestError: largestError, by: \.worst.error)
-        withoutTiny = Self.choices(among: right, for: totals[0], largestError: largestError, by: \.worstOfLarge)
+        all = Self.choices(among: correct, for: totals[0], largestError: largestError, by: \.worst.error)
+        let suitingAdam = correct.filter { !$0.configuration.hampersAdam }
+        forAdam = Self.choices(among: suitingAdam, for: totals[0], largestError: largestError, by: \.worst.error)
+        withoutTiny = Self.choices(among: correct, for: totals[0], largestError: largestError, by: \.worstOfLarge)
     }
 
     private static func choices(
@@ -85,23 +85,25 @@ struct CodecChoices {
         networks.flatMap { rate in
             algorithms.map { algorithm in
                 let limit = ErrorLimit(largestError).value(withFeedback: algorithm.hasFeedback)
-                let plain = 8 * Double(input.storedBytes) / rate
+                let uncompressed = 8 * Double(input.storedBytes) / rate
                 let usable = totals.filter { $0.isUnbiased || algorithm.hasFeedback }
                 let suitable = usable.filter { error($0) <= limit }
                 func seconds(_ total: CodecTotal) -> Double {
                     total.seconds.encode + 8 * total.encodedBytes / rate + total.seconds.decode
                 }
                 // Nil stands for no codec, which ranks before a lossless one.
-                let found = Recommendation<CodecTotal?>(
+                let recommendation = Recommendation<CodecTotal?>(
                     among: [nil] + suitable, excluded: usable.filter { error($0) > limit },
-                    seconds: { $0.map(seconds) ?? plain }, error: { $0.map(error) ?? -1 })
-                let best = found.flatMap(\.best)
-                let faster = found?.fasterExcluded?.map { (codec: $0.configuration.description, seconds: seconds($0)) }
+                    seconds: { $0.map(seconds) ?? uncompressed }, error: { $0.map(error) ?? -1 })
+                let best = recommendation.flatMap(\.best)
+                let faster = recommendation?.fasterExcluded?.map {
+                    (codec: $0.configuration.description, seconds: seconds($0))
+                }
                 let fewestBytes = best?.encodedBytes ?? suitable.map(\.encodedBytes).min() ?? .infinity
-                let saved = plain - 8 * fewestBytes / rate
-                let (place, undecided) = standing(of: suitable, bitsPerSecond: rate, plainSeconds: plain)
+                let saved = uncompressed - 8 * fewestBytes / rate
+                let (place, undecided) = standing(of: suitable, bitsPerSecond: rate, plainSeconds: uncompressed)
                 return Choice(
-                    bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: plain,
+                    bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: uncompressed,
                     best: best.map { ($0.configuration.description, seconds($0)) }, error: best.map(error) ?? 0,
                     fasterExcluded: faster, place: place, undecided: undecided,
                     neededBytesPerSecond: saved > 0 ? Double(4 * input.count) / saved : nil)
@@ -118,11 +120,11 @@ struct CodecChoices {
         }
         guard let first = totals.first else { return (.fastest, []) }
         let rounds = totals.flatMap(\.outcomes).map(\.roundSeconds.count).max() ?? 0
-        var plain = Contest.Entry(
+        var uncompressed = Contest.Entry(
             name: "no codec", bytes: 4 * first.count,
             roundSeconds: Array(repeating: plainSeconds, count: max(1, rounds)))
-        plain.measuredShare = 0
-        let places = Contest(codecs + [plain]).standings.map { $0?.place }
+        uncompressed.measuredShare = 0
+        let places = Contest(codecs + [uncompressed]).standings.map { $0?.place }
         return (
             [.fastest, .undecided].first(where: places.contains) ?? .equal,
             zip(totals, places).filter { $1 == .undecided }.map(\.0.configuration.description)
@@ -171,8 +173,10 @@ struct CodecChoices {
         if !speeds.isEmpty { lines.append("to pay, encoding and decoding together must reach \(speeds.listed("and"))") }
         if recommended.contains(where: { alternative(to: $0) != nil }) { lines.append(AdamAdvice.reason) }
         if let givenLimit {
-            let found = smallest.map { "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits" }
-            lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(found ?? "none")", at: 0)
+            let smallestText = smallest.map {
+                "\($0.configuration), \(Quantity.fixed($0.bitsPerValue, decimals: 2)) bits"
+            }
+            lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(smallestText ?? "none")", at: 0)
         }
         return BenchmarkResult.text(of: lines + vetoes) + remarkOnExcluded + trainingOptions
     }
@@ -187,21 +191,24 @@ struct CodecChoices {
     }
 
     private static func recommended(among all: [Choice]) -> [Choice] {
-        all.grouped(by: \.bitsPerSecond).compactMap { own in
-            let ordered = own.sorted { $0.neededBytesPerSecond ?? .infinity < $1.neededBytesPerSecond ?? .infinity }
+        all.grouped(by: \.bitsPerSecond).compactMap { atBandwidth in
+            let ordered = atBandwidth.sorted {
+                $0.neededBytesPerSecond ?? .infinity < $1.neededBytesPerSecond ?? .infinity
+            }
             return Recommendation(among: ordered, excluded: [], seconds: \.seconds, error: \.error)?.best
         }
     }
 
     /// Names an excluded codec that beats the choices of all algorithms at some bandwidth; empty if there is none.
     private var remarkOnExcluded: String {
-        for own in all.grouped(by: \.bitsPerSecond) {
+        for atBandwidth in all.grouped(by: \.bitsPerSecond) {
             // The last algorithm can use every codec.
-            let faster = own.reversed().compactMap(\.fasterExcluded)
-            guard let found = faster.first(where: { other in own.allSatisfy { other.seconds < $0.seconds } }) else {
+            let faster = atBandwidth.reversed().compactMap(\.fasterExcluded)
+            guard let found = faster.first(where: { other in atBandwidth.allSatisfy { other.seconds < $0.seconds } })
+            else {
                 continue
             }
-            let place = " at \(Quantity.bitRate(own[0].bitsPerSecond))"
+            let place = " at \(Quantity.bitRate(atBandwidth[0].bitsPerSecond))"
             return Recommendation<Choice>.remark(onExcluded: found.codec, seconds: found.seconds, place: place)
                 .wrapped() + "\n"
         }

@@ -50,8 +50,9 @@ struct CodecTotal: JSONRecord {
         let errors = rows.map { (error: $0.outcome.relativeError, tensor: $0.tensor?.name) }
         worst = errors.max { $0.error < $1.error } ?? (0, nil)
         let large = zip(outcomes, errors).filter { [count] in 1_000 * $0.0.count >= count }
-        let areMost = 20 * large.reduce(0) { $0 + $1.0.count } >= 19 * count
-        worstOfLarge = areMost ? large.map(\.1.error).max() ?? 0 : worst.error
+        let largeCount = large.reduce(0) { $0 + $1.0.count }
+        let areTinyOnesNegligible = 20 * largeCount >= 19 * count
+        worstOfLarge = areTinyOnesNegligible ? large.map(\.1.error).max() ?? 0 : worst.error
         seconds = (sum(\.speed.encode.p50Seconds), sum(\.speed.decode.p50Seconds), sum(\.speed.copy.p50Seconds))
     }
 
@@ -96,16 +97,18 @@ struct CodecTotal: JSONRecord {
 
     /// The usual columns for tensors. Callers drop the ratio when names are long, because it follows from the bits.
     static func tensorFields(showsRatio: Bool) -> [TableField<Self>] {
-        fields.enumerated().filter { showsRatio || $0.offset != 2 }.map(\.element) + [trainingField]
+        let ratioColumn = 2
+        return fields.enumerated().filter { showsRatio || $0.offset != ratioColumn }.map(\.element) + [trainingField]
     }
 
     /// The columns that show each codec's worst tensor. Long names are cut at the start, to fit into 80 columns. Long
     /// names of codecs leave no room for the total error.
     static func errorFields(_ totals: [Self]) -> [TableField<Self>] {
         let longest = totals.map(\.configuration.description.count).max() ?? 0
-        let room = max(12, 45 - longest)
+        let widthOfBothNames = 45
+        let room = max(12, widthOfBothNames - longest)
         let usual = fields
-        let totalError = longest + room <= 45 ? [usual[usual.count - 1]] : []
+        let totalError = longest + room <= widthOfBothNames ? [usual[usual.count - 1]] : []
         return [usual[0], usual[1]] + totalError + [
             trainingField,
             .number("worst") { Quantity.number($0.worst.error, digits: 2) },

@@ -73,12 +73,13 @@ struct FittedNetwork: Encodable {
     /// Caches make real times bend, so the best line can have a negative constant. That constant is then 0, and the other
     /// is fitted alone.
     init?(_ samples: [NetworkFit.Sample]) {
-        guard let free = NetworkFit(samples) else { return nil }
-        latencySeconds = free.latencySeconds
-        secondsPerMegabyte = free.secondsPerMegabyte
-        relativeResidual = free.relativeResidual
+        guard let unconstrained = NetworkFit(samples) else { return nil }
+        latencySeconds = unconstrained.latencySeconds
+        secondsPerMegabyte = unconstrained.secondsPerMegabyte
+        relativeResidual = unconstrained.relativeResidual
         let hasLatency = latencySeconds >= 0
         if hasLatency && secondsPerMegabyte >= 0 { return }
+        // Least squares on the relative errors, `constant * term - 1`.
         let terms = samples.filter { $0.seconds > 0 }.map { (hasLatency ? $0.latencies : $0.megabytes) / $0.seconds }
         let constant = terms.reduce(0, +) / terms.reduce(0) { $0 + $1 * $1 }
         latencySeconds = hasLatency ? constant : 0

@@ -38,8 +38,8 @@ struct CollectiveOutline {
 
     /// One line for each graph and AllReduce at the largest size and N, those that mix fastest first.
     private var graphText: String {
-        let most = sweeps.map { $0[0].workers }.max()
-        let rows = sweeps.compactMap(\.last).filter { $0.workers == most }
+        let mostWorkers = sweeps.map { $0[0].workers }.max()
+        let rows = sweeps.compactMap(\.last).filter { $0.workers == mostWorkers }
             .sorted {
                 func key(_ row: CollectiveRow) -> (Double, Double, Double) {
                     (row.bitsPerSecond ?? 0, row.secondsToTenth ?? .infinity, row.done.p50Seconds)
@@ -62,6 +62,7 @@ struct CollectiveOutline {
             + note.wrapped() + "\n"
     }
 
+    /// The columns for the slowest iterations.
     private static var tail: [TableField<CollectiveRow>] {
         [
             .number("p99.9") { $0.done.supportedP999Seconds.map(Quantity.seconds) ?? "-" },
@@ -116,11 +117,11 @@ struct CollectiveOutline {
         if sweeps.count <= Self.mostLines { return sweeps }
         let shownSizes = shownSizes
         return sweeps.filter { sweep in
-            let rivals = sweeps.filter {
+            let competitors = sweeps.filter {
                 $0[0].workers == sweep[0].workers && $0[0].bitsPerSecond == sweep[0].bitsPerSecond
             }
             return shownSizes.contains { i in
-                rivals.min { $0[i].done.p50Seconds < $1[i].done.p50Seconds }?[0].algorithm == sweep[0].algorithm
+                competitors.min { $0[i].done.p50Seconds < $1[i].done.p50Seconds }?[0].algorithm == sweep[0].algorithm
             }
         }
     }
@@ -151,12 +152,12 @@ struct CollectiveOutline {
     }
 
     private var notes: [String] {
-        let right = sweeps.filter { sweeps.count == 1 || $0.allSatisfy { $0.wrong ?? 0 == 0 } }
-        guard let largest = right.first?.last?.bytes else { return spread(barriers) }
+        let correct = sweeps.filter { sweeps.count == 1 || $0.allSatisfy { ($0.wrong ?? 0) == 0 } }
+        guard let largest = correct.first?.last?.bytes else { return spread(barriers) }
         let legend =
             if sweeps.count == 1 {
                 "times are until the slowest rank is done; average bus bandwidth: "
-                    + "\(CollectiveRow.gigabytes(Self.average(right[0]))) GB/s"
+                    + "\(CollectiveRow.gigabytes(Self.average(correct[0]))) GB/s"
             } else if hasCodecs {
                 "times are medians until the slowest rank is done, and include the codec. At the largest size, messages are `ratio` times "
                     + "smaller, and `error` is |result - mean|^2 / |mean|^2"
@@ -167,7 +168,7 @@ struct CollectiveOutline {
             }
         var notes = [legend]
         if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }
-        return notes + barrierNote + spread(right.map { $0[$0.count - 1] })
+        return notes + barrierNote + spread(correct.map { $0[$0.count - 1] })
     }
 
     private var barrierNote: [String] {
@@ -180,8 +181,8 @@ struct CollectiveOutline {
     /// A line that names the fastest and the slowest rank. It describes the row with the shortest median time at the
     /// largest worker count. Empty for a single worker.
     private func spread(_ rows: [CollectiveRow]) -> [String] {
-        let most = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
-        guard let row = most.min(by: { $0.done.p50Seconds < $1.done.p50Seconds }), let fastest = row.fastest,
+        let ofMostWorkers = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
+        guard let row = ofMostWorkers.min(by: { $0.done.p50Seconds < $1.done.p50Seconds }), let fastest = row.fastest,
             let slowest = row.slowest
         else { return [] }
         let size = row.algorithm == .barrier ? "" : " at \(Quantity.bytes(row.bytes))"

@@ -24,15 +24,16 @@ extension BenchmarkResult {
     /// Adds the times of a cache line to the record. If they have changed, it also adds a note for each pair of CPUs,
     /// and a warning about rows that lack a round at the usual distance.
     mutating func addDistances(of logs: [DistanceLog], rows: [some PlacedBenchRow]) {
-        let only = rows.allSatisfy { $0.compared == nil } ? logs.first?.states : nil
+        let commonStates = rows.allSatisfy { $0.compared == nil } ? logs.first?.states : nil
         body = body.merging([
-            "cacheLineSeconds": only?.usual.lineSeconds, "otherCacheLineSeconds": only?.other?.lineSeconds,
+            "cacheLineSeconds": commonStates?.usual.lineSeconds,
+            "otherCacheLineSeconds": commonStates?.other?.lineSeconds,
         ])
         for log in logs {
-            let own = rows.filter {
+            let rowsOnTheseCPUs = rows.filter {
                 $0.compared.map { [$0.workers.first?.cpu, $0.workers.last?.cpu] == log.cpus } ?? true
             }
-            if let note = Self.note(on: log, own) { notes.append(note) }
+            if let note = Self.note(on: log, rowsOnTheseCPUs) { notes.append(note) }
         }
         let names = rows.filter { !$0.isComparable }.map(\.summary.name).distinct
         if !names.isEmpty {

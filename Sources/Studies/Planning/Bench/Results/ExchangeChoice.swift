@@ -30,21 +30,22 @@ struct ExchangeChoice: JSONRecord {
             .sorted { $0.done.p50Seconds < $1.done.p50Seconds }
         let allowed = ranked.filter { $0.entry != nil }
         guard
-            let found = Recommendation(
+            let recommendation = Recommendation(
                 among: allowed, excluded: ranked.filter { $0.isWithinErrorLimit == false }, seconds: \.done.p50Seconds,
                 error: \.rankedError)
         else { return nil }
-        best = found.best
-        fasterExcluded = found.fasterExcluded
-        let keeping = allowed.filter { $0.algorithm.codec?.hampersAdam != true }
-        let other = Recommendation(among: keeping, excluded: [], seconds: \.done.p50Seconds, error: \.rankedError)
-        forAdam = found.best.algorithm.codec?.hampersAdam == true ? other?.best : nil
+        best = recommendation.best
+        fasterExcluded = recommendation.fasterExcluded
+        let suitingAdam = allowed.filter { $0.algorithm.codec?.hampersAdam != true }
+        let adamRecommendation = Recommendation(
+            among: suitingAdam, excluded: [], seconds: \.done.p50Seconds, error: \.rankedError)
+        forAdam = recommendation.best.algorithm.codec?.hampersAdam == true ? adamRecommendation?.best : nil
         self.plain = plain
         half = ranked.first { $0.algorithm.codec?.hasHalfFloats == true }
         baseline = allowed.first { $0.algorithm.codec == nil || $0.sendsInputAsStored }
 
-        let others = allowed.filter { $0.algorithm != found.best.algorithm }
-        let doubtful = others.filter { $0.mayDisplace(found.best, fastest: allowed[0]) }
+        let others = allowed.filter { $0.algorithm != recommendation.best.algorithm }
+        let doubtful = others.filter { $0.mayDisplace(recommendation.best, fastest: allowed[0]) }
         let tied = others.filter {
             $0.done.p50Seconds <= Recommendation<CollectiveRow>.tie * allowed[0].done.p50Seconds
         }
@@ -67,16 +68,17 @@ struct ExchangeChoice: JSONRecord {
 }
 
 extension CollectiveRow {
-    /// The error by which ties are broken. No codec ranks before a lossless one.
+    /// The error by which ties are broken. An exchange without a codec ranks before a lossless codec.
     fileprivate var rankedError: Double { algorithm.codec == nil ? -1 : codecError ?? .infinity }
 
     /// Whether noise leaves open that this row should be the choice. A more accurate one only has to tie with the
     /// fastest, and a less accurate one has to beat the choice by more than a tie.
     fileprivate func mayDisplace(_ choice: CollectiveRow, fastest: CollectiveRow) -> Bool {
-        guard let own = timing, let chosen = choice.timing, let leader = fastest.timing, fastest.done.p50Seconds > 0
+        guard let candidate = timing, let chosen = choice.timing, let leader = fastest.timing,
+            fastest.done.p50Seconds > 0
         else { return false }
-        if rankedError < choice.rankedError { return own.ratio(over: leader).verdict() == .undecided }
-        let ratio = chosen.ratio(over: own)
+        if rankedError < choice.rankedError { return candidate.ratio(over: leader).verdict() == .undecided }
+        let ratio = chosen.ratio(over: candidate)
         return ratio.verdict() == .undecided && ratio.interval.upperBound > Recommendation<Self>.tie
     }
 }

@@ -1,4 +1,4 @@
-// Words the recommended exchanges of `relaxed bench collectives`. The main thread uses this code.
+// Formats the recommended exchanges of `relaxed bench collectives`. The main thread uses this code.
 
 import Benchmarks
 import Collectives
@@ -24,12 +24,14 @@ struct ExchangeChoices {
         let byWorkers = rows.filter { $0.bytes == bytes }.grouped(by: \.workers).sorted {
             $0[0].workers > $1[0].workers
         }
-        let heats = byWorkers.flatMap { $0.grouped(by: \.bitsPerSecond) }
-        let codecs = heats[0].compactMap(\.algorithm.codec?.description)
-        let wrong = Set(rows.filter { $0.wrong ?? 0 > 0 }.map(\.algorithm))
+        let byWorkersAndNetwork = byWorkers.flatMap { $0.grouped(by: \.bitsPerSecond) }
+        let codecs = byWorkersAndNetwork[0].compactMap(\.algorithm.codec?.description)
+        let wrong = Set(rows.filter { ($0.wrong ?? 0) > 0 }.map(\.algorithm))
         shown = byWorkers[0]
         namesCollectives = codecs.count > Set(codecs).count
-        all = heats.compactMap { heat in ExchangeChoice(among: heat.filter { !wrong.contains($0.algorithm) }) }
+        all = byWorkersAndNetwork.compactMap { competitors in
+            ExchangeChoice(among: competitors.filter { !wrong.contains($0.algorithm) })
+        }
     }
 
     private var namesWorkers: Bool { Set(all.map(\.best.workers)).count > 1 }
@@ -126,7 +128,7 @@ struct ExchangeChoices {
             + (options.isEmpty ? "" : "options that train with the winners\(clock):\n" + options.joined())
     }
 
-    /// Lines that a shell can read.
+    /// The training options of `row`, on lines that a shell can read.
     private func options(of row: CollectiveRow) -> String? {
         guard let options = row.trainingOptions else { return nil }
         var lines = [" "]
@@ -142,10 +144,10 @@ struct ExchangeChoices {
     func extras(mayOmitCodecs: Bool) -> [BenchmarkResult.Extra] {
         var unlisted: [ExchangeChoice] = []
         var middle: [ExchangeChoice] = []
-        for own in all.grouped(by: \.best.workers) {
-            let listed = own.map(\.best).evenlySpacedIndices(atMost: 3)
-            unlisted += own.indices.filter { !listed.contains($0) }.map { own[$0] }
-            middle += listed.dropFirst().dropLast().map { own[$0] }
+        for choicesAtN in all.grouped(by: \.best.workers) {
+            let listed = choicesAtN.map(\.best).evenlySpacedIndices(atMost: 3)
+            unlisted += choicesAtN.indices.filter { !listed.contains($0) }.map { choicesAtN[$0] }
+            middle += listed.dropFirst().dropLast().map { choicesAtN[$0] }
         }
         func answers(_ choices: [ExchangeChoice]) -> [BenchmarkResult.Extra] {
             choices.map { ("answer", BenchmarkResult.text(of: [line($0)])) }
