@@ -32,7 +32,7 @@ final class VirtualTransport: Transport {
 
     func endComputation(seconds: Double) throws(FabricError) { try advance(to: now + seconds) }
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool {
-        let isComplete = scheduler.advance(rank, to: now + seconds, untilMessageFrom: peer)
+        let isComplete = scheduler.advance(rank, to: now + seconds, untilMessageFrom: first + peer)
         try context.check()
         return isComplete
     }

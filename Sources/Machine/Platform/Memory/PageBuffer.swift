@@ -26,7 +26,7 @@ internal import Glibc
 
     /// The bytes that a buffer of `count` elements takes once all of it has been written to.
     package static func byteCount(of count: Int) -> Int {
-        Page.roundUp(max(1, count.multipliedReportingOverflow(by: MemoryLayout<Element>.stride).partialValue)) ?? .max
+        Page.roundUp(max(1, count.multiplied(by: MemoryLayout<Element>.stride))) ?? .max
     }
 
     /// A pointer to the first element, which begins a page. It is valid until the next `resize` or the end of the

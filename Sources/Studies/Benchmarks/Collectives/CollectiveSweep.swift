@@ -67,6 +67,7 @@ package struct CollectiveSweep: Sendable {
     package func exchangesPerTiming(bytes: Int) -> Int {
         // Several processes never batch, because the clocks of their machines could differ.
         let isBatched = hasCoarseClock && !clock.isModel && processes == nil && bytes <= 64 << 10
+        // With steps of 100 ns, a batch resolves the time of one exchange to 3 ns.
         let batchLength = 37
         return cycle * (isBatched ? batchLength : 1)
     }
