@@ -1,4 +1,4 @@
-// Reads rows for a saved model, and scores them. Any thread may call it, and the reader's team works.
+// Reads rows for a saved model, and scores them. Any thread may call it. The threads of the `DataReader` do the work.
 
 package import Datasets
 package import Objectives
@@ -45,10 +45,11 @@ package final class Predictor: Sendable {
     package let reading: ReadingRules
     /// The model's file, for messages.
     package let name: String
-    /// Nil for ratings.
+    /// How columns and labels become the model's inputs and targets. Nil only for a model of ratings.
     let preparation: DataPreparation?
     private let isUnfinished: Bool
-    /// Caches `SavedModel.onScaledRows`, which may itself be nil.
+    /// Caches `SavedModel.onScaledRows`: an equivalent model for scaled rows, used if unscaled rows would lose too much
+    /// precision. The outer nil means "not computed yet", and the inner nil "not needed".
     let scaled = Locked<(model: SavedModel, scales: FeatureScales)??>(nil)
     /// The parameters of a network for sparse rows, in the order of its kernels.
     let sparseParameters = Locked<[Float]?>(nil)
@@ -61,24 +62,27 @@ package final class Predictor: Sendable {
         isUnfinished = model.history?.unfinished != nil
     }
 
+    private var isRatingsModel: Bool { preparation == nil }
+
     /// Throws if the model cannot give this form.
     package func check(_ form: PredictionForm) throws(InputError) {
         if form == .probabilities, let loss = lossWithoutProbabilities {
             throw InputError(at: .write, found: "probabilities for a \(loss) model", expected: "labels or scores")
         }
-        if form != .labels, preparation == nil {
+        if form != .labels, isRatingsModel {
             throw InputError(at: "\(Setting.write) \(form.rawValue)", "cannot be used with a model of ratings")
         }
     }
 
     /// Opens the data of a plan.
     package func open(_ plan: DataPlan) throws(InputError) -> DataInput {
-        try plan.open(as: preparation == nil ? .ratings : nil, after: reading)
+        try plan.open(as: isRatingsModel ? .ratings : nil, after: reading)
     }
 
     /// Scores the rows of `input`. Notes go to the reader.
     package func score(_ input: DataInput, for task: Task, _ reader: DataReader) throws -> ScoredRows {
-        input.keepsText = task == .both || task.evaluates && preparation == nil
+        // In these cases, the input may be read a second time to get the rows that have labels or ratings.
+        input.keepsText = task == .both || (task.evaluates && isRatingsModel)
         defer { if isUnfinished { reader.notes.append("the last run of this model did not finish") } }
         if case .ratings(let model) = model { return try score(input, by: model, for: task, reader) }
         guard let preparation else { preconditionFailure("only ratings have no preparation") }
@@ -94,11 +98,13 @@ package final class Predictor: Sendable {
             reader.add(["features count from 0, and are moved up by one for the model"], on: file.rows.name)
         }
         var scored = try score(file, for: task, preparation, reader)
+        // A table may lose its labels when it is read for predicting. Its labelled rows are then read and scored again,
+        // only for the evaluation. The predictions above still cover all rows.
         if task == .both, let labelled = reader.labelledRows(of: file, in: input, like: columns) {
-            let part = try score(labelled, for: task, preparation, reader)
-            scored.evaluation = part.evaluation
-            scored.meanSquaredError = part.meanSquaredError
-            scored.labelledRows = part.evaluation == nil ? nil : part.rows
+            let labelledScores = try score(labelled, for: task, preparation, reader)
+            scored.evaluation = labelledScores.evaluation
+            scored.meanSquaredError = labelledScores.meanSquaredError
+            scored.labelledRows = labelledScores.evaluation == nil ? nil : labelledScores.rows
         }
         return scored
     }

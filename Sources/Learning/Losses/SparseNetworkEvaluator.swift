@@ -6,6 +6,8 @@ package import Platform
 ///
 /// The same parameters give the same bits with any number of workers. A label is a target or the index of a class, and -1
 /// stands for class 0.
+///
+/// The parameters start with the first layer, an embedding table. The remaining ones are the dense part.
 package final class SparseNetworkEvaluator {
     private let network: SparseNetwork
     private let table: TableProducts
@@ -26,7 +28,7 @@ package final class SparseNetworkEvaluator {
     package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
         let blocks = table.blocks(onSample: figures.contains(.sample))
         let data = table.data
-        let labels = unsafe data.rows
+        let labels = unsafe data.rows.labels
         let classes = network.perceptron.outputs
         let isSoftmax = network.perceptron.loss == .softmax
         let partial = Locked([DenseSums](repeating: DenseSums(), count: blocks.count))
@@ -47,11 +49,13 @@ package final class SparseNetworkEvaluator {
         var result = Evaluation(
             loss: total.loss / Double(max(1, count)), accuracy: total.right.map { Double($0) / Double(count) })
         if figures.contains(.sample) { result.sampledRows = count }
-        if !isSoftmax, case let squares = sumOfSquaresAboutMean(in: blocks, count: count), squares > 0 {
-            result.r2 = 1 - 2 * total.loss / squares
+        if !isSoftmax {
+            // R2 = 1 - (sum of squared errors) / totalSquares. The loss of a row is half its squared error.
+            let totalSquares = sumOfSquaresAboutMean(in: blocks, count: count)
+            if totalSquares > 0 { result.r2 = 1 - 2 * total.loss / totalSquares }
         }
         if figures.contains(.auc), isSoftmax, classes == 2 {
-            let classOfRow = Blocks.elements(of: data.rowCount) { unsafe max(labels.labels[$0], 0) }
+            let classOfRow = Blocks.elements(of: data.rowCount) { unsafe max(labels[$0], 0) }
             result.auc = areaUnderROC(pairs: scores(parameters), classes: classOfRow)
         }
         return result
@@ -90,30 +94,35 @@ package final class SparseNetworkEvaluator {
         try layOutGradient()
         let network = network
         let rowDerivatives = unsafe SendablePointer(derivatives.pointer)
-        let first = network.tableCount
+        let denseStart = network.tableCount
         let dense = denseParameters(in: parameters)
-        var sums = [Double](repeating: 0, count: dense.count)
-        // Each block has a gradient of the dense part, so only some blocks are in memory at once.
-        let all = table.blocks()
-        let blocksAtOnce = max(1, (1 << 22) / dense.count)
-        for start in stride(from: 0, to: all.count, by: blocksAtOnce) {
-            let blocks = Array(all[start..<min(all.count, start + blocksAtOnce)])
+        var denseSums = [Double](repeating: 0, count: dense.count)
+        // Each block of rows gets its own gradient of the dense part. To limit their memory, the blocks run in groups.
+        let maxFloatsPerGroup = 1 << 22
+        let allBlocks = table.blocks()
+        let blocksAtOnce = max(1, maxFloatsPerGroup / dense.count)
+        for start in stride(from: 0, to: allBlocks.count, by: blocksAtOnce) {
+            let blocks = Array(allBlocks[start..<min(allBlocks.count, start + blocksAtOnce)])
             let partial = try PageBuffer<Float>(count: blocks.count * dense.count)
             let blockGradients = unsafe SendablePointer(partial.pointer)
             unsafe forEachBlock(blocks, parameters) { index, rows, block, x in
-                _ = unsafe block.pass(x, x + first)
+                // The forward and backward pass leaves each row's activations and derivatives in its trace.
+                _ = unsafe block.pass(x, x + denseStart)
                 unsafe block.addGradient(scale: 1, toDensePart: atomics(blockGradients.pointer + index * dense.count))
+                // Save the derivatives at the table's outputs. `writeGradient` turns them into the table's gradient.
                 for (i, row) in rows.enumerated() {
                     unsafe (rowDerivatives.pointer + row * network.width).update(
                         from: block.trace(i) + network.densePart.firstDerivatives, count: network.width)
                 }
             }
-            for j in 0..<partial.count { unsafe sums[j % dense.count] += Double(partial.pointer[j]) }
+            for j in 0..<partial.count { unsafe denseSums[j % dense.count] += Double(partial.pointer[j]) }
         }
         let l2 = network.perceptron.l2
         unsafe table.writeGradient(from: derivatives.pointer, l2: l2, at: parameters, to: &gradient)
-        for j in sums.indices { gradient[first + j] = sums[j] / Double(max(1, table.data.rowCount)) }
-        unsafe network.densePart.forEachWeightRange { for j in $0 { gradient[first + j] += l2 * Double(dense[j]) } }
+        for j in denseSums.indices { gradient[denseStart + j] = denseSums[j] / Double(max(1, table.data.rowCount)) }
+        unsafe network.densePart.forEachWeightRange {
+            for j in $0 { gradient[denseStart + j] += l2 * Double(dense[j]) }
+        }
     }
 
     private func denseParameters(in parameters: Span<Float>) -> [Float] {

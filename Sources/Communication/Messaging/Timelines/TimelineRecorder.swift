@@ -4,8 +4,13 @@ package import SwitchModel
 
 /// The first messages and computations of a run, for drawings of its timeline, and the log of each rank.
 final class TimelineRecorder {
-    private let most: Int
+    /// The limit on stages, as a multiple of the limit on messages and computations.
+    private static var stagesPerEvent: Int { 8 }
+
+    private let maxEvents: Int
+    /// The messages.
     private var passages: [Passage] = []
+    /// The computations.
     private var work: [RankWork] = []
     private var stages: [RankStage] = []
     /// By rank, the index of its last computation in `work`.
@@ -16,13 +21,14 @@ final class TimelineRecorder {
 
     /// Records at most `most` messages and computations together.
     init(most: Int, ranks: Int) {
-        self.most = most
+        maxEvents = most
         lastComputation = Array(repeating: nil, count: ranks)
         logs = Array(repeating: ActivityLog(capacity: nil), count: ranks)
     }
 
-    private var isFull: Bool { passages.count + work.count >= most }
+    private var isFull: Bool { passages.count + work.count >= maxEvents }
 
+    /// Records a message that was sent at `seconds`. `reservation` says when it occupies the switch.
     func note(_ reservation: Switch.Reservation, at seconds: Double, from sender: Int, to receiver: Int, bytes: Int) {
         if isFull { return }
         passages.append(
@@ -31,6 +37,7 @@ final class TimelineRecorder {
         if isFull { endLogs(at: seconds) }
     }
 
+    /// Records a computation of `rank`. `isCoding` marks the work of a codec.
     func note(_ rank: Int, isCoding: Bool, from start: Double, to end: Double) {
         if isFull || end == start { return }
         if !isCoding { lastComputation[rank] = work.count }
@@ -38,6 +45,7 @@ final class TimelineRecorder {
         if isFull { endLogs(at: end) }
     }
 
+    /// Cuts off the logs of all ranks at the time when the recorder became full.
     private func endLogs(at seconds: Double) { for rank in logs.indices { logs[rank].keptUntil = seconds } }
 
     func begin(_ rank: Int, at seconds: Double) { logs[rank].begin(at: seconds) }
@@ -54,12 +62,14 @@ final class TimelineRecorder {
         if rank < logs.count { logs[rank].queue(at: seconds, until: start) }
     }
 
+    /// Records a stage of a rank's iteration.
     func note(_ stage: RankStage) {
         // Stages have a limit of their own, because they do not count towards `isFull`. A run without messages and
         // computations would otherwise record stages indefinitely.
-        if !isFull && stages.count < 8 * most { stages.append(stage) }
+        if !isFull && stages.count < Self.stagesPerEvent * maxEvents { stages.append(stage) }
     }
 
+    /// Attaches `staleness` to the rank's last recorded computation, unless that already has one.
     func note(staleness: UInt64, of rank: Int) {
         if let index = lastComputation[rank] { work[index].staleness = staleness }
         lastComputation[rank] = nil

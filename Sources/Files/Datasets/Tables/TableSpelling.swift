@@ -17,13 +17,13 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     var otherDecimalColumns: [String]?
     /// The label's column if the table has declared it as categories; otherwise nil.
     var categoricalLabel: String?
-    /// The columns in which a data frame had a declared category such as `NA`, which is then no missing value. Nil if
-    /// such words are missing values even in declared categories: for a file, and in the models of earlier versions.
+    /// The columns in which a word such as `NA` is a category instead of a missing value, because a data frame declared
+    /// it as one. Nil if such words always mean a missing value, as for a file or a model of an earlier version.
     package var literalColumns: [String]?
-    /// True if the entries that a data frame's sparse column does not store are 0. Only the Python package uses this
-    /// rule. In a model that lacks it, they have the column's fill value.
+    /// How the Python package reads the entries that a data frame's sparse column does not store: as 0 if true, and as
+    /// the column's fill value if nil.
     var fillsGapsWithZeros: Bool?
-    /// What the table has declared about its labels. A model keeps that in its `ReadingRules` instead.
+    /// The type of the labels in the program that passed the table. A saved model stores it in its `ReadingRules`.
     package var labels: DeclaredLabels?
     /// For ratings: the indices of the user, the item and the rating.
     var ratingColumns: [Int]?
@@ -41,7 +41,8 @@ package struct TableSpelling: Codable, Sendable, Equatable {
         return distinctNames.isSubset(of: columns) || distinctNames.isSuperset(of: columns)
     }
 
-    /// Whether a later text has this separator, although its first lines suggest `detected`.
+    /// Whether to read a later file with this table's separator instead of `detected`, which the file's first lines
+    /// (`sample`) suggest. False if the two are the same, because there is then nothing to override.
     func keepsSeparator(in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, detected: UInt8?) -> Bool {
         let rows = sample.rows
         guard detected != separator, let first = rows.first else { return false }
@@ -53,23 +54,32 @@ package struct TableSpelling: Codable, Sendable, Equatable {
             }
         }
         /// Whether all lines have the columns of this table, with or without the label.
-        func fit(_ counts: [Int]) -> Bool { Set(counts).count == 1 && (0...1).contains(columns.count - counts[0]) }
+        func matchesColumns(_ counts: [Int]) -> Bool {
+            Set(counts).count == 1 && (0...1).contains(columns.count - counts[0])
+        }
 
         let countsWithSeparator = fieldCounts(separator)
         if countsWithSeparator.last == 1 {
             // The values of a single column may contain other separators, as `1,5` and `New York` do.
+            // So keep the separator if the whole first line is the name of a known column.
             return unsafe areNames([String(decoding: text[first.range], as: UTF8.self)])
         }
         guard let detected else { return true }
-        guard fit(fieldCounts(detected)) else { return fit(countsWithSeparator) || isSeparatorGiven }
-        // Both separators may fit by chance, as in `1,5;2,5` or `1, 2, 3`.
-        if separator == UInt8(ascii: ","), unsafe TableForm.decimal(in: text, sample, detected).isKnown { return false }
-        return fit(countsWithSeparator) && (isSeparatorGiven || separator != UInt8(ascii: " "))
+        guard matchesColumns(fieldCounts(detected)) else {
+            return matchesColumns(countsWithSeparator) || isSeparatorGiven
+        }
+        // The detected separator gives the right number of columns, but ours may do so too. In `1,5;2,5`, the commas are
+        // decimal marks, so the detected separator wins.
+        let isComma = separator == UInt8(ascii: ",")
+        if isComma, unsafe TableForm.decimal(in: text, sample, detected).isKnown { return false }
+        // In `1, 2, 3`, blanks match only by chance, so they win only if the user chose them.
+        let isGuessedBlank = !isSeparatorGiven && separator == UInt8(ascii: " ")
+        return matchesColumns(countsWithSeparator) && !isGuessedBlank
     }
 }
 
 extension TableSpelling {
-    /// Whether a file clearly has a new spelling: at least a fifth of `all` fields contradict the old one. Fewer
-    /// fields count as mistakes, because they would otherwise change the meaning of all the others.
-    static func isClear(_ contradicting: Int, of all: Int) -> Bool { 5 * contradicting >= all }
+    /// Whether there is clear evidence that a file uses another format, such as another decimal mark: at least a fifth
+    /// of its fields contradict the expected format. Fewer count as typos, so that they cannot change how the rest is read.
+    static func isClear(_ contradicting: Int, of total: Int) -> Bool { 5 * contradicting >= total }
 }

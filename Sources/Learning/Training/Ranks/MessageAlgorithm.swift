@@ -41,9 +41,10 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// every worker. A worker's stop request reaches the server with the worker's messages.
     var serverEnds: Bool { get }
 
-    /// Whether the step size schedule counts a worker's own steps instead of the updates of the model. Default: false.
+    /// Whether the step size schedule advances in steps per worker instead of updates of the model. Default: false.
     ///
-    /// If true, a fast or slow worker uses the mean step count of all workers.
+    /// If the workers update a server's model, one that is far ahead or behind takes its position in the schedule from
+    /// the mean step count of all workers.
     var countsOwnSteps: Bool { get }
 
     /// What the ranks send in a step. The time of a step and the memory of messages in flight are predicted from it,
@@ -72,7 +73,8 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// window of the parameters is called `parameters`, and the windows of one owner need different names.
     var ownWindows: [OwnWindow] { get }
 
-    /// The number of gradients, of B rows each, in one update of the parameters' window. Default: 1.
+    /// For algorithms that keep the model in a window: the number of minibatch gradients in one update of that window.
+    /// The run uses it to convert between updates and epochs. Default: 1.
     var gradientsPerUpdate: Int { get }
 
     /// The largest staleness that the algorithm allows, tau in Assumption 5 of the book. Nil (the default) if it sets
@@ -87,7 +89,8 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// need to give it. Default: nil.
     var stepsUntilMixed: Int? { get }
 
-    /// The number of gradients that a step averages, if these are not the gradients of all workers. Default: nil.
+    /// For algorithms whose steps use only some workers' gradients: how many a step averages, such as m in
+    /// `backup-workers:take=m`. Default: nil, which means all of them.
     var gradientsTaken: Int? { get }
 
     /// Returns a warning for the user about the workers' final models, which are in the order of their ranks. Default:
@@ -134,12 +137,12 @@ extension MessageAlgorithm {
 
 /// A chunk of the model, with a window of its own.
 public struct ModelChunk: Sendable, Equatable {
-    /// The rank that owns the chunk's window.
+    /// The index, from 0, of the server that owns the chunk's window. `MessageAlgorithm.chunks` says which rank that is.
     public let server: Int
     /// The parameters in the chunk.
     public let range: Range<Int>
 
-    /// Assigns the parameters in `range` to the rank `server`.
+    /// Assigns the parameters in `range` to the server with the index `server`.
     public init(server: Int, range: Range<Int>) {
         self.server = server
         self.range = range

@@ -59,6 +59,7 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
     package var exchange: ExchangeShape { shape(.asgd) }
     /// The size of the server's extra state: the moving mean of g g, if the correction is adaptive.
     package var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
+    /// Gradients are stored sparsely where the run allows it. The adaptive form always needs dense vectors.
     var store: GradientStore { isAdaptive ? .vectors : plan.storeOfCoordinates }
     var needsReadModel: Bool { true }
 
@@ -76,14 +77,16 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         }
     }
 
+    /// Applies the dense gradient `g`, which a worker computed at the model `read`, to the current model `x`.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
         let size = delayed.size(stepSize, tau: tau)
         let limit = limit(size, tau: tau)
         if optimizer.hasNoOptimizer {
             return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
         }
-        // Reuse the update kernel to compute the corrected gradient: a step of size -1 from the zero vector yields that
-        // gradient.
+        // An optimizer needs the corrected gradient itself, but the kernel only makes whole steps:
+        //     x -= size (g + factor (x - read)).
+        // With x = 0, read = x_read - x_now and size = -1, it leaves g + factor (x_now - x_read) in `corrected`.
         lag.copy(from: read)
         lag.add(-1, times: x)
         corrected.fill(with: 0)
@@ -91,6 +94,7 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         optimizer.descend(x, along: corrected, size)
     }
 
+    /// Applies the sparse gradient in `slot` of `rows`. A run is a range of consecutive coordinates of that gradient.
     func apply(
         _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
         tau: UInt64
@@ -99,17 +103,19 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         let limit = limit(size, tau: tau)
         let now = unsafe x.floats.baseAddress!
         guard optimizer.hasNoOptimizer else {
-            unsafe rows.forEachRun(slot, copiedTo: read) { run, g, old in
+            // With an optimizer: correct the gradient in place, and then let `rows` take the optimizer's step.
+            unsafe rows.forEachRun(slot, copiedTo: read) { run, g, xRead in
                 for k in 0..<run.count {
                     let factor = unsafe min(lambda * g[k] * g[k], limit)
-                    unsafe g[k].addProduct(factor, now[run.first &+ k] - old[k])
+                    unsafe g[k].addProduct(factor, now[run.first &+ k] - xRead[k])
                 }
             }
             return rows.descend(x, size, slot)
         }
-        unsafe rows.forEachRun(slot, copiedTo: read) { run, g, old in
+        // Plain SGD: one kernel corrects the gradient and takes the step.
+        unsafe rows.forEachRun(slot, copiedTo: read) { run, g, xRead in
             unsafe descendCompensated(
-                now + run.first, along: g, from: old, lambda: lambda, limit: limit, stepSize: size,
+                now + run.first, along: g, from: xRead, lambda: lambda, limit: limit, stepSize: size,
                 count: run.count)
         }
     }
@@ -119,6 +125,7 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         limitsCorrection ? 1 / (stepSize * Float(1 + tau)) : .infinity
     }
 
+    /// x -= size (g + factor (x - read)), where factor = min(lambda g g, limit). The adaptive form rescales lambda.
     private func descend(
         _ x: Vector, along g: Vector, from read: Vector, meanSquare: Vector, _ size: Float, limit: Float
     ) {

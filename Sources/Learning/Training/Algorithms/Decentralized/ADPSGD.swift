@@ -53,37 +53,39 @@ package struct ADPSGD: StatefulAlgorithm {
     }
 
     package struct State {
-        /// The gradient at the coordinates of the rows; nil if it is a whole vector.
-        let rows: SparseGradients?
+        /// The gradient at only those coordinates that the minibatch touches; nil if gradients are dense.
+        let sparse: SparseGradients?
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
-        guard case .coordinates(let problem) = store else { return State(rows: nil) }
-        return State(rows: try SparseGradients(problem, plan, worker.sampler))
+        guard case .coordinates(let problem) = store else { return State(sparse: nil) }
+        return State(sparse: try SparseGradients(problem, plan, worker.sampler))
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let rank = communicator.rank
         let own = communicator.window(.parameters, on: rank)
-        let neighbours = (0..<graph.period).map { graph.targets(of: rank, round: $0) }
+        // The graph may change from step to step, and repeats after `period` steps.
+        let neighboursByRound = (0..<graph.period).map { graph.targets(of: rank, round: $0) }
         // Cache the neighbours' windows, because looking one up takes a lock that all workers share.
         var windows: [Int: Window] = [:]
-        var number: UInt64 = 0
+        var stepNumber: UInt64 = 0
         while let step = try worker.nextStep() {
-            var expected = try state.computeGradient(of: worker, at: own)
-            let round = neighbours[Int(number % UInt64(graph.period))]
-            if !round.isEmpty {
-                let partner = Self.partner(of: rank, step: number, among: round, seed: plan.options.seed)
+            // The version that the step will find if no other worker changes this worker's model.
+            var versionIfFresh = try state.computeGradient(of: worker, at: own)
+            let neighbours = neighboursByRound[Int(stepNumber % UInt64(graph.period))]
+            if !neighbours.isEmpty {
+                let partner = Self.partner(of: rank, step: stepNumber, among: neighbours, seed: plan.options.seed)
                 let other = windows[partner] ?? communicator.window(.parameters, on: partner)
                 windows[partner] = other
                 try other.average(with: own)
                 worker.countPass()
-                expected += 1
+                versionIfFresh += 1  // The worker's own averaging does not count as staleness.
             }
             let version = try own.push(worker.gradient) { x, g in state.descend(x, step.size, along: g) }
             communicator.countUpdate()
-            worker.recordStaleness(version - expected)
-            number += 1
+            worker.recordStaleness(version - versionIfFresh)
+            stepNumber += 1
         }
     }
 }
@@ -95,17 +97,17 @@ extension ADPSGD: StoresGradients {
 extension ADPSGD.State {
     /// Reads the worker's own model, and computes the gradient there. Returns the version that was read.
     fileprivate func computeGradient(of worker: RankWorker, at own: Window) throws -> UInt64 {
-        guard let rows else {
+        guard let sparse else {
             let version = try own.pull(into: worker.x)
             try worker.computeGradient()
             return version
         }
-        let version = try own.pull(floats: rows.choose(worker.sampler)) { rows.copy(from: $0, to: worker.x) }
-        try worker.computeTimed { rows.computeAtCopy(in: worker.x, worker.gradient) }
+        let version = try own.pull(floats: sparse.choose(worker.sampler)) { sparse.copy(from: $0, to: worker.x) }
+        try worker.computeTimed { sparse.computeAtCopy(in: worker.x, worker.gradient) }
         return version
     }
 
     fileprivate func descend(_ x: Vector, _ stepSize: Float, along gradient: Vector) {
-        if let rows { rows.descend(x, stepSize) } else { x.descend(stepSize, along: gradient) }
+        if let sparse { sparse.descend(x, stepSize) } else { x.descend(stepSize, along: gradient) }
     }
 }

@@ -4,14 +4,18 @@ internal import Measurement
 internal import Platform
 
 /// Computes what the default method, `sampled`, would report for a run in which every update has timestamps. It uses
-/// only the timestamps that sampling would have taken.
+/// only the timestamps that sampling would have taken: those within the short time spans of `ProbeWindows`.
+///
+/// A stretch is the training between two pauses. The team is the workers' threads, which run `merge` in a pause.
 final class MethodComparison {
     private final class WorkerSample: @unchecked Sendable {
         // Sendable: between stretches, one thread of the team writes it. Otherwise only the coordinator uses it.
         // Starting and ending the team separates these accesses.
 
+        /// The log that this worker would have written with sampling.
         let probe: UpdateProbe
-        let stamped = StalenessRecorder()
+        /// The tau of the updates that have timestamps in `probe`.
+        let staleness = StalenessRecorder()
         var result: UpdateMerge.Result
 
         init(_ probe: UpdateProbe, workers: Int) {
@@ -33,18 +37,21 @@ final class MethodComparison {
         self.thresholds = thresholds
     }
 
-    /// Adds a stretch of training; `all` has the stamps of every update.
-    func merge(_ all: [UpdateProbe], in windows: ProbeWindows, team: WorkerTeam) {
+    /// Adds a stretch of training; `fullLogs` has a log for each worker, with the timestamps of every update.
+    func merge(_ fullLogs: [UpdateProbe], in windows: ProbeWindows, team: WorkerTeam) {
         let samples = samples
         let probes = samples.map(\.probe)
+        // First reduce each log to what sampling would have recorded.
         team.run { rank in
-            if rank < all.count { probes[rank].replay(all[rank], in: windows) }
+            if rank < fullLogs.count { probes[rank].replay(fullLogs[rank], in: windows) }
         }
+        // Then count tau. This is a separate pass, because each thread reads the reduced logs of all workers.
         team.run { rank in
-            guard rank < all.count else { return }
+            guard rank < fullLogs.count else { return }
             let sample = samples[rank]
+            let unusedReadSpans = StalenessRecorder()
             UpdateMerge.merge(
-                rank: rank, of: probes, staleness: sample.stamped, readSpan: StalenessRecorder(), into: &sample.result)
+                rank: rank, of: probes, staleness: sample.staleness, readSpan: unusedReadSpans, into: &sample.result)
         }
         estimate.add(windowsOf: samples.map(\.result))
     }

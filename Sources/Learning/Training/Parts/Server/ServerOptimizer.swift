@@ -3,7 +3,7 @@
 internal import Messaging
 internal import Platform
 
-/// The optimizer of the run, with a state for each window of the model.
+/// The optimizer of the run, with a separate state for each chunk of the model. Each chunk has its own window.
 final class ServerOptimizer: @unchecked Sendable {
     // Sendable: a window's optimizer and buffer are only used under that window's lock.
 
@@ -15,20 +15,24 @@ final class ServerOptimizer: @unchecked Sendable {
     /// The optimizer for sparse gradients, which need a single window; nil if there is no such optimizer.
     let sparse: CoordinateOptimizer?
 
-    /// `cutsGradients` says whether gradients can be longer than the model.
+    /// Set `cutsGradients` if the vectors passed to `descend` have extra elements after the gradient, such as a count.
+    /// `descend` then needs a buffer to cut out the gradient, even if the model has only one chunk.
     init(for run: RunPlan, _ layout: ModelServers = ModelServers(), cutsGradients: Bool = false) throws(InputError) {
         let rule = run.options.stepRule
         chunks = layout.chunks(parameters: run.problem.parameterCount).map(\.range)
-        let optimized = rule.needsOptimizer ? chunks : []
+        let chunksWithOptimizer = rule.needsOptimizer ? chunks : []
         sparse = chunks.count == 1 ? try rule.makeSparseOptimizer(parameters: chunks[0].count) : nil
         if let sparse {
             optimizers = [sparse]
         } else {
-            optimizers = try optimized.map { chunk throws(InputError) in try rule.makeOptimizer(for: chunk) }
+            optimizers = try chunksWithOptimizer.map { chunk throws(InputError) in try rule.makeOptimizer(for: chunk) }
         }
+        // Register the optimizers with the run, which restores and saves their state.
         for (optimizer, chunk) in zip(optimizers, chunks) { run.keepingState(of: optimizer, for: chunk) }
-        let cuts = cutsGradients || chunks.count > 1
-        buffers = try optimized.map { chunk throws(InputError) in try Vector(count: cuts ? chunk.count : 0) }
+        let needsBuffers = cutsGradients || chunks.count > 1
+        buffers = try chunksWithOptimizer.map { chunk throws(InputError) in
+            try Vector(count: needsBuffers ? chunk.count : 0)
+        }
     }
 
     /// Whether steps are plain SGD, x -= gamma g, which needs no optimizer.
@@ -37,12 +41,12 @@ final class ServerOptimizer: @unchecked Sendable {
     /// Moves x, the window of `chunk`, along `share` times the gradient. The gradient may cover just this chunk or the
     /// whole model.
     func descend(_ x: Vector, chunk: Int = 0, along gradient: Vector, _ stepSize: Float, share: Float = 1) {
-        let place = gradient.count == x.count ? 0 : chunks[chunk].lowerBound
-        if hasNoOptimizer { return x.descend(stepSize * share, along: gradient, from: place) }
+        let offset = gradient.count == x.count ? 0 : chunks[chunk].lowerBound
+        if hasNoOptimizer { return x.descend(stepSize * share, along: gradient, from: offset) }
         if x.count == 0 { return }
         var gradient = gradient
         if gradient.count != x.count {
-            buffers[chunk].copy(from: gradient, at: place)
+            buffers[chunk].copy(from: gradient, at: offset)
             gradient = buffers[chunk]
         }
         optimizers[chunk].descend(x, along: gradient, stepSize, share: share, in: 0..<x.count)
