@@ -215,8 +215,10 @@ import Testing
         #expect(place(head + "1\n") == "m")
         #expect(place("hello\n") == "m:1")
         #expect(place("") == "m")
+        // This solver has a weight for each class in a line.
+        #expect(place(head.replacing("L2R_LR", with: "MCSVM_CS") + "1\n2\n") == "m:7")
         for (old, new, line) in [
-            ("L2R_LR", "MCSVM_CS", 1), ("L2R_LR", "nosuch", 1), ("nr_class 2", "nr_class 3", 2),
+            ("L2R_LR", "nosuch", 1), ("nr_class 2", "nr_class 3", 2),
             ("label 1 -1", "label 1e30 -1", 3), ("label 1 -1", "label 1.5 -1", 3), ("label 1 -1", "label 1 1", 3),
             ("nr_feature 2", "nr_feature 2.5", 4), ("nr_feature 2", "nr_feature -2", 4), ("bias -1", "bias 1e300", 5),
             ("bias -1", "bias nan", 5), ("bias -1", "bias -1\nbias -1", 6),
@@ -236,7 +238,7 @@ import Testing
         #expect(try LinearModel(contentsOf: "/dev/fd/\(pipe.fileHandleForReading.fileDescriptor)") == model)
         for (path, found) in [("/", "a directory"), ("", "no such file"), ("/nosuch", "no such file")] {
             let error = #expect(throws: InputError.self) { try LinearModel(contentsOf: path) }
-            #expect(error?.found == found && error?.expected == "a model in LIBLINEAR's format")
+            #expect(error?.found == found && error?.expected == "a model in LIBLINEAR's or the safetensors format")
         }
     }
 }

@@ -18,4 +18,6 @@ import Platform
 /// Replaces the function with which OpenBLAS reads OPENBLAS_NUM_THREADS when it is loaded. Otherwise OpenBLAS would
 /// start a thread per core, each with 136 MB of address space, which can exceed `ulimit -v`. We never use these
 /// threads.
-@_cdecl("openblas_num_threads_env") func threadsOfOpenBLAS() -> Int32 { 1 }
+///
+/// It is public only so that the executable exports it.
+@_cdecl("openblas_num_threads_env") public func threadsOfOpenBLAS() -> Int32 { 1 }

@@ -67,7 +67,8 @@ import Testing
         let text = try workspace.relaxed("staleness line \(options) --repeats 2 \(virtual) --json record").output
         let rows = try decode(File.self, workspace.text("record")).study
         #expect(rows[1].rowsNeeded == nil && rows[1].sooner == nil && rows[1].rowsNeededAtLeast ?? 0 > 1)
-        #expect(text.contains(" over ") && !text.contains("64 workers of asgd reach"), "\(text)")
+        #expect(text.contains(" over ") && text.contains("undecided whether 64 workers of asgd reach"), "\(text)")
+        #expect(text.ranges(of: "64 workers of asgd reach").count == 1, "\(text)")
     }
 
     /// With `--order shuffled`, each of two workers would own one class of this file. The slow one adds next to nothing.

@@ -243,7 +243,9 @@ import Testing
         #expect(answer(runs).contains("tau = 1 double the rows needed."))
     }
 
-    @Test(arguments: [(1e7, "(asgd) needs 164,000 rows and 16.4 ms"), (2e7, "copies) needs 164,000 rows and 8.20 ms")])
+    @Test(arguments: [
+        (1e7, "(asgd) needs 164,000 rows and 16.4 ms"), (2e7, "replicas) needs 164,000 rows and 8.20 ms"),
+    ])
     func `the single worker of a rival can be the best one`(speed: Double, text: String) {
         var rival = race(speedUp: 1)
         rival.singleSpeeds = [speed, speed, speed]
