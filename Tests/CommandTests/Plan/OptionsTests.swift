@@ -118,6 +118,7 @@ struct OptionsTests {
         ("bench collectives --algorithm ring-allreduse", "--algorithm", "ring-allreduce"),
         ("bench collectives --clock virtaul", "--clock", "virtual"),
         ("train --algorithm mb-SGD", "--algorithm", "minibatch-sgd"),
+        ("algorithms mb-sgd", "relaxed algorithms", "minibatch-sgd"),
         ("bench mailboxes --mailbox windw", "--mailbox", "window"),
         ("bench codecs --input normall", "normall", "normal"),
     ])

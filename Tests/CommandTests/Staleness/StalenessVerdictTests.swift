@@ -158,7 +158,7 @@ import Testing
         #expect(drawn.count == prices.count && zip(drawn.sorted(), prices.sorted()).allSatisfy { abs($0 - $1) < 1e-9 })
         for file in ["tables.md", "page.html"] {
             _ = try workspace.relaxed("report record --out \(file)")
-            #expect(try workspace.text(file).contains("extra loss over one worker on equally many rows"))
+            #expect(try workspace.text(file).contains("excess loss over one worker on equally many rows"))
         }
     }
 

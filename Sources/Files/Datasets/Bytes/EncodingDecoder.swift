@@ -102,6 +102,6 @@ internal import Platform
     }
 
     private func refusal(_ found: String) -> InputError {
-        InputError(at: "\(name):\(line)", found: found, expected: "the file's encoding as \(Setting.encoding)")
+        InputError(at: "\(name):\(line)", found: found, expected: "that encoding; \(TextLines.remedyForEncoding)")
     }
 }

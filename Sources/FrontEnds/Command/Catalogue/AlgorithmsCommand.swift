@@ -17,7 +17,10 @@ struct AlgorithmsCommand: VerbCommand {
 
     func run() throws {
         let entries = Algorithm.builtIn.map { CatalogueEntry($0.facts) }
-        try CatalogueEntry.show(entries, named: name, at: "relaxed algorithms", given)
+        let place = "relaxed algorithms"
+        // The parser's error knows the names that the book and other programs use.
+        if let name { _ = try Algorithm.list(parsing: name, at: place) }
+        try CatalogueEntry.show(entries, named: name, at: place, given)
     }
 }
 

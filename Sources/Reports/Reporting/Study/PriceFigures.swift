@@ -100,7 +100,9 @@ extension ReportFigures {
         let workers = groups[0].workers
         let showsWorkers = workers == 1 || groups[0].name.differingKeys.contains(Setting.workers.name)
         let lackedCores = groups.contains { StudiedLine($0.runs).lackedCores }
-        return (showsWorkers ? "" : ", N = \(workers)") + (lackedCores ? " (waited for cores)" : "")
+        let isSimulated = groups.allSatisfy { $0.runs.allSatisfy(\.isSimulated) }
+        let onClock = isSimulated ? " (simulated)" : ""
+        return (showsWorkers ? "" : ", N = \(workers)") + (lackedCores ? " (waited for cores)" : onClock)
     }
 
     private static func point(at x: Double, _ ratio: MeanRatio) -> Figure.Point {

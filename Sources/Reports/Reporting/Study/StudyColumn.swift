@@ -187,7 +187,7 @@ struct StudyColumn {
         // A table of ratings shows the root of the mean squared error.
         let loss = first.points[0].rmse == nil ? "loss" : "squared error"
         let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
-        let price = "extra \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
+        let price = "excess \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
         let cost = "the part of the excess loss that a twin avoids: a copy of the run with fresh gradients"
         return [
             StudyColumn(header: "excess loss", meaning: price) { line in

@@ -59,14 +59,6 @@ extension RunRecord {
         /// How often a parameter was found at the limit of its representable range. All parameters are checked whenever
         /// the quantisation step is reconsidered, and this is the sum over all checks.
         public var limitedParameters: Int
-
-        init(bits: Int, rounding: String, unit: Float, unitChanges: Int, limitedParameters: Int) {
-            self.bits = bits
-            self.rounding = rounding
-            self.unit = unit
-            self.unitChanges = unitChanges
-            self.limitedParameters = limitedParameters
-        }
     }
 }
 

@@ -174,13 +174,6 @@ extension RunRecord {
         public var workers: Int
         /// The seconds that it took to find the components. The time of the first epoch includes them.
         public var searchSeconds: Double
-
-        init(rows: Int, heaviestComponent: Double, workers: Int, searchSeconds: Double) {
-            self.rows = rows
-            self.heaviestComponent = heaviestComponent
-            self.workers = workers
-            self.searchSeconds = searchSeconds
-        }
     }
 }
 
