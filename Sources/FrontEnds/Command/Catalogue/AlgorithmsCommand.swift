@@ -18,9 +18,10 @@ struct AlgorithmsCommand: VerbCommand {
     func run() throws {
         let entries = Algorithm.builtIn.map { CatalogueEntry($0.facts) }
         let place = "relaxed algorithms"
-        // The parser's error knows the names that the book and other programs use.
-        if let name { _ = try Algorithm.list(parsing: name, at: place) }
-        try CatalogueEntry.show(entries, named: name, at: place, given)
+        try CatalogueEntry.show(entries, named: name, at: place, given) { unknown in
+            // The parser's error knows the names that the book and other programs use.
+            _ = try Algorithm.list(parsing: unknown, at: place)
+        }
     }
 }
 
@@ -65,13 +66,19 @@ struct CatalogueEntry: JSONRecord {
     }
 
     /// Prints one line per entry, or the details of the entry `name`, and writes the JSON record.
-    static func show(_ entries: [Self], named name: String?, at place: String, _ given: GivenOptions) throws {
+    ///
+    /// `refuse` may throw a better error for a name that no entry has.
+    static func show(
+        _ entries: [Self], named name: String?, at place: String, _ given: GivenOptions,
+        refuse: (String) throws -> Void = { _ in }
+    ) throws {
         let output = try OutputPlan(given)
         guard let name else {
             output.show(list(entries))
             return try output.writeJSON(["rows": entries])
         }
         guard let entry = entries.first(where: { $0.name == name }) else {
+            try refuse(name)
             throw InputError(at: place, unknown: name, expected: entries.map(\.name))
         }
         output.show(entry.text + "\n")
