@@ -91,10 +91,10 @@ import Training
         let tableLines: [Int]?
         let verdict: Verdict?
         let findings: [String]?
-        let costs: [LineCost]?
-        let speedUps: [LineSpeedUp]?
+        let costs: [ConfigCost]?
+        let speedUps: [ConfigSpeedUp]?
         let study, rivals: [StudyRow]?
-        let bestSteps: [LineBestSteps]?
+        let bestSteps: [ConfigBestSteps]?
     }
     private struct Places: Decodable {
         let workers: [Placement.Worker]
@@ -330,6 +330,12 @@ private struct RecordSchema {
         "data-dense.labels": "data.labels", "data-ratings.hogwildSparsity": "data.hogwildSparsity",
     ]
 
+    /// The names that the schema has for these Swift types. Users' schemas may refer to them.
+    private static let publishedNames = [
+        "ConfigBestSteps": "LineBestSteps", "ConfigCost": "LineCost", "ConfigCost.Change": "LineCost.Change",
+        "ConfigSpeedUp": "LineSpeedUp",
+    ]
+
     init(describedBy json: Data, header: JSONShape) throws {
         self.header = header
         known = try #require(
@@ -384,7 +390,7 @@ private struct RecordSchema {
         if !shape.values.isEmpty { return ["\"enum\": [\(shape.values.map(quoted).joined(separator: ", "))]"] }
         if !shape.properties.isEmpty && !Self.anyKeys.contains(path[path.count - 1]) {
             let own = shape.name.isEmpty ? path.joined(separator: ".") : shape.name
-            let name = Self.twins[own] ?? own
+            let name = Self.twins[own] ?? Self.publishedNames[own] ?? own
             if shapes[name] == nil, let record = Self.bodies[name], let whole = shapes[record] {
                 define(name, whole.without(header), in: [record])
             }

@@ -21,7 +21,7 @@ import Testing
         template = run
     }
 
-    /// A line whose speed-up varies by the factor `noise`, and which needs `rows` times the rows of one worker.
+    /// A result whose speed-up varies by the factor `noise`, and which needs `rows` times the rows of one worker.
     private func race(speedUp: Double, noise: Double = 1, rows: Double = 1, isBound: Bool = false) -> RaceResult {
         var race = RaceResult()
         race.target = RaceTarget(loss: 0.4763, isOnTestRows: true, isSample: true, isGiven: false)
@@ -33,7 +33,7 @@ import Testing
         return race
     }
 
-    private func records(_ counts: [Int], rival: RaceResult) -> [RunRecord] {
+    private func records(_ counts: [Int], alternative: RaceResult) -> [RunRecord] {
         ["asgd", "hogwild"].flatMap { algorithm in
             counts.map { workers in
                 var run = template
@@ -47,7 +47,7 @@ import Testing
                 recorder.record(UInt64(workers - 1) / 2, count: 40)
                 run.staleness = StalenessSummary(method: .exact, every: 1, recorders: [recorder])
                 if algorithm == "hogwild" && workers == counts.last {
-                    run.rival = RivalResult(algorithm: "hogwild:layout=frequent", race: rival)
+                    run.rival = RivalResult(algorithm: "hogwild:layout=frequent", race: alternative)
                 }
                 return run
             }
@@ -84,8 +84,8 @@ import Testing
             (race(speedUp: 1.8, rows: 1.2, isBound: true), "\(undecided) longest runs ended before the target."),
             (race(speedUp: 1.8, rows: 3.6, isBound: true), "2 workers take over 2 times as long."),
         ]
-        for (rival, text) in cases {
-            let answer = answer(records([1, 2], rival: rival))
+        for (alternative, text) in cases {
+            let answer = answer(records([1, 2], alternative: alternative))
             #expect(answer.contains(text), "\(answer)")
             #expect(answer.contains("The best single worker (asgd) needs 164,000 rows and 16.4 ms for it."))
             #expect(!["rival", "excess loss", "?", " line"].contains(where: answer.contains), "\(answer)")
@@ -93,7 +93,7 @@ import Testing
     }
 
     @Test func `the table of gains compares all with the best single worker`() {
-        var runs = records([1, 2], rival: race(speedUp: 1.8, noise: 1.1, rows: 1.2))
+        var runs = records([1, 2], alternative: race(speedUp: 1.8, noise: 1.1, rows: 1.2))
         for index in [0, 1] {
             runs[index].race?.singleSpeeds = [5e6, 5e6, 5e6]
             runs[index].race?.ownSpeeds = Array(repeating: index == 0 ? 5e6 : 2e6, count: 3)
@@ -111,7 +111,7 @@ import Testing
         (1.3, 0.2, "1.3 ± 0.2"), (1_234, 271, "1,200 ± 300"), (10.4, 0.62, "10.4 ± 0.6"), (21, 140, "20 ± 140"),
     ])
     func `the tolerated tau has the digits that its error supports`(tau: Double, error: Double, text: String) {
-        var runs = records([1, 2], rival: RaceResult())
+        var runs = records([1, 2], alternative: RaceResult())
         for index in runs.indices {
             runs[index].race?.toleratedDelay = ToleratedDelay(tau: tau, isLowerBound: false, standardError: error)
         }
@@ -121,7 +121,7 @@ import Testing
 
     @Test(arguments: [(0.3, nil, true), (0.3, "10%", false), (0.05, nil, false)] as [(Double, String?, Bool)])
     func `noisy test rows get the advice to hold rows out`(noise: Double, holdOut: String?, isAdvised: Bool) {
-        var runs = records([1, 2], rival: RaceResult())
+        var runs = records([1, 2], alternative: RaceResult())
         runs[1].race?.own?.seeds = 8
         runs[1].race?.own?.resampledRows = [exp(-noise), 1, exp(noise)]
         for index in runs.indices { runs[index].identity?[.holdOut] = holdOut }
@@ -132,7 +132,7 @@ import Testing
     func `the linear model of the flights points to the example if sharing loses`(
         speedUp: Double, hidden: String?, points: Bool
     ) {
-        var runs = records([1, 2], rival: RaceResult())
+        var runs = records([1, 2], alternative: RaceResult())
         runs[3].race = race(speedUp: speedUp)
         #expect(!answer(runs).contains("--hidden"))
         for index in runs.indices {
@@ -159,7 +159,7 @@ import Testing
             "was 26 ns to 120 ns. The speeds mix"
         ),
     ]) func `if the cores are moved, the more frequent distance counts`(probes: [Double], cell: String, note: String) {
-        var runs = Array(records([1, 2], rival: RaceResult()).prefix(2))
+        var runs = Array(records([1, 2], alternative: RaceResult()).prefix(2))
         for index in runs.indices {
             runs[index].race?.singleSpeeds = Array(repeating: 1e7, count: 6)
             runs[index].race?.ownSpeeds = probes.dropFirst().map { index == 0 ? 1e7 : $0 < 50 ? 1.5e7 : 5e6 }
@@ -170,23 +170,23 @@ import Testing
         #expect(answer(runs).contains(cell) && answer(runs).contains(note), "\(answer(runs))")
     }
 
-    @Test(arguments: [(1.8, "are"), (1.52, "may be")]) func `if sharing pays, that comes before a better rival`(
+    @Test(arguments: [(1.8, "are"), (1.52, "may be")]) func `if sharing pays, that comes before a better alternative`(
         speedUp: Double, verb: String
     ) {
-        var runs = records([1, 2], rival: race(speedUp: speedUp))
+        var runs = records([1, 2], alternative: race(speedUp: speedUp))
         runs[3].race = race(speedUp: 1.5)
         let own = "2 workers of hogwild on one shared model reach the target 1.50 times sooner than one worker."
         #expect(answer(runs).contains("\(own) 2 workers of Hogwild with replicas \(verb) better still"))
     }
 
     @Test(arguments: [true, false]) func `a straggler that missed its factor is reported`(isOff: Bool) {
-        var runs = records([1, 2], rival: RaceResult())
+        var runs = records([1, 2], alternative: RaceResult())
         runs[3].add(AlgorithmFigure("stragglerFactor", 9.4, text: "worker 0 had a factor of 9.4", isRemark: isOff))
         #expect(answer(runs).contains("hogwild at N = 2: worker 0 had a factor of 9.4") == isOff)
     }
 
     @Test func `an uncertain lead does not hide a clear one`() {
-        var runs = records([1, 2], rival: race(speedUp: 3, noise: 3))
+        var runs = records([1, 2], alternative: race(speedUp: 3, noise: 3))
         runs[1].race = race(speedUp: 1.5)
         #expect(answer(runs).contains("2 workers of asgd reach the target 1.50 times sooner"))
         #expect(answer(runs).contains("2 workers of Hogwild with replicas may be better."))
@@ -198,7 +198,7 @@ import Testing
     func `the answer is the fewer workers, unless more are clearly better`(
         speedUp: Double, isClose: Bool
     ) {
-        var runs = records([1, 16, 24, 32], rival: race(speedUp: 1))
+        var runs = records([1, 16, 24, 32], alternative: race(speedUp: 1))
         runs[1].race = race(speedUp: speedUp, noise: 1.05)
         runs[2].race = race(speedUp: speedUp + 0.2, noise: 1.05)
         runs[3].race = race(speedUp: 20, noise: 1.05)
@@ -209,7 +209,7 @@ import Testing
 
     @Test func `the README shows the columns of the study`() throws {
         let file = URL(fileURLWithPath: #filePath).appendingPathComponent("../../../../README.md").standardized
-        var runs = records([1, 2], rival: race(speedUp: 1))
+        var runs = records([1, 2], alternative: race(speedUp: 1))
         for index in runs.indices { runs[index].staleness.overlap = runs[index].staleness.all }
         let screen = StudyReport(runs).text
         let headings = try [String(contentsOf: file, encoding: .utf8), screen].map { text in
@@ -219,7 +219,7 @@ import Testing
     }
 
     @Test(arguments: [2, 8]) func `the tolerated tau becomes an N only where tau is N - 1`(workers: Int) {
-        var runs = records([1, workers], rival: RaceResult())
+        var runs = records([1, workers], alternative: RaceResult())
         for index in runs.indices {
             runs[index].staleness = template.staleness
             runs[index].race?.toleratedDelay = ToleratedDelay(tau: 1, isLowerBound: false)
@@ -231,7 +231,7 @@ import Testing
         let recorder = StalenessRecorder()
         recorder.record(0, count: 90)
         recorder.record(10, count: 10)
-        var runs = records([1, 2], rival: RaceResult())
+        var runs = records([1, 2], alternative: RaceResult())
         for index in runs.indices {
             runs[index].repeats = []
             runs[index].figures = AlgorithmFigures()
@@ -246,26 +246,26 @@ import Testing
     @Test(arguments: [
         (1e7, "(asgd) needs 164,000 rows and 16.4 ms"), (2e7, "replicas) needs 164,000 rows and 8.20 ms"),
     ])
-    func `the single worker of a rival can be the best one`(speed: Double, text: String) {
-        var rival = race(speedUp: 1)
-        rival.singleSpeeds = [speed, speed, speed]
-        #expect(answer(records([1, 2], rival: rival)).contains(text))
+    func `the single worker of an alternative can be the best one`(speed: Double, text: String) {
+        var alternative = race(speedUp: 1)
+        alternative.singleSpeeds = [speed, speed, speed]
+        #expect(answer(records([1, 2], alternative: alternative)).contains(text))
     }
 
-    @Test func `the error of the rows needed comes from resamples that both lines share`() throws {
-        var rival = race(speedUp: 1, rows: 2)
-        rival.own?.seeds = 5
-        rival.own?.resampledRows = [2 * exp(-0.1), 6, 10 * exp(0.1)]
-        var runs = records([1, 2], rival: rival)
+    @Test func `the error of the rows needed comes from resamples that both configurations share`() throws {
+        var alternative = race(speedUp: 1, rows: 2)
+        alternative.own?.seeds = 5
+        alternative.own?.resampledRows = [2 * exp(-0.1), 6, 10 * exp(0.1)]
+        var runs = records([1, 2], alternative: alternative)
         runs[0].race?.single?.resampledRows = [1, 3, 5]
-        let error = try #require(StudyReport(runs).rivals[0].rowsNeededStandardError)
+        let error = try #require(StudyReport(runs).alternatives[0].rowsNeededStandardError)
         #expect(abs(error - 2 * 0.1 * (5.0 / 4).squareRoot()) < 1e-9)
     }
 
     @Test(arguments: [2, 8, 64, 128])
     func `a study with every note has each N and its histogram, in 80 columns`(cores: Int) {
         let counts = (0...7).map { 1 << $0 }.filter { $0 <= cores }
-        var runs = records(counts, rival: race(speedUp: 1.2, noise: 1.3))
+        var runs = records(counts, alternative: race(speedUp: 1.2, noise: 1.3))
         for index in runs.indices {
             let workers = runs[index].settings.workers
             runs[index].loadOfOthers = 0.6
@@ -293,32 +293,34 @@ import Testing
     }
 
     @Test func `the answer says if the budget has stopped the seeds`() {
-        var runs = records([1, 2], rival: RaceResult())
+        var runs = records([1, 2], alternative: RaceResult())
         runs[3].race?.own?.seeds = 8
         #expect(!answer(runs).contains("rest on"))
         runs[3].race?.chosenSeeds = 32
         #expect(answer(runs).contains("rest on 8 seeds. An error of 10% needs up to 32 seeds, and a larger --budget."))
     }
 
-    @Test func `a rival that was only timed leaves no doubt`() throws {
-        var runs = records([1, 2, 4], rival: race(speedUp: 3))
+    @Test func `an alternative that was only timed leaves no doubt`() throws {
+        var runs = records([1, 2, 4], alternative: race(speedUp: 3))
         var slower = race(speedUp: 1.5)
         (slower.own, slower.omission) = (nil, RaceResult.notFastest)
         runs[4].rival = RivalResult(algorithm: "hogwild:layout=frequent", race: slower)
         let report = StudyReport(runs)
-        #expect(report.rivals.map(\.workers) == [2, 4] && report.rivals.map { $0.sooner != nil } == [false, true])
+        #expect(
+            report.alternatives.map(\.workers) == [2, 4]
+                && report.alternatives.map { $0.sooner != nil } == [false, true])
         #expect(report.text.contains("not tested; faster at other N"))
         #expect(!report.text.contains("unknown") && !answer(runs).contains("may be better"))
     }
 
     @Test func `the error of the rows needed includes that of the interpolation`() throws {
-        var rival = race(speedUp: 1, rows: 2)
-        rival.own?.seeds = 8
-        rival.own?.resampledRows = [2, 2, 2]
-        rival.own?.interpolationError = 0.05
-        var runs = records([1, 2], rival: rival)
+        var alternative = race(speedUp: 1, rows: 2)
+        alternative.own?.seeds = 8
+        alternative.own?.resampledRows = [2, 2, 2]
+        alternative.own?.interpolationError = 0.05
+        var runs = records([1, 2], alternative: alternative)
         for index in runs.indices { runs[index].race?.single?.resampledRows = [1, 1, 1] }
-        let row = StudyReport(runs).rivals[0]
+        let row = StudyReport(runs).alternatives[0]
         let error: Double = try #require(row.rowsNeededStandardError) / #require(row.rowsNeeded)
         #expect(abs(error - 0.05) < 1e-9)
     }

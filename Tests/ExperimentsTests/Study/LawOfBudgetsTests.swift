@@ -10,14 +10,14 @@ import Testing
     private func answers(of trials: ScriptedTrials, _ comment: Comment) throws -> Set<String> {
         let record = trials.record
         var names: Set<String> = []
-        for (index, line) in trials.script.enumerated() {
+        for (index, config) in trials.script.enumerated() {
             let length = try #require(record.lengths[index], comment)
             if let step = record.steps[index] {
                 names.insert("loss \(index)")
-                #expect(step == ScriptedTrials.bestStep(rows: length, tau: line.tau), comment)
+                #expect(step == ScriptedTrials.bestStep(rows: length, tau: config.tau), comment)
             }
             if record.repeats[index] != nil {
-                names.insert("price \(index)")
+                names.insert("excess loss \(index)")
                 #expect(record.steps[index] != nil, comment)
                 #expect(record.baselineSteps[index] == ScriptedTrials.bestStep(rows: length, tau: 0), comment)
             }
@@ -27,13 +27,13 @@ import Testing
             #expect(abs(target.loss - (0.05 + 0.95 * (0.2 + 800 / ofTarget))) < 1e-9, comment)
             #expect((target.isShortened == true) == (ofTarget < 4 * ScriptedTrials.epochRows), comment)
             #expect(own.seeds ?? 0 >= 3 && race.ownSpeeds?.count ?? 0 >= 3, comment)
-            let share = own.meanRows / ScriptedTrials.rows(to: target.loss, tau: line.tau)
+            let share = own.meanRows / ScriptedTrials.rows(to: target.loss, tau: config.tau)
             // Interpolating is less exact if a short run has set the target.
             let tolerance = target.isShortened == true ? 0.15 : 0.02
             #expect(
                 own.isLowerBound ? share < 1 : abs(share - 1) < tolerance,
                 comment)
-            if !own.isLowerBound { names.insert("sooner \(index)") }
+            if !own.isLowerBound { names.insert("speed-up \(index)") }
             if let tolerated = race.toleratedDelay {
                 names.insert("tau \(index)")
                 #expect(abs(tolerated.tau / ScriptedTrials.toleratedTau - 1) < 3 * tolerance, comment)
@@ -42,11 +42,11 @@ import Testing
         return names
     }
 
-    /// More time keeps all losses and times to the target. It may lose a price or a tolerated tau, but only to such an
-    /// answer of a slow line, which was skipped before and now fits.
+    /// More time keeps all losses and times to the target. It may lose an excess loss or a tolerated tau, but only to
+    /// such an answer of a slow configuration, which was skipped before and now fits.
     private func isNoWorse(_ names: Set<String>, than earlier: Set<String>) -> Bool {
         func first(_ names: Set<String>) -> Set<String> {
-            names.filter { $0.hasPrefix("loss") || $0.hasPrefix("sooner") }
+            names.filter { $0.hasPrefix("loss") || $0.hasPrefix("speed-up") }
         }
         return names.isSuperset(of: earlier) || first(names).isStrictSuperset(of: first(earlier))
     }
@@ -61,8 +61,10 @@ import Testing
             let hasWarned = try trials.study(budget: budget)
             #expect(hasWarned || trials.seconds <= 1.3 * budget, "\(budget)")
             let names = try answers(of: trials, "\(budget) s")
-            // Longer runs have a costlier price.
-            let lengthened = lengths.filter { trials.record.lengths[$0.key] != $0.value }.map { "price \($0.key)" }
+            // The repeats of longer runs cost more.
+            let lengthened = lengths.filter { trials.record.lengths[$0.key] != $0.value }.map {
+                "excess loss \($0.key)"
+            }
             #expect(isNoWorse(names, than: (found.last ?? []).subtracting(lengthened)), "\(budget) s")
             lengths = trials.record.lengths
             found.append(names)
@@ -110,7 +112,7 @@ import Testing
         #expect(trials.calls.count == calls)
     }
 
-    @Test func `the answer comes first, then the largest N gets its price, and then come more seeds`() throws {
+    @Test func `the answer comes first, then the largest N gets its excess loss, and then come more seeds`() throws {
         let trials = ScriptedTrials(cores: 2)
         try trials.study()
         let firsts = ["run", "timing", "controls", "repeats", "more seeds", "tolerance"].compactMap(
@@ -122,8 +124,8 @@ import Testing
         #expect(stopped.record.races.allSatisfy { $0?.own?.seeds == 3 })
     }
 
-    /// The search of the last line would take more than the whole budget.
-    @Test(arguments: [75.0, 178]) func `a search that cannot end leaves the quick lines their prices`(budget: Double)
+    /// The search of the last configuration would take more than the whole budget.
+    @Test(arguments: [75.0, 178]) func `an endless search leaves the quick configurations their repeats`(budget: Double)
         throws
     {
         let trials = ScriptedTrials(cores: 128)
@@ -132,7 +134,7 @@ import Testing
         #expect((1...3).allSatisfy { trials.record.repeats[$0] ?? 0 >= 2 }, "\(trials.record.repeats)")
     }
 
-    @Test func `a slow line is cut alone`() throws {
+    @Test func `a slow configuration is cut alone`() throws {
         let trials = ScriptedTrials(cores: 2)
         try trials.study(budget: 30)
         let epochs = (0..<4).map { (trials.record.lengths[$0] ?? 0) / ScriptedTrials.epochRows }
@@ -141,7 +143,7 @@ import Testing
             trials.record.races[1]?.own?.isLowerBound == false && trials.record.races[1]?.target?.isShortened == nil)
     }
 
-    /// The first stage of the searches has 3.4 s, and three rounds of the slow lines take 5.8 s.
+    /// The first stage of the searches has 3.4 s, and three rounds of the slow configurations take 5.8 s.
     @Test(arguments: [0, 1]) func `timing a slow algorithm does not take the answer of a quick one`(place: Int) throws {
         var algorithms: [[ScriptedTrials.Script]] = [[1, 2].map { .init(workers: $0, secondsPerRow: 1e-7) }]
         algorithms.insert([1, 2].map { .init(workers: $0, secondsPerRow: 0.01, passOverRows: 1e5) }, at: place)
@@ -151,14 +153,14 @@ import Testing
         #expect(trials.record.races[1 + 2 * place]?.omission == RaceResult.noTime)
     }
 
-    @Test func `a simulated rival that is too slow for the budget leaves the other lines their answers`() throws {
+    @Test func `a simulated alternative that is too slow for the budget leaves the others their answers`() throws {
         let paces = [1e-6, 1e-3]
         let trials = ScriptedTrials(
             paces.map { [.init(workers: 1, secondsPerRow: 1e-6), .init(workers: 8, secondsPerRow: $0)] })
-        for line in 0..<4 { trials.lines[line].isModelled = true }
-        trials.lines[3].rivalOf = 1
-        for line in 2..<4 { trials.lines[line].runCount = 0 }
-        trials.lines[3].work.perRow = 1e5
+        for config in 0..<4 { trials.configs[config].isModelled = true }
+        trials.configs[3].alternativeTo = 1
+        for config in 2..<4 { trials.configs[config].runCount = 0 }
+        trials.configs[3].work.perRow = 1e5
         try trials.study(budget: 60)
         let race = try #require(trials.record.races[1])
         #expect(race.own?.seeds == 8 && race.toleratedDelay != nil)
@@ -176,7 +178,7 @@ import Testing
     }
 
     @Test(arguments: [(1, 60.0), (2, 0.008), (4, 0.012)])
-    func `a long pause of the machine, or a few waits for a core, shorten no line`(count: Int, seconds: Double) throws {
+    func `a long pause of the machine, or a few waits for a core, shorten no run`(count: Int, seconds: Double) throws {
         for call in 1...16 {
             let trials = ScriptedTrials([[1, 2].map { .init(workers: $0, secondsPerRow: 1e-6) }])
             trials.pauses = (call..<call + count, seconds)
@@ -203,7 +205,7 @@ import Testing
         throws
     {
         let trials = ScriptedTrials([(1...32).map { .init(workers: $0, secondsPerRow: 2e-6) }])
-        for index in trials.lines.indices { trials.lines[index].width = 128 }
+        for index in trials.configs.indices { trials.configs[index].width = 128 }
         trials.slowdown = (ofTrials: 8, ofOthers: 2.5)
         #expect(try !trials.study(budget: budget) && trials.seconds < 1.5 * budget)
         #expect(try answers(of: trials, "slower").contains { $0.hasPrefix("loss") })
@@ -213,9 +215,9 @@ import Testing
         throws
     {
         let trials = ScriptedTrials(cores: 2)
-        trials.lines[1].hasGivenRepeats = areGiven
+        trials.configs[1].hasGivenRepeats = areGiven
         #expect(try trials.study(budget: 1e-3))
-        #expect(try answers(of: trials, "no time") == (areGiven ? ["loss 1", "price 1"] : []))
+        #expect(try answers(of: trials, "no time") == (areGiven ? ["loss 1", "excess loss 1"] : []))
         #expect(trials.record.repeats[1] == (areGiven ? 4 : nil))
     }
 }

@@ -9,8 +9,8 @@ import Training
     /// The replay has a tau of 10, but the real threads do as much harm as one of 31.
     private func trials() -> ScriptedTrials {
         let trials = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-7), .init(workers: 32, secondsPerRow: 1e-7)]])
-        trials.lines[1].isReplayed = true
-        trials.lines[1].needsRealTrials = true
+        trials.configs[1].isReplayed = true
+        trials.configs[1].needsRealTrials = true
         trials.measuredDelays = [[10, 1]]
         return trials
     }
@@ -48,9 +48,9 @@ import Training
         #expect(abs(found.ratio - 1) < 0.1 && found.isReplayed)
     }
 
-    @Test func `a padded line is planned at the speed of its padded runs`() throws {
+    @Test func `a padded configuration is planned at the speed of its padded runs`() throws {
         let trials = ScriptedTrials([[.init(workers: 1, secondsPerRow: 1e-7)]])
-        trials.lines[0].isPadded = true
+        trials.configs[0].isPadded = true
         try trials.study()
         #expect(trials.calls.first == "timing")
     }

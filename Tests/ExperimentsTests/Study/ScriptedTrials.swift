@@ -37,10 +37,10 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     static let toleratedTau = 50.0
 
     let script: [Script]
-    var lines: [LinePlan] = []
+    var configs: [ConfigPlan] = []
     var record = Record()
     /// Changes the loss of a trial.
-    var disturb: (_ loss: Double, Trial, _ line: Int) -> Double = { loss, _, _ in loss }
+    var disturb: (_ loss: Double, Trial, _ config: Int) -> Double = { loss, _, _ in loss }
     /// With delays, the best step size is 2^`offsetOfBestStep` times a power of two.
     var offsetOfBestStep = 0.0
     /// A step size that is off by a factor of 2 needs this share more rows.
@@ -58,43 +58,43 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
     /// The cores that other programs and the free memory allow. Further trials wait for one of them.
     var usableCores = Int.max
     /// Trials for which this is true end with an error.
-    var fails: (Trial, _ line: Int) -> Bool = { _, _ in false }
+    var fails: (Trial, _ config: Int) -> Bool = { _, _ in false }
     /// The delays that a timing finds, and whether the trials fail that a replay has guided.
     var measuredDelays: Delays?
     var failsOnThreads = false
     /// The kind of each call so far.
     private(set) var calls: [String] = []
-    /// The timings that asked for a speed alone, by line.
+    /// The timings that asked for a speed alone, by configuration.
     private(set) var timingsOfSpeed: [Int: Int] = [:]
     /// When each call other than trials has ended, such as `run 3`.
     private(set) var events: [(name: String, seconds: Double)] = []
-    /// When each line first had its rows to the target in the record.
+    /// When each configuration first had its rows to the target in the record.
     private(set) var secondsOfAnswers: [Int: Double] = [:]
     private(set) var seconds = 0.0
     private var hasLengths = false
 
-    /// Each algorithm has a line for each N. It begins with one worker.
+    /// Each algorithm has a configuration for each N. It begins with one worker.
     init(_ algorithms: [[Script]], cores: Int = 2) {
         script = algorithms.flatMap(\.self)
         for own in algorithms {
-            let single = lines.count
+            let single = configs.count
             for one in own {
-                var line = LinePlan(single: single, raceKey: RunIdentity())
-                line.identity[.algorithm] = "\(lines.count)"
-                line.algorithm = "\(single)"
-                line.workers = one.workers
-                line.epochRows = Self.epochRows
-                line.fewestRows = Double(one.workers)
-                line.lengths = (0...6).map { (nil, 4 * Self.epochRows / exp2(Double($0))) }
-                line.isTuned = true
-                line.repeatCount = one.workers > 1 ? 4 : 0
-                line.hasControls = one.workers == own.last?.workers
-                line.hasDelays = one.workers > 1
-                line.longestDelay = one.passOverRows == 0 ? 1 << 20 : 0
-                line.width = one.workers == 1 ? cores : 1
-                line.work.perTrial = 2e7
-                line.constantLoss = 1
-                lines.append(line)
+                var config = ConfigPlan(single: single, raceKey: RunIdentity())
+                config.identity[.algorithm] = "\(configs.count)"
+                config.algorithm = "\(single)"
+                config.workers = one.workers
+                config.epochRows = Self.epochRows
+                config.fewestRows = Double(one.workers)
+                config.lengths = (0...6).map { (nil, 4 * Self.epochRows / exp2(Double($0))) }
+                config.isTuned = true
+                config.repeatCount = one.workers > 1 ? 4 : 0
+                config.hasControls = one.workers == own.last?.workers
+                config.hasDelays = one.workers > 1
+                config.longestDelay = one.passOverRows == 0 ? 1 << 20 : 0
+                config.width = one.workers == 1 ? cores : 1
+                config.work.perTrial = 2e7
+                config.constantLoss = 1
+                configs.append(config)
             }
         }
     }
@@ -109,8 +109,8 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
 
     /// Makes the study, or resumes that of `record`. Returns whether it has said that it would exceed the budget.
     @discardableResult func study(budget: Double = 1e6) throws -> Bool {
-        for (line, rows) in record.lengths { lines[line].storedLength = (nil, rows) }
-        let study = Study(lines, self, budget: budget) { self.seconds }
+        for (config, rows) in record.lengths { configs[config].storedLength = (nil, rows) }
+        let study = Study(configs, self, budget: budget) { self.seconds }
         let hasWarned = study.secondsOverBudget != nil
         hasLengths = true
         try study.make()
@@ -129,13 +129,13 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         return Double.random(in: 0..<1, using: &random)
     }
 
-    private func secondsOfRun(_ line: Int, rows: Double) -> Double {
-        secondsOfSetUp + rows * script[line].secondsPerRow
+    private func secondsOfRun(_ config: Int, rows: Double) -> Double {
+        secondsOfSetUp + rows * script[config].secondsPerRow
     }
 
-    private func spend(_ kind: String, runs: Double, of line: Int, rows: Double) throws {
-        try spend(kind, seconds: runs * secondsOfRun(line, rows: rows))
-        events.append(("\(kind) \(line)", seconds))
+    private func spend(_ kind: String, runs: Double, of config: Int, rows: Double) throws {
+        try spend(kind, seconds: runs * secondsOfRun(config, rows: rows))
+        events.append(("\(kind) \(config)", seconds))
     }
 
     private func spend(_ kind: String, seconds needed: Double) throws {
@@ -150,16 +150,16 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
 
     var isStopped: Bool { calls.count >= stoppingCall }
     var tables: [LossTable] { record.tables }
-    func givenStep(of line: Line) -> Double { 0.03 }
+    func givenStep(of config: Config) -> Double { 0.03 }
 
-    func progress(of line: Line) -> LineProgress {
-        let hasRun = record.lengths[line.number] != nil
-        return LineProgress(
-            awaitsStep: !hasRun, isTuned: record.steps[line.number] != nil,
-            passOverRows: hasRun ? script[line.number].passOverRows : 0,
-            repeatCount: hasRun ? record.repeats[line.number] ?? 0 : nil,
-            lacksControls: hasRun && !record.controls.contains(line.number),
-            stored: record.races.isEmpty ? nil : record.races[line.number])
+    func progress(of config: Config) -> ConfigProgress {
+        let hasRun = record.lengths[config.number] != nil
+        return ConfigProgress(
+            awaitsStep: !hasRun, isTuned: record.steps[config.number] != nil,
+            passOverRows: hasRun ? script[config.number].passOverRows : 0,
+            repeatCount: hasRun ? record.repeats[config.number] ?? 0 : nil,
+            lacksControls: hasRun && !record.controls.contains(config.number),
+            stored: record.races.isEmpty ? nil : record.races[config.number])
     }
 
     func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>] {
@@ -170,33 +170,33 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         for order in orders {
             for trial in order.trials {
                 let first = cores.indices.min { cores[$0] < cores[$1] } ?? 0
-                cores[first] += secondsOfRun(order.line.number, rows: trial.place.rows)
+                cores[first] += secondsOfRun(order.config.number, rows: trial.place.rows)
             }
         }
         let spent = Result { try spend(kind, seconds: cores.max() ?? 0) }
         return orders.map { order in
-            if order.trials.contains(where: { fails($0, order.line.number) }) { return .failure(Failure()) }
-            if failsOnThreads && order.line.plan.identity["trials"] != nil { return .failure(Failure()) }
+            if order.trials.contains(where: { fails($0, order.config.number) }) { return .failure(Failure()) }
+            if failsOnThreads && order.config.plan.identity["trials"] != nil { return .failure(Failure()) }
             return spent.map { order.trials.map { end(of: $0, in: order) } }
         }
     }
 
-    func freeCores(for orders: [TrialOrder]) -> Int { orders.map(\.line.plan.width).reduce(usableCores, min) }
+    func freeCores(for orders: [TrialOrder]) -> Int { orders.map(\.config.plan.width).reduce(usableCores, min) }
 
     private func end(of trial: Trial, in order: TrialOrder) -> End {
-        let tau = order.delays.map { Double($0[0][0]) } ?? script[order.line.number].tau
+        let tau = order.delays.map { Double($0[0][0]) } ?? script[order.config.number].tau
         let rows = trial.place.rows
         let error = log2(trial.place.stepSize / Self.bestStep(rows: rows, tau: tau)) - (tau > 0 ? offsetOfBestStep : 0)
         let loss = 0.2 + 800 * (1 + tau / Self.toleratedTau) / rows * (1 + sharpness * error * error)
-        return (rows, disturb(error > 3 ? .infinity : loss, trial, order.line.number))
+        return (rows, disturb(error > 3 ? .infinity : loss, trial, order.config.number))
     }
 
-    func time(_ line: Line, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
+    func time(_ config: Config, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
         rows: Double, seconds: Double, delays: Delays?
     ) {
-        let pace = script[line.number].secondsPerRow
-        try spend("timing", runs: 1, of: line.number, rows: min(rows, (seconds ?? .infinity) / pace))
-        if forSpeed { timingsOfSpeed[line.number, default: 0] += 1 }
+        let pace = script[config.number].secondsPerRow
+        try spend("timing", runs: 1, of: config.number, rows: min(rows, (seconds ?? .infinity) / pace))
+        if forSpeed { timingsOfSpeed[config.number, default: 0] += 1 }
         return (1, pace, forSpeed ? nil : measuredDelays)
     }
 
@@ -206,35 +206,35 @@ final class ScriptedTrials: StudyTrials, @unchecked Sendable {
         return LineSpan(beforeSeconds: 1e-9 * lineNanoseconds.removeFirst(), afterSeconds: 1e-9 * lineNanoseconds[0])
     }
 
-    func makeRuns(of lines: [Line]) {
-        for line in lines where record.lengths[line.number] == nil && line.hasRuns {
-            guard (try? spend("run", runs: 1, of: line.number, rows: line.rows)) != nil else { return }
-            record.lengths[line.number] = line.rows
-            record.steps[line.number] = line.tuning?.stepSize
+    func makeRuns(of configs: [Config]) {
+        for config in configs where record.lengths[config.number] == nil && config.hasRuns {
+            guard (try? spend("run", runs: 1, of: config.number, rows: config.rows)) != nil else { return }
+            record.lengths[config.number] = config.rows
+            record.steps[config.number] = config.tuning?.stepSize
         }
     }
 
     func makeRepeats(_ orders: [RepeatOrder]) throws {
-        for (line, count, stepSize) in orders {
-            let added = Double(count - (record.repeats[line.number] ?? 0))
-            let ofSingle = script[line.plan.single].secondsPerRow / script[line.number].secondsPerRow
-            try spend("repeats", runs: added * (1 + 2 * ofSingle), of: line.number, rows: line.rows)
-            record.repeats[line.number] = count
-            record.baselineSteps[line.number] = stepSize
+        for (config, count, stepSize) in orders {
+            let added = Double(count - (record.repeats[config.number] ?? 0))
+            let ofSingle = script[config.plan.single].secondsPerRow / script[config.number].secondsPerRow
+            try spend("repeats", runs: added * (1 + 2 * ofSingle), of: config.number, rows: config.rows)
+            record.repeats[config.number] = count
+            record.baselineSteps[config.number] = stepSize
         }
     }
 
-    func makeControls(of line: Line, seconds: Double) throws {
-        try spend("controls", runs: 3, of: line.number, rows: min(line.rows, Self.epochRows))
-        record.controls.insert(line.number)
+    func makeControls(of config: Config, seconds: Double) throws {
+        try spend("controls", runs: 3, of: config.number, rows: min(config.rows, Self.epochRows))
+        record.controls.insert(config.number)
     }
 
-    func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String]) {
+    func save(_ results: [(config: Config, race: RaceResult?)], lacking: [String]) {
         record.races = results.map(\.race)
-        record.tables = results.map(\.line.losses.table)
+        record.tables = results.map(\.config.losses.table)
         record.lacking = lacking
-        for (line, race) in results where race?.own != nil && secondsOfAnswers[line.number] == nil {
-            secondsOfAnswers[line.number] = seconds
+        for (config, race) in results where race?.own != nil && secondsOfAnswers[config.number] == nil {
+            secondsOfAnswers[config.number] = seconds
         }
     }
 }

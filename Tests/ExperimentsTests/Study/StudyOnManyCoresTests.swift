@@ -4,45 +4,45 @@ import Testing
 
 @testable import Experiments
 
-/// How a study shares its time and its cores among its lines.
+/// How a study shares its time and its cores among its configurations.
 @Suite struct StudyOnManyCoresTests {
-    /// Lines on the virtual clock, whose trials each need one thread.
+    /// Configurations on the virtual clock, whose trials each need one thread.
     private func virtual(_ algorithms: [[ScriptedTrials.Script]], cores: Int) -> ScriptedTrials {
         let trials = ScriptedTrials(algorithms, cores: cores)
-        for index in trials.lines.indices {
-            trials.lines[index].isModelled = true
-            trials.lines[index].isVirtual = true
-            trials.lines[index].width = cores
-            trials.lines[index].lengths = [trials.lines[index].lengths[0]]
+        for index in trials.configs.indices {
+            trials.configs[index].isModelled = true
+            trials.configs[index].isVirtual = true
+            trials.configs[index].width = cores
+            trials.configs[index].lengths = [trials.configs[index].lengths[0]]
         }
         return trials
     }
 
-    @Test func `idle cores take the trials of other lines, and change no result`() throws {
+    @Test func `idle cores take the trials of other configurations, and change no result`() throws {
         let studies = try [1, 2, 32].map { cores in
             let trials = virtual([(1...12).map { .init(workers: $0, secondsPerRow: 1e-6) }], cores: cores)
-            trials.disturb = { loss, trial, line in
-                0.2 + (loss - 0.2) * exp(ScriptedTrials.luck(line, trial.seed, Int(trial.place.rows)) - 0.5)
+            trials.disturb = { loss, trial, config in
+                0.2 + (loss - 0.2) * exp(ScriptedTrials.luck(config, trial.seed, Int(trial.place.rows)) - 0.5)
             }
             try trials.study()
             return trials
         }
         #expect(studies[0].record == studies[1].record && studies[0].record == studies[2].record)
-        // The first run begins when all lines are tuned.
+        // The first run begins when all configurations are tuned.
         let tuning = try studies.map { try #require($0.events.first { $0.name == "run 0" }).seconds }
         #expect(tuning[1] < 0.6 * tuning[0] && tuning[2] < tuning[1] / 4, "\(tuning)")
     }
 
-    /// One line whose best step size is seven moves away from `auto`, and whose trials have a core each.
+    /// One configuration whose best step size is seven moves away from `auto`, and whose trials have a core each.
     private func farFromItsStep(cores: Int) -> ScriptedTrials {
         let trials = virtual([[.init(workers: 1, secondsPerRow: 1e-6)]], cores: cores)
-        trials.lines[0].automaticStep = ScriptedTrials.bestStep(rows: 16_384, tau: 0) / 128
+        trials.configs[0].automaticStep = ScriptedTrials.bestStep(rows: 16_384, tau: 0) / 128
         return trials
     }
 
     @Test func `idle cores try the next step sizes, and the table gets only those that are asked for`() throws {
         let near = farFromItsStep(cores: 64)
-        near.lines[0].automaticStep *= 128
+        near.configs[0].automaticStep *= 128
         let many = farFromItsStep(cores: 64)
         let alone = farFromItsStep(cores: 1)
         for trials in [near, many, alone] { try trials.study() }
@@ -59,7 +59,7 @@ import Testing
         #expect(abs(crowded.seconds / small.seconds - 1) < 1e-9)
     }
 
-    @Test func `a spare trial that fails does not end its line`() throws {
+    @Test func `a spare trial that fails does not end its configuration`() throws {
         let whole = farFromItsStep(cores: 1)
         try whole.study()
         let asked = whole.record.tables[0]
@@ -88,7 +88,8 @@ import Testing
         #expect(free.count > 50)
     }
 
-    @Test(arguments: [0, 1]) func `a slow simulated line keeps no quick one from its answer`(place: Int) throws {
+    @Test(arguments: [0, 1]) func `a slow simulated configuration keeps no quick one from its answer`(place: Int) throws
+    {
         var algorithms: [[ScriptedTrials.Script]] = [[1, 256].map { .init(workers: $0, secondsPerRow: 1e-7) }]
         algorithms.insert(
             [.init(workers: 1, secondsPerRow: 1e-7), .init(workers: 256, secondsPerRow: 1e-3)], at: place)
@@ -102,21 +103,22 @@ import Testing
     }
 
     @Test(arguments: [(1.0, true), (3, true), (40, false)])
-    func `the lines of one algorithm are equally long, unless one is far slower`(slowness: Double, areEqual: Bool)
+    func `the configurations of one algorithm are equally long, unless one is far slower`(
+        slowness: Double, areEqual: Bool
+    )
         throws
     {
         let trials = ScriptedTrials([
             [.init(workers: 1, secondsPerRow: slowness * 1e-5), .init(workers: 2, secondsPerRow: 1e-5)]
         ])
         // With a given step size, the single worker alone pays for the trials behind the target.
-        for index in 0...1 { (trials.lines[index].isTuned, trials.lines[index].hasGivenStep) = (false, true) }
+        for index in 0...1 { (trials.configs[index].isTuned, trials.configs[index].hasGivenStep) = (false, true) }
         try trials.study(budget: 20)
         let lengths = try [0, 1].map { try #require(trials.record.lengths[$0]) }
         #expect(lengths[0] < 4 * ScriptedTrials.epochRows && (lengths[0] == lengths[1]) == areEqual, "\(lengths)")
     }
 
-    @Test func `on 128 cores, every line gets its answer within a minute, and Hogwild its controls and a price`() throws
-    {
+    @Test func `on 128 cores, all get their answers within a minute, and Hogwild its controls and repeats`() throws {
         let counts = [1, 2, 4, 8, 16, 32, 64, 128]
         let millions = [[8.4, 5, 5, 5, 3, 2, 1.2, 0.75], [27, 13, 13, 13, 8, 6, 5, 4]]
         let script = millions.map {
@@ -125,31 +127,33 @@ import Testing
         let trials = ScriptedTrials(script, cores: 128)
         // The flights have five epochs of 263,000 rows. Setting up 128 threads takes some milliseconds.
         trials.secondsOfSetUp = 0.005
-        for index in trials.lines.indices {
-            trials.lines[index].lengths = (0...8).map { (nil, 20 * ScriptedTrials.epochRows / exp2(Double($0))) }
+        for index in trials.configs.indices {
+            trials.configs[index].lengths = (0...8).map { (nil, 20 * ScriptedTrials.epochRows / exp2(Double($0))) }
         }
         #expect(try !trials.study(budget: 60) && trials.seconds < 61)
         #expect(trials.record.lengths.count == 16 && trials.record.races.allSatisfy { $0?.own != nil })
         #expect(trials.record.controls.contains(15) && trials.record.repeats[15] ?? 0 >= 2)
     }
 
-    @Test(arguments: [0, 1]) func `a price that does not fit is skipped, and a cheaper one is made`(place: Int) throws {
+    @Test(arguments: [0, 1]) func `repeats that do not fit are skipped, and cheaper ones are made`(place: Int) throws {
         let trials = ScriptedTrials([0, 1].map { _ in [1, 8].map { .init(workers: $0, secondsPerRow: 1e-7) } })
-        trials.lines[1 + 2 * place].runCount = 1_000
-        for index in 0..<4 { trials.lines[index].mayBeTimedFirst = false }
+        trials.configs[1 + 2 * place].runCount = 1_000
+        for index in 0..<4 { trials.configs[index].mayBeTimedFirst = false }
         try trials.study(budget: 30)
         #expect(trials.record.repeats == [3 - 2 * place: 4] && trials.record.lacking == ["repeats"])
     }
 
     @Test(arguments: [([4.0, 12, 9, 5.8], [32, 64]), ([2, 3, 5, 9], [64, 128]), ([7, 3, 5, 1], [8, 64])])
-    func `a rival is timed at each N, and searched for at the fastest two`(speedUps: [Double], searched: [Int]) throws {
+    func `an alternative is timed at each N, and searched for at the fastest two`(speedUps: [Double], searched: [Int])
+        throws
+    {
         let counts = [8, 32, 64, 128]
         let shared = ([1] + counts).map { ScriptedTrials.Script(workers: $0, secondsPerRow: 1e-7) }
         let copies = zip(counts, speedUps).map { ScriptedTrials.Script(workers: $0, secondsPerRow: 1e-7 / $1) }
         let trials = ScriptedTrials([shared + copies], cores: 128)
         for index in 5..<9 {
-            (trials.lines[index].rivalOf, trials.lines[index].runCount) = (index - 4, 0)
-            trials.lines[index].algorithm = "copies"
+            (trials.configs[index].alternativeTo, trials.configs[index].runCount) = (index - 4, 0)
+            trials.configs[index].algorithm = "copies"
         }
         try trials.study()
         let races = try trials.record.races.suffix(4).map { try #require($0) }
@@ -158,7 +162,7 @@ import Testing
         #expect(races.allSatisfy { $0.own != nil || $0.omission == RaceResult.notFastest })
     }
 
-    @Test func `a resumed study finishes its quick lines before it returns to the slow one`() throws {
+    @Test func `a resumed study finishes its quick configurations before it returns to the slow one`() throws {
         func study() -> ScriptedTrials {
             virtual(
                 [1e-7, 1e-3].map { [.init(workers: 1, secondsPerRow: 1e-7), .init(workers: 256, secondsPerRow: $0)] },

@@ -7,11 +7,11 @@ import Testing
 /// Half steps, and more seeds for imprecise answers.
 @Suite struct StudyPrecisionTests {
     /// One worker and 51, which need twice the rows. Their counted work allows only three seeds.
-    private func twoLines(noise: Double, study: Int = 0) -> ScriptedTrials {
+    private func twoConfigs(noise: Double, study: Int = 0) -> ScriptedTrials {
         let trials = ScriptedTrials([[1, 51].map { .init(workers: $0, secondsPerRow: 1e-6) }])
-        for index in 0...1 { (trials.lines[index].work.perTrial, trials.lines[index].repeatCount) = (1e9, 0) }
-        trials.disturb = { loss, trial, line in
-            0.2 + (loss - 0.2) * exp(noise * (ScriptedTrials.luck(study, line, trial.seed) - 0.5))
+        for index in 0...1 { (trials.configs[index].work.perTrial, trials.configs[index].repeatCount) = (1e9, 0) }
+        trials.disturb = { loss, trial, config in
+            0.2 + (loss - 0.2) * exp(noise * (ScriptedTrials.luck(study, config, trial.seed) - 0.5))
         }
         return trials
     }
@@ -23,7 +23,7 @@ import Testing
 
     @Test(arguments: [0.5, -0.5])
     func `half steps find a best step size between two powers of two`(offset: Double) throws {
-        let trials = twoLines(noise: 0)
+        let trials = twoConfigs(noise: 0)
         (trials.offsetOfBestStep, trials.sharpness) = (offset, 1)
         try trials.study()
         let (own, single, _) = try results(trials)
@@ -36,7 +36,7 @@ import Testing
     @Test func `time that is left brings the error below a tenth`() throws {
         var errors: [Double] = []
         for study in 0..<12 {
-            let trials = twoLines(noise: 0.8, study: study)
+            let trials = twoConfigs(noise: 0.8, study: study)
             try trials.study()
             let (own, single, chosen) = try results(trials)
             #expect(own.seeds == chosen && single.seeds == chosen && trials.record.lacking.isEmpty)
@@ -46,16 +46,16 @@ import Testing
     }
 
     @Test func `precise answers get no more seeds`() throws {
-        let trials = twoLines(noise: 0.05)
+        let trials = twoConfigs(noise: 0.05)
         try trials.study()
         let (own, single, chosen) = try results(trials)
         #expect(own.seeds == 3 && single.seeds == 3 && chosen == 3)
     }
 
     @Test func `the later seeds have no say in their number`() throws {
-        let trials = twoLines(noise: 2)
+        let trials = twoConfigs(noise: 2)
         let noisy = trials.disturb
-        trials.disturb = { loss, trial, line in trial.seed < 3 ? noisy(loss, trial, line) : loss }
+        trials.disturb = { loss, trial, config in trial.seed < 3 ? noisy(loss, trial, config) : loss }
         try trials.study()
         #expect(try results(trials).own.seeds == 32)
     }
@@ -73,10 +73,10 @@ import Testing
     }
 
     @Test func `the budget may stop the seeds early, and a resumed study completes them`() throws {
-        let whole = twoLines(noise: 2)
-        let cut = twoLines(noise: 2)
+        let whole = twoConfigs(noise: 2)
+        let cut = twoConfigs(noise: 2)
         for trials in [whole, cut] {
-            for index in 0...1 { trials.lines[index].mayBeTimedFirst = false }
+            for index in 0...1 { trials.configs[index].mayBeTimedFirst = false }
         }
         try whole.study()
         try cut.study(budget: 0.75 * whole.seconds)
@@ -91,9 +91,9 @@ import Testing
     @Test(arguments: [0.5, 0.6, 0.7]) func `the rows needed are right if the loss keeps falling fast`(loss: Double)
         throws
     {
-        let trials = twoLines(noise: 0)
+        let trials = twoConfigs(noise: 0)
         for index in 0...1 {
-            trials.lines[index].target = RaceTarget(loss: loss, isOnTestRows: true, isSample: false, isGiven: true)
+            trials.configs[index].target = RaceTarget(loss: loss, isOnTestRows: true, isSample: false, isGiven: true)
         }
         try trials.study()
         let (own, single, _) = try results(trials)
@@ -102,9 +102,9 @@ import Testing
     }
 
     @Test func `a stopped study chooses no seeds`() throws {
-        let whole = twoLines(noise: 2)
+        let whole = twoConfigs(noise: 2)
         try whole.study()
-        let stopped = twoLines(noise: 2)
+        let stopped = twoConfigs(noise: 2)
         stopped.stoppingCall = try #require(whole.calls.lastIndex(of: "timing"))
         try stopped.study()
         #expect(try results(stopped).chosen == nil)

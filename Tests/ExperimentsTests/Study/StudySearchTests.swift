@@ -6,10 +6,10 @@ import Testing
 
 /// The searches of a study, on trials with scripted luck.
 @Suite struct StudySearchTests {
-    private let trials = Self.twoLines()
+    private let trials = Self.twoConfigs()
     private let longRows = 4 * ScriptedTrials.epochRows
 
-    private static func twoLines() -> ScriptedTrials {
+    private static func twoConfigs() -> ScriptedTrials {
         ScriptedTrials([[1, 51].map { .init(workers: $0, secondsPerRow: 1e-6 / Double($0)) }])
     }
 
@@ -21,8 +21,8 @@ import Testing
     @Test(arguments: 0..<3, [0.0, .infinity]) func `one lucky or unlucky seed changes no rows needed`(
         seed: Int, odd: Double
     ) throws {
-        trials.disturb = { loss, trial, line in
-            line == 1 && trial.seed == seed && trial.place.stepSize > 1e-3 ? odd : loss
+        trials.disturb = { loss, trial, config in
+            config == 1 && trial.seed == seed && trial.place.stepSize > 1e-3 ? odd : loss
         }
         try trials.study()
         #expect(try abs(rowsNeeded(trials) - 2) < 0.05)
@@ -44,11 +44,11 @@ import Testing
         var found: [Double] = []
         var errors: [Double] = []
         for study in 0..<24 {
-            let trials = Self.twoLines()
-            trials.lines[0].longestDelay = 0
-            trials.disturb = { loss, trial, line in
+            let trials = Self.twoConfigs()
+            trials.configs[0].longestDelay = 0
+            trials.disturb = { loss, trial, config in
                 0.2 + (loss - 0.2)
-                    * exp(0.6 * ScriptedTrials.luck(study, line, trial.seed, Int(trial.place.rows)) - 0.3)
+                    * exp(0.6 * ScriptedTrials.luck(study, config, trial.seed, Int(trial.place.rows)) - 0.3)
             }
             try trials.study()
             let own = try #require(trials.record.races[1]?.own)
@@ -65,7 +65,7 @@ import Testing
     @Test(arguments: [(1e3, 32), (2e7, 8), (1e9, 3)]) func `counted work fixes the seeds`(work: Double, seeds: Int)
         throws
     {
-        trials.lines[0].work.perTrial = work
+        trials.configs[0].work.perTrial = work
         try trials.study()
         #expect(trials.record.races[0]?.own?.seeds == seeds)
     }
@@ -85,8 +85,8 @@ import Testing
         #expect(trials.record.races.allSatisfy { $0?.ownSpeeds?.count == rounds && $0?.lineSpans?.count == rounds })
     }
 
-    @Test func `a line that never arrives gets a bound`() throws {
-        trials.disturb = { loss, _, line in loss + 0.1 * Double(line) }
+    @Test func `a configuration that never reaches the target gets a bound`() throws {
+        trials.disturb = { loss, _, config in loss + 0.1 * Double(config) }
         try trials.study()
         let own = try #require(trials.record.races[1]?.own)
         #expect(try own.isLowerBound && own.seeds == 3 && rowsNeeded(trials) > 51)
@@ -94,8 +94,8 @@ import Testing
 
     /// Close to the best loss, twice the rows gain very little.
     @Test(arguments: [0.205, 0.21, 0.25]) func `the tolerated tau is right for a given target`(loss: Double) throws {
-        for line in 0...1 {
-            trials.lines[line].target = RaceTarget(loss: loss, isOnTestRows: true, isSample: false, isGiven: true)
+        for config in 0...1 {
+            trials.configs[config].target = RaceTarget(loss: loss, isOnTestRows: true, isSample: false, isGiven: true)
         }
         try trials.study()
         let tolerated = try #require(trials.record.races[0]?.toleratedDelay)
@@ -162,7 +162,7 @@ import Testing
     @Test(arguments: [100.0, 1e4]) func `a high first loss does not make an own model's target easy`(first: Double)
         throws
     {
-        for line in 0...1 { trials.lines[line].constantLoss = nil }
+        for config in 0...1 { trials.configs[config].constantLoss = nil }
         trials.disturb = { loss, trial, _ in trial.place.stepSize < 1e-20 ? first : loss }
         try trials.study()
         #expect(trials.record.races[0]?.target?.loss == 0.2 + 800 / (longRows / 32))
@@ -170,7 +170,7 @@ import Testing
 
     @Test(arguments: [(16.0, 16.0), (8, 8), (4, 4), (2, 2), (1, 2)])
     func `an own model that starts slowly gets its target from longer trials`(parts: Double, expected: Double) throws {
-        for line in 0...1 { trials.lines[line].constantLoss = nil }
+        for config in 0...1 { trials.configs[config].constantLoss = nil }
         let slowRows = longRows / parts
         trials.disturb = { loss, trial, _ in
             trial.place.stepSize < 1e-20 ? 900 : loss + (trial.place.rows < slowRows ? 1 : 0)
@@ -183,7 +183,7 @@ import Testing
         passes: Double, gain: Double
     ) throws {
         let trials = ScriptedTrials([0, passes].map { [.init(workers: 1, secondsPerRow: 1e-6, passOverRows: $0)] })
-        trials.disturb = { loss, _, line in loss - 0.1 * Double(line) }
+        trials.disturb = { loss, _, config in loss - 0.1 * Double(config) }
         try trials.study()
         let target = try #require(trials.record.races[0]?.target)
         #expect(abs(target.loss - (0.05 + 0.95 * (0.2 - gain + 800 / longRows))) < 1e-9)

@@ -8,8 +8,8 @@ import Testing
 @Suite struct StalenessSpeedUpsTests {
     /// The cells of N and of the speed-up in each line of the table.
     private func table(_ speedUps: StalenessSpeedUps) -> [String] {
-        let series = StudiedLine.all(of: speedUps.runs)
-        let table = StudyTable(series, StudyColumn.ofSpeed(series), keepsEmptyLines: true).paperTable
+        let series = StudiedConfig.all(of: speedUps.runs)
+        let table = StudyTable(series, StudyColumn.ofSpeed(series), keepsEmptyRows: true).paperTable
         guard let column = table.head.firstIndex(of: "speed-up") else { return [] }
         return table.rows.map { "\($0[1])|\($0[column].replacing("x", with: ""))" }
     }
@@ -97,7 +97,7 @@ import Testing
             run(1, rate: 100, seconds: 8, [1.5, 1.2, 1]),
             run(8, rate: 200, seconds: 2, [1.5, 1.2, 1]) { $0.repeats = repeats },
         ]).runs
-        #expect(StudiedLine([runs[1]]).speedUps == [2, 8])
+        #expect(StudiedConfig([runs[1]]).speedUps == [2, 8])
     }
 
     @Test(arguments: [nil, "constant:0:4"])

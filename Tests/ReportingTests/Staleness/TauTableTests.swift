@@ -22,7 +22,7 @@ import Testing
         return run
     }
 
-    private func table(_ runs: [RunRecord]) -> TauTable { TauTable(StudiedLine.all(of: runs)) }
+    private func table(_ runs: [RunRecord]) -> TauTable { TauTable(StudiedConfig.all(of: runs)) }
 
     @Test func `each algorithm and N has the bars of all its seeds, and each N has its own axis`() {
         let runs = [

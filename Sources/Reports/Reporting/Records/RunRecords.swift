@@ -40,12 +40,12 @@ public struct RunRecords: Encodable, Sendable {
     public func encode(to encoder: any Encoder) throws {
         let studyFindings = StalenessFindings(runs)
         let findings = studyFindings.sentences
-        let bestSteps = studyFindings.bestSteps.map(LineBestSteps.init)
-        let lines = StudiedLine.all(of: runs)
-        let studied = lines.filter { !$0.isRival }
-        let alternatives = lines.filter(\.isRival).map(StudyRow.init)
-        let costs = studied.compactMap(LineCost.init)
-        let speedUps = studied.compactMap(LineSpeedUp.init)
+        let bestSteps = studyFindings.bestSteps.map(ConfigBestSteps.init)
+        let configs = StudiedConfig.all(of: runs)
+        let studied = configs.filter { !$0.isAlternative }
+        let alternatives = configs.filter(\.isAlternative).map(StudyRow.init)
+        let costs = studied.compactMap(ConfigCost.init)
+        let speedUps = studied.compactMap(ConfigSpeedUp.init)
         let list: JSONObject = [
             "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
             "findings": findings.isEmpty ? nil : findings, "costs": costs.isEmpty ? nil : costs,

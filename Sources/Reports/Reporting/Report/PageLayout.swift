@@ -31,7 +31,9 @@ struct PageLayout {
         let byWorkers = hasWorkerCounts ? [[report.stalenessByWorkers]] : []
         let byOthers = sweep("staleness").filter { $0[0].name != "staleness-by-\(Setting.workers.name)" }
         let staleness =
-            ([report.stalenessHistogram, report.sooner] + report.prices + [report.stalenessCost]).map { [$0] }
+            ([report.stalenessHistogram, report.speedUpToTarget] + report.excessLosses + [report.stalenessCost]).map {
+                [$0]
+            }
             + (isStale ? byWorkers + byOthers : []) + [[report.stalenessTail]]
         // Runs that stop at a target all end with about the same loss, so only their times differ.
         let stopsAtTarget = report.groups.contains { $0.runs.contains { $0.status == .targetReached } }

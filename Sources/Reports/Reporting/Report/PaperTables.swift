@@ -14,6 +14,6 @@ extension ReportFigures {
 
     /// The main tables of a staleness study; empty for other runs.
     var studyTables: [(title: String, table: StudyTable)] {
-        groups.flatMap(\.runs).areOfStudy ? StudyTable.main(of: studiedLines) : []
+        groups.flatMap(\.runs).areOfStudy ? StudyTable.main(of: studiedConfigs) : []
     }
 }

@@ -53,10 +53,10 @@ package struct ReportFigures: Sendable {
             + networkFigures
     }
 
-    /// How much sooner N workers arrive, their excess loss, the cost of staleness, the mean tau against N, and its
+    /// The speed-up in time to the target, the excess loss, the cost of staleness, the mean tau against N, and its
     /// distribution.
     var staleness: [Figure] {
-        ([sooner] + prices + otherStalenessCosts + [
+        ([speedUpToTarget] + excessLosses + otherStalenessCosts + [
             stalenessCost, stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail,
         ]).filter {
             !$0.isEmpty
@@ -80,7 +80,7 @@ package struct ReportFigures: Sendable {
         if let figure = all.first(where: { $0.name == name }) { return figure }
         let transposed = results.lazy.flatMap { heatMaps(of: $0, isTransposed: true) }
         if let figure = transposed.first(where: { $0.name == name }) { return figure }
-        if name == sooner.name {
+        if name == speedUpToTarget.name {
             throw InputError(
                 at: option, found: "fewer than two worker counts with a time to the target",
                 expected:

@@ -32,7 +32,7 @@ extension ReportFigures {
     }
 
     private func speedUpFigure(
-        _ name: String, title: String, label: String, caption: String, point: (StudiedLine) -> Figure.Point?
+        _ name: String, title: String, label: String, caption: String, point: (StudiedConfig) -> Figure.Point?
     ) -> Figure {
         let series = groups.series(without: [Setting.workers.name])
         let curves = series.compactMap { Self.speedUpCurve(of: $0.groups, point: point) }
@@ -51,9 +51,9 @@ extension ReportFigures {
     }
 
     /// The curve of groups that differ only in N; nil unless it has a point with several workers.
-    private static func speedUpCurve(of groups: [RunGroup], point: (StudiedLine) -> Figure.Point?) -> Figure.Curve? {
+    private static func speedUpCurve(of groups: [RunGroup], point: (StudiedConfig) -> Figure.Point?) -> Figure.Curve? {
         let drawn = groups.filter { !$0.isOversubscribed }.sorted { $0.workers < $1.workers }
-        let points = drawn.compactMap { point(StudiedLine($0.runs)) }
+        let points = drawn.compactMap { point(StudiedConfig($0.runs)) }
         guard points.contains(where: { $0.x > 1 }) else { return nil }
         var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
         curve.hasErrorBars = true

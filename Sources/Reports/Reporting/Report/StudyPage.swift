@@ -6,20 +6,20 @@ import Writers
 
 extension ReportFigures {
     /// The configurations of all runs, under the names that the figures give them.
-    var studiedLines: [StudiedLine] {
+    var studiedConfigs: [StudiedConfig] {
         let named = groups.grouped(by: \.algorithm).flatMap { series in
-            StudiedLine.byWorkers(series.flatMap(\.runs)).map { line in
-                var line = line
-                line.nameInReport = series[0].algorithm
-                return line
+            StudiedConfig.byWorkers(series.flatMap(\.runs)).map { config in
+                var config = config
+                config.nameInReport = series[0].algorithm
+                return config
             }
         }
-        return StudiedLine.withArrivals(named)
+        return StudiedConfig.withTimesToTarget(named)
     }
 
     /// The answer of `relaxed staleness`, and what its words mean; empty for other records.
     var stalenessFindings: String {
-        let onWorkers = verb == "staleness" ? TauTable(studiedLines).onUnusualWorkers : []
+        let onWorkers = verb == "staleness" ? TauTable(studiedConfigs).onUnusualWorkers : []
         let sentences = onWorkers + records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
         let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
         return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
@@ -43,7 +43,7 @@ extension ReportFigures {
 
     /// The tables on the trials and the runs of a study.
     func studyDetails(of subject: String = "") -> String {
-        StudyDetails(studiedLines).ofRuns.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
+        StudyDetails(studiedConfigs).ofRuns.map { Self.section($0.title + subject, $0.table.paperTable) }.joined()
     }
 
     private static func section(_ title: String, _ table: PaperTable) -> String {

@@ -11,49 +11,49 @@ struct BestSteps {
     /// The algorithm with its other swept values.
     let name: String
     /// The configurations in order of their step sizes. There are at least two.
-    let lines: [StudiedLine]
+    let configs: [StudiedConfig]
 
     /// One for each algorithm and N whose repeats were made with several step sizes.
-    static func all(of lines: [StudiedLine]) -> [BestSteps] {
-        let swept = lines.filter { $0.hasBaselines && $0.record.varied?[Setting.stepSize.name] != nil }
+    static func all(of configs: [StudiedConfig]) -> [BestSteps] {
+        let swept = configs.filter { $0.hasBaselines && $0.record.varied?[Setting.stepSize.name] != nil }
         return swept.grouped { "\($0.nameWithoutStepSize) \($0.workers)" }.filter { $0.count > 1 }.map { sweep in
-            BestSteps(name: sweep[0].nameWithoutStepSize, lines: sweep.sorted { $0.firstStepSize < $1.firstStepSize })
+            BestSteps(name: sweep[0].nameWithoutStepSize, configs: sweep.sorted { $0.firstStepSize < $1.firstStepSize })
         }
     }
 
-    var workers: Int { lines[0].workers }
+    var workers: Int { configs[0].workers }
 
     /// Whether the repeats of all step sizes trained on equally many rows. A stop rule can give each its own length.
     private var areEquallyLong: Bool {
-        let epochs = lines.flatMap(\.repeats).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
+        let epochs = configs.flatMap(\.repeats).filter { !$0.stale.hasDiverged }.compactMap(\.stale.epochs)
         return epochs.allSatisfy { RunRecord.areEquallyLong($0, epochs[0]) }
     }
 
     /// Whether the step sizes are numbers with the same schedule. Otherwise none is larger than another.
     private var areOrdered: Bool {
-        lines.allSatisfy {
-            $0.givenStepSize.first != nil && $0.givenStepSize.schedule == lines[0].givenStepSize.schedule
+        configs.allSatisfy {
+            $0.givenStepSize.first != nil && $0.givenStepSize.schedule == configs[0].givenStepSize.schedule
         }
     }
 
     /// The configuration in which N workers end at the lowest loss; nil if they diverged with every step size, or if
     /// the losses cannot be compared.
-    var best: StudiedLine? { lowest(\.stale.loss) }
+    var best: StudiedConfig? { lowest(\.stale.loss) }
     /// The configuration in whose repeats one worker ends at the lowest loss.
-    var bestOfOneWorker: StudiedLine? { lowest(\.baseline?.loss) }
+    var bestOfOneWorker: StudiedConfig? { lowest(\.baseline?.loss) }
 
-    private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedLine? {
+    private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedConfig? {
         guard areEquallyLong else { return nil }
-        let means = lines.compactMap { line -> (line: StudiedLine, loss: Double)? in
-            let losses = line.repeats.compactMap(loss)
-            guard losses.count == line.repeats.count else { return nil }
-            return (line, MeanRatio(losses)?.value ?? .mean(of: losses))
+        let means = configs.compactMap { config -> (config: StudiedConfig, loss: Double)? in
+            let losses = config.repeats.compactMap(loss)
+            guard losses.count == config.repeats.count else { return nil }
+            return (config, MeanRatio(losses)?.value ?? .mean(of: losses))
         }
-        return means.min { $0.loss < $1.loss }?.line
+        return means.min { $0.loss < $1.loss }?.config
     }
 
     /// The loss of N workers at their best step size, over that of one worker at its best.
-    var price: LossChange? {
+    var excessLoss: LossChange? {
         guard let best, let bestOfOneWorker else { return nil }
         let losses = zip(best.repeats, bestOfOneWorker.repeats).map { ($0.stale.loss, $1.baseline?.loss) }
         // A loss of 0 has no percentage.
@@ -62,55 +62,57 @@ struct BestSteps {
 
     /// The number of step sizes, from the smallest on, at which staleness is harmless.
     private var harmlessCount: Int {
-        lines.prefix { line in
-            guard let interval = line.cost?.ratio.interval else { return false }
+        configs.prefix { config in
+            guard let interval = config.cost?.ratio.interval else { return false }
             return interval.upperBound < 1 + Self.harmlessCost
         }.count
     }
 
     /// The largest step size up to which staleness is harmless; nil unless the list has a larger one, too.
-    var largestHarmless: StudiedLine? {
-        areOrdered && (1..<lines.count).contains(harmlessCount) ? lines[harmlessCount - 1] : nil
+    var largestHarmless: StudiedConfig? {
+        areOrdered && (1..<configs.count).contains(harmlessCount) ? configs[harmlessCount - 1] : nil
     }
 
-    var text: String { [onPrice, onStaleness].compactMap(\.self).joined(separator: " ") }
+    var text: String { [onExcessLoss, onStaleness].compactMap(\.self).joined(separator: " ") }
 
     /// The sentences on the best step sizes, and on the excess loss at them.
-    private var onPrice: String {
-        let doubt = lines.contains(where: \.lackedCores) ? " that lacked cores" : ""
+    private var onExcessLoss: String {
+        let doubt = configs.contains(where: \.lackedCores) ? " that lacked cores" : ""
         let subject = workers > 1 ? "With \(workers) workers\(doubt), \(name)" : name
         guard areEquallyLong else { return onTarget(of: subject) }
         guard let best else { return "\(subject) diverged at every step size." }
         let reference = workers > 1 ? "one worker's" : "that without delays"
         let single = workers > 1 ? "one worker" : "training without delays"
         let start = "\(subject) does best at step size \(text(ofBest: best))"
-        guard let price, let bestOfOneWorker else { return "\(start). Its loss cannot be compared with \(reference)." }
+        guard let excessLoss, let bestOfOneWorker else {
+            return "\(start). Its loss cannot be compared with \(reference)."
+        }
         return "\(start), and \(single) at \(text(ofBest: bestOfOneWorker)). "
-            + "At these steps, its \(best.lossName) \(PriceVerdict.comparison(price.ratio, with: reference))."
+            + "At these steps, its \(best.lossName) \(ExcessLossVerdict.comparison(excessLoss.ratio, with: reference))."
     }
 
     /// What can be said if a stop rule has given the step sizes different lengths.
     private func onTarget(of subject: String) -> String {
-        let reached = lines.compactMap { line in line.updatesToTarget.map { (line: line, updates: $0) } }
+        let reached = configs.compactMap { config in config.updatesToTarget.map { (config: config, updates: $0) } }
         guard let first = reached.min(by: { $0.updates < $1.updates }) else {
             return "\(subject) trained longer at some step sizes than at others, so their losses cannot be compared."
         }
-        return "\(subject) reaches the target soonest at step size \(text(ofBest: first.line)), "
+        return "\(subject) reaches the target soonest at step size \(text(ofBest: first.config)), "
             + "after \(Quantity.count(first.updates)) updates."
     }
 
     /// The step size, and a remark if a better one may lie beyond the list.
-    private func text(ofBest best: StudiedLine) -> String {
-        let ends = [lines[0].name: " (the smallest tried)", lines[lines.count - 1].name: " (the largest tried)"]
+    private func text(ofBest best: StudiedConfig) -> String {
+        let ends = [configs[0].name: " (the smallest tried)", configs[configs.count - 1].name: " (the largest tried)"]
         return best.stepSizeText + (areOrdered ? ends[best.name] ?? "" : "")
     }
 
     /// The sentence on the step size up to which staleness is harmless.
     private var onStaleness: String? {
-        guard areOrdered, lines[0].repeats[0].twin != nil else { return nil }
+        guard areOrdered, configs[0].repeats[0].twin != nil else { return nil }
         let limit = LossPercent.percent(Self.harmlessCost)
         if let largestHarmless {
-            let next = lines[harmlessCount]
+            let next = configs[harmlessCount]
             let isAbove = next.cost?.ratio.interval?.lowerBound ?? 0 > 1 + Self.harmlessCost
             let beyond = isAbove || next.divergedRuns > 0 ? "" : "; at \(next.stepSizeText), that is undecided"
             return
@@ -121,7 +123,7 @@ struct BestSteps {
     }
 }
 
-extension StudiedLine {
+extension StudiedConfig {
     /// The swept step size, as the user gave it.
     var stepSizeText: String { (runs[0].varied?[Setting.stepSize.name] ?? runs[0].settings.stepSize).printable }
 

@@ -12,16 +12,17 @@ extension StudyTable {
 
     /// A row for each configuration whose gradients were stale, with the distance of each law (a family of probability
     /// distributions) from the histogram of tau.
-    init(lawsOf lines: [StudiedLine]) {
-        let stale = lines.filter { $0.maxTau ?? 0 > 0 && $0.runs.allSatisfy(\.staleness.countsTau) }
+    init(lawsOf configs: [StudiedConfig]) {
+        let stale = configs.filter { $0.maxTau ?? 0 > 0 && $0.runs.allSatisfy(\.staleness.countsTau) }
         let families = DelayDistribution.Family.allCases
-        let fitted = stale.map { line in
-            let pooled = StalenessSummary(poolingHistogramsOf: line.runs.map(\.staleness))
+        let fitted = stale.map { config in
+            let pooled = StalenessSummary(poolingHistogramsOf: config.runs.map(\.staleness))
             return DelayFitter(pooled.all, every: pooled.every).candidates(families)
         }
         let laws = families.enumerated().map { place, family in
-            StudyColumn(header: Self.namesOfLaws[family] ?? family.rawValue) { line in
-                guard let row = stale.firstIndex(where: { $0.label == line.label && $0.workers == line.workers }) else {
+            StudyColumn(header: Self.namesOfLaws[family] ?? family.rawValue) { config in
+                guard let row = stale.firstIndex(where: { $0.label == config.label && $0.workers == config.workers })
+                else {
                     return nil
                 }
                 let distance = Quantity.fixed(fitted[row][place].distance, decimals: 2)
@@ -29,8 +30,10 @@ extension StudyTable {
             }
         }
         let meaning = "between the tau of an update and that of the same worker's next one; 0 if they are independent"
-        let correlation = StudyColumn(header: "correlation", meaning: meaning) { line in
-            Quantity.mean(ofSome: line.runs.map(\.staleness.successiveCorrelation)) { Quantity.fixed($0, decimals: 2) }
+        let correlation = StudyColumn(header: "correlation", meaning: meaning) { config in
+            Quantity.mean(ofSome: config.runs.map(\.staleness.successiveCorrelation)) {
+                Quantity.fixed($0, decimals: 2)
+            }
         }
         let legend =
             "Each law has its distance from the histogram: the share of its mass that would have to move. A law in "

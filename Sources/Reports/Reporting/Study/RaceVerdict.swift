@@ -13,22 +13,24 @@ struct RaceVerdict {
     private static let toleranceOfTau = 0.1
 
     /// The configurations in the race. At least one has a time to the target.
-    let lines: [StudiedLine]
-    /// The first arrival with a time. It supplies the target and the baseline, which all configurations share.
-    private let arrival: Arrival
+    let configs: [StudiedConfig]
+    /// That of the first configuration with a speed-up. It supplies the target and the baseline, which all share.
+    private let timeToTarget: TimeToTarget
 
-    static func all(of lines: [StudiedLine]) -> [RaceVerdict] {
-        lines.grouped(by: \.raceKey).compactMap { group in
-            group.compactMap(\.arrival).first { $0.sooner != nil }.map { RaceVerdict(lines: group, arrival: $0) }
+    static func all(of configs: [StudiedConfig]) -> [RaceVerdict] {
+        configs.grouped(by: \.raceKey).compactMap { group in
+            group.compactMap(\.timeToTarget).first { $0.speedUp != nil }.map {
+                RaceVerdict(configs: group, timeToTarget: $0)
+            }
         }
     }
 
     /// The reasons why configurations have no time to the target, each with the configurations that it concerns.
-    static func omissions(in lines: [StudiedLine]) -> [String] {
-        lines.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { group in
-            let titles = group.titles(among: lines)
+    static func omissions(in configs: [StudiedConfig]) -> [String] {
+        configs.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { group in
+            let titles = group.titles(among: configs)
             let some = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
-            let which = group.count == lines.count ? "" : some
+            let which = group.count == configs.count ? "" : some
             return "The time to a good model is unknown\(which): \(group[0].race?.omission ?? "")."
         }
     }
@@ -43,50 +45,52 @@ struct RaceVerdict {
 
     /// What is decided, and then what is not. Empty if no configuration with several workers has a time to the target.
     var answer: [String] {
-        let standings = Standing.all(of: lines)
+        let standings = Standing.all(of: configs)
         guard let best = standings.first else { return [] }
-        let studied = standings.filter { !$0.line.isRival }
+        let studied = standings.filter { !$0.config.isAlternative }
         if best.outcome == .sooner {
-            guard best.line.isRival, let bestStudied = studied.first else { return onWinner(best) }
+            guard best.config.isAlternative, let bestStudied = studied.first else { return onWinner(best) }
             // The user has asked about the other algorithms, so their result is given even if the alternative wins.
             guard bestStudied.outcome == .sooner else { return onWinner(best) + onOthers(studied) }
-            let isAhead = (best.sooner / bestStudied.sooner).isClear
+            let isAhead = (best.speedUp / bestStudied.speedUp).isClear
             return [
                 bestStudied.text,
                 "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner.",
             ]
         }
         let undecided = (studied + standings).first { $0.outcome == .undecided }
-        let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.line.isRival)
-        let ordered = decided.sorted { !$0[0].line.isRival && $1[0].line.isRival }
+        let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.config.isAlternative)
+        let ordered = decided.sorted { !$0[0].config.isAlternative && $1[0].config.isAlternative }
         return ordered.flatMap(onOthers) + [undecided?.text].compactMap(\.self)
     }
 
     /// Whether some configuration with several workers has no time to the target.
-    private var hasUnknown: Bool { lines.contains(where: \.lacksArrival) }
+    private var hasUnknown: Bool { configs.contains(where: \.lacksTimeToTarget) }
 
     /// The sentences on the configuration that reaches the target first, and on how certain its lead is.
     private func onWinner(_ best: Standing) -> [String] {
-        let others = Standing.ranked(lines).dropFirst()
-        if hasUnknown || others.contains(where: { $0.isBound && $0.sooner.value > best.sooner.value }) {
+        let others = Standing.ranked(configs).dropFirst()
+        if hasUnknown || others.contains(where: { $0.isBound && $0.speedUp.value > best.speedUp.value }) {
             return [best.text, "Configurations whose time to the target is unknown may be better."]
         }
         let runnerUp = others.first { other in
-            !other.isBound && (other.sooner.value > best.sooner.value || !(other.sooner / best.sooner).isClear)
+            !other.isBound && (other.speedUp.value > best.speedUp.value || !(other.speedUp / best.speedUp).isClear)
         }
         guard let runnerUp else {
             return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
         }
         // Unless more workers clearly gain, the answer is the fewer.
         let tied = others.filter {
-            $0.outcome == .sooner && $0.line.name == best.line.name && !($0.sooner / best.sooner).isClear
+            $0.outcome == .sooner && $0.config.name == best.config.name && !($0.speedUp / best.speedUp).isClear
         }
-        if let fewest = tied.min(by: { $0.line.workers < $1.line.workers }), fewest.line.workers < best.line.workers {
+        if let fewest = tied.min(by: { $0.config.workers < $1.config.workers }),
+            fewest.config.workers < best.config.workers
+        {
             return [fewest.text, "\(best.workers) are not clearly better."]
         }
         return [
             best.text,
-            "\(runnerUp.workers) may be \(runnerUp.sooner.value > best.sooner.value ? "better" : "as good").",
+            "\(runnerUp.workers) may be \(runnerUp.speedUp.value > best.speedUp.value ? "better" : "as good").",
         ]
     }
 
@@ -94,31 +98,31 @@ struct RaceVerdict {
     private func onOthers(_ standings: [Standing]) -> [String] {
         guard let best = standings.first else { return [] }
         guard best.outcome == .later else { return [best.text] }
-        let names = standings.map(\.line.label)
-        let named = lines.filter { $0.workers > 1 && names.contains($0.label) }
-        let sharing = lines.filter { $0.workers > 1 && $0.sharesOneModel }
+        let names = standings.map(\.config.label)
+        let named = configs.filter { $0.workers > 1 && names.contains($0.label) }
+        let sharing = configs.filter { $0.workers > 1 && $0.sharesOneModel }
         let isAllSharing = named.count == sharing.count && named.allSatisfy(\.sharesOneModel)
         let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + (names.count > 1 ? " are" : " is")
-        let scope = named.contains(where: \.lacksArrival) ? ", as far as it was measured" : ""
-        let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.line.label)" : ""
-        let doubt = best.line.lackedCores ? " (which lacked cores)" : ""
-        let workers = (named.count > 1 ? "at best, " : "") + "\(best.line.workers) workers\(ofAlgorithm)\(doubt)"
+        let scope = named.contains(where: \.lacksTimeToTarget) ? ", as far as it was measured" : ""
+        let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.config.label)" : ""
+        let doubt = best.config.lackedCores ? " (which lacked cores)" : ""
+        let workers = (named.count > 1 ? "at best, " : "") + "\(best.config.workers) workers\(ofAlgorithm)\(doubt)"
         let sentence = "\(subject) slower than one worker\(scope): \(workers) take \(best.times) as long."
-        return [best.line.isRival ? sentence.asTitle : sentence]
+        return [best.config.isAlternative ? sentence.asTitle : sentence]
     }
 
     // MARK: The target
 
     /// The target, and what the best single worker needs for it.
     var onTarget: String {
-        let target = arrival.target
-        let baseline = lines.first { $0.name == arrival.baseline }
+        let target = timeToTarget.target
+        let baseline = configs.first { $0.name == timeToTarget.baseline }
         // The single worker of a configuration with prescribed delays has none.
         let hasDelays = baseline.map { $0.workers == 1 && $0.race?.own != $0.race?.single } ?? false
-        let name = (baseline?.label ?? arrival.baseline) + (hasDelays ? " without its delays" : "")
-        let time = arrival.baselineSeconds.map { " and \(Quantity.seconds($0))" } ?? ""
-        return "The target is \(target.isGiven ? "" : "a good model: ")a \(target.text(for: lines[0].record)). "
-            + "The best single worker (\(name)) needs \(arrival.ofBaseline.text) rows\(time) for it."
+        let name = (baseline?.label ?? timeToTarget.baseline) + (hasDelays ? " without its delays" : "")
+        let time = timeToTarget.baselineSeconds.map { " and \(Quantity.seconds($0))" } ?? ""
+        return "The target is \(target.isGiven ? "" : "a good model: ")a \(target.text(for: configs[0].record)). "
+            + "The best single worker (\(name)) needs \(timeToTarget.ofBaseline.text) rows\(time) for it."
             + (target.isShortened == true ? " The budget has shortened the runs behind this target." : "")
     }
 
@@ -127,24 +131,24 @@ struct RaceVerdict {
     /// The sentences on the tolerated tau: the constant delay that doubles the rows needed. Each batch size and each
     /// optimizer has its own, so this gives those of the three best configurations.
     var onTolerances: [String] {
-        let ranked = (Standing.ranked(lines).map(\.line) + lines).filter { $0.race?.toleratedDelay != nil }
+        let ranked = (Standing.ranked(configs).map(\.config) + configs).filter { $0.race?.toleratedDelay != nil }
         return ranked.grouped(by: \.race?.toleratedDelay?.tau).prefix(3).compactMap { onTolerance(of: $0[0]) }
     }
 
-    private func onTolerance(of line: StudiedLine) -> String? {
-        guard let tolerated = line.race?.toleratedDelay else { return nil }
-        let varied = (line.record.varied ?? [:]).filter {
+    private func onTolerance(of config: StudiedConfig) -> String? {
+        guard let tolerated = config.race?.toleratedDelay else { return nil }
+        let varied = (config.record.varied ?? [:]).filter {
             ![Setting.batchSize.name, Setting.placement.name].contains($0.key)
         }
         let settings = varied.sorted(by: <).map { " and \($0) \($1)" }.joined()
-        let delays = "At batch size \(line.record.settings.batchSize)\(settings), simulated delays"
+        let delays = "At batch size \(config.record.settings.batchSize)\(settings), simulated delays"
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tolerated.text) do not double the rows needed." }
         // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
-        let example = lines.first { line in
-            let others = Double(line.workers - 1)
-            let hasMean = abs((line.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
-            let isEven = Double(line.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
-            return line.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
+        let example = configs.first { config in
+            let others = Double(config.workers - 1)
+            let hasMean = abs((config.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
+            let isEven = Double(config.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
+            return config.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
         }
         let count = Quantity.rounded(max(10, tolerated.tau + 1), digits: 2)
         let near = tolerated.tau < 9 ? Quantity.fixed(tolerated.tau + 1, decimals: 0) : count
@@ -158,7 +162,7 @@ struct RaceVerdict {
     private var advice: [String] { [onSeeds, onTestRows, onExample].compactMap(\.self) }
 
     private var onSeeds: String? {
-        let lackingSeeds = lines.filter { $0.race?.lacksSeeds == true }
+        let lackingSeeds = configs.filter { $0.race?.lacksSeeds == true }
         guard let made = lackingSeeds.compactMap(\.race?.own?.seeds).min(),
             let chosen = lackingSeeds.compactMap(\.race?.chosenSeeds).max()
         else { return nil }
@@ -170,9 +174,9 @@ struct RaceVerdict {
     /// Test rows that differ from the training rows make the loss of a trial noisy. The study cannot tell whether they
     /// do, so this is only a suggestion.
     private var onTestRows: String? {
-        let identity = lines[0].record.identity
-        let hasTestFile = arrival.target.isOnTestRows && identity?[.holdOut] == nil && identity?["problem"] == nil
-        let errors = lines.compactMap(\.arrival).filter {
+        let identity = configs[0].record.identity
+        let hasTestFile = timeToTarget.target.isOnTestRows && identity?[.holdOut] == nil && identity?["problem"] == nil
+        let errors = configs.compactMap(\.timeToTarget).filter {
             !$0.own.isLowerBound && $0.rowsNeeded.value < Self.manyMoreRows
         }
         .map { $0.rowsNeeded.standardError / $0.rowsNeeded.value }
@@ -183,10 +187,10 @@ struct RaceVerdict {
 
     /// Advice for users who study a linear model on the bundled flights, where sharing a model is slower.
     private var onExample: String? {
-        let first = lines[0].record
+        let first = configs[0].record
         let isLinearFlights =
             baseName(first.train.name) == "flights-late.train.libsvm.gz" && first.identity?[.hidden] == nil
-        let inPlace = Standing.all(of: lines).filter(\.line.writesInPlace)
+        let inPlace = Standing.all(of: configs).filter(\.config.writesInPlace)
         guard isLinearFlights, inPlace.first?.outcome == .later else { return nil }
         return "This linear model is the worst case for sharing: its updates are tiny, and write the same weights. "
             + "To see workers pay, study the default network: leave out \(Setting.hidden) none."

@@ -11,18 +11,18 @@ package struct StalenessFindings {
 
     private let races: [RaceVerdict]
     let omissions: [String]
-    private let prices: [PriceVerdict]
+    private let excessLosses: [ExcessLossVerdict]
     let bestSteps: [BestSteps]
     /// For each algorithm, its configuration with the most workers that extra runs have explained.
-    private let explained: [StudiedLine]
+    private let explained: [StudiedConfig]
     private let wasBusy: Bool
 
     package init(_ records: [RunRecord]) {
         // Sort by name, because the terminal and the record list their runs in different orders.
-        let all = StudiedLine.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
+        let all = StudiedConfig.all(of: records).sorted { ($0.name, $0.workers) < ($1.name, $1.workers) }
         races = RaceVerdict.all(of: all)
         omissions = RaceVerdict.omissions(in: all)
-        prices = records.areOfStudy ? all.compactMap(PriceVerdict.init) : []
+        excessLosses = records.areOfStudy ? all.compactMap(ExcessLossVerdict.init) : []
         bestSteps = BestSteps.all(of: all)
         // A resumed record may also contain explained runs of an earlier command, with fewer workers.
         explained = all.filter { $0.runs.contains { $0.gradientError != nil || $0.controls != nil } }
@@ -31,29 +31,29 @@ package struct StalenessFindings {
     }
 
     /// All findings.
-    package var sentences: [String] { bestSteps.map(\.text) + prices.map(\.text) + explanations + onRaces }
+    package var sentences: [String] { bestSteps.map(\.text) + excessLosses.map(\.text) + explanations + onRaces }
 
     var onRaces: [String] { races.flatMap(\.sentences) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's excess loss only at its largest N, because the
     /// table has the others. A list of step sizes is summed up by the best ones.
-    var answer: [String] { onRaces + bestSteps.map(\.text) + largestPrices.map(\.text) }
+    var answer: [String] { onRaces + bestSteps.map(\.text) + excessLossesAtLargestN.map(\.text) }
 
     /// What the default output says about the loss: divergences, and the best of a list of step sizes. The highest
     /// excess loss answers only if no race does.
     var onLoss: [String] {
-        let highest = largestPrices.max { $0.severity < $1.severity }
-        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.line.repeats.isEmpty == false
-        let isNeeded = isOnlyAnswer || highest?.line.divergedRuns ?? 0 > 0
+        let highest = excessLossesAtLargestN.max { $0.severity < $1.severity }
+        let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.config.repeats.isEmpty == false
+        let isNeeded = isOnlyAnswer || highest?.config.divergedRuns ?? 0 > 0
         return bestSteps.map(\.text) + [isNeeded ? highest?.brief : nil].compactMap(\.self)
     }
 
     /// The findings that only the details show.
-    var furtherSentences: [String] { prices.map(\.text).filter { !onLoss.contains($0) } }
+    var furtherSentences: [String] { excessLosses.map(\.text).filter { !onLoss.contains($0) } }
 
-    private var largestPrices: [PriceVerdict] {
-        let summedUp = Set(bestSteps.flatMap(\.lines).map(\.name))
-        return prices.filter { !summedUp.contains($0.line.name) }.grouped(by: \.line.name).compactMap(\.last)
+    private var excessLossesAtLargestN: [ExcessLossVerdict] {
+        let summedUp = Set(bestSteps.flatMap(\.configs).map(\.name))
+        return excessLosses.filter { !summedUp.contains($0.config.name) }.grouped(by: \.config.name).compactMap(\.last)
     }
 
     // MARK: Control runs
@@ -77,9 +77,9 @@ package struct StalenessFindings {
             let seconds = [
                 mean.aloneSeconds, mean.privateSeconds, mean.measuringSeconds, mean.sharedSeconds, mean.runSeconds,
             ]
-            table.append([time.line.name] + seconds.map { $0.map(Quantity.seconds) ?? "-" })
-            if let shared = time.line.record.cacheLines {
-                cacheLines += "\(time.line.name): \(shared.text)".printable.wrapped() + "\n"
+            table.append([time.config.name] + seconds.map { $0.map(Quantity.seconds) ?? "-" })
+            if let shared = time.config.record.cacheLines {
+                cacheLines += "\(time.config.name): \(shared.text)".printable.wrapped() + "\n"
             }
         }
         let legend =
@@ -89,7 +89,7 @@ package struct StalenessFindings {
     }
 
     private var gradientErrors: String? {
-        let errors = explained.compactMap { line in line.gradientError.map { (name: line.name, error: $0) } }
+        let errors = explained.compactMap { config in config.gradientError.map { (name: config.name, error: $0) } }
         if errors.isEmpty { return nil }
         let texts = errors.map { "\(Quantity.estimate($1.value, $1.standardError)) for \($0)" }
         let separator = errors.contains { $0.name.contains(",") } ? "; " : ", "

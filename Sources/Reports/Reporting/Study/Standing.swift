@@ -9,50 +9,53 @@ struct Standing {
     enum Outcome: Comparable { case sooner, undecided, level, later }
 
     /// The configuration that decides the outcome.
-    let line: StudiedLine
+    let config: StudiedConfig
     /// The time of the best single worker to the target, over that of these workers.
-    let sooner: MeasuredRatio
+    let speedUp: MeasuredRatio
     let outcome: Outcome
 
     /// The standing of each algorithm that has a time to the target with several workers, the best first.
-    static func all(of lines: [StudiedLine]) -> [Standing] {
-        ranked(lines).grouped(by: \.line.name).map { $0[0] }
+    static func all(of configs: [StudiedConfig]) -> [Standing] {
+        ranked(configs).grouped(by: \.config.name).map { $0[0] }
     }
 
     /// The standing of each configuration, the best first. A configuration that clearly pays comes before a less
     /// certain one with a higher value, because it answers the question.
-    static func ranked(_ lines: [StudiedLine]) -> [Standing] {
-        lines.compactMap(Standing.init).sorted {
-            ($0.outcome, $1.sooner.value, $0.line.title) < ($1.outcome, $0.sooner.value, $1.line.title)
+    static func ranked(_ configs: [StudiedConfig]) -> [Standing] {
+        configs.compactMap(Standing.init).sorted {
+            ($0.outcome, $1.speedUp.value, $0.config.title) < ($1.outcome, $0.speedUp.value, $1.config.title)
         }
     }
 
-    private init?(_ line: StudiedLine) {
-        guard line.workers > 1, let arrival = line.arrival, let sooner = arrival.sooner else { return nil }
-        self.line = line
-        self.sooner = sooner
+    private init?(_ config: StudiedConfig) {
+        guard config.workers > 1, let timeToTarget = config.timeToTarget, let speedUp = timeToTarget.speedUp else {
+            return nil
+        }
+        self.config = config
+        self.speedUp = speedUp
         outcome =
-            if arrival.own.isLowerBound {
-                sooner.value < 1 ? .later : .undecided
-            } else if sooner.isClear {
-                sooner.value > 1 ? .sooner : .later
+            if timeToTarget.own.isLowerBound {
+                speedUp.value < 1 ? .later : .undecided
+            } else if speedUp.isClear {
+                speedUp.value > 1 ? .sooner : .later
             } else {
-                sooner.isNearOne ? .level : .undecided
+                speedUp.isNearOne ? .level : .undecided
             }
     }
 
-    /// Whether `sooner` is only an upper bound.
-    var isBound: Bool { line.arrival?.own.isLowerBound == true }
+    /// Whether `speedUp` is only an upper bound.
+    var isBound: Bool { config.timeToTarget?.own.isLowerBound == true }
 
     /// A phrase such as `8 workers of asgd`.
     var workers: String {
-        "\(line.workers) workers of \(line.label)" + (line.writesInPlace ? " on one shared model" : "")
-            + (line.lackedCores ? " (which lacked cores)" : "")
+        "\(config.workers) workers of \(config.label)" + (config.writesInPlace ? " on one shared model" : "")
+            + (config.lackedCores ? " (which lacked cores)" : "")
     }
 
     /// The factor by which these workers are faster or slower, such as `1.8 ± 0.1 times`.
     var times: String {
-        (isBound ? "over " + Quantity.shortest(sooner.atLeastOne.value, digits: 2) : Quantity.short(sooner.atLeastOne))
+        (isBound
+            ? "over " + Quantity.shortest(speedUp.atLeastOne.value, digits: 2) : Quantity.short(speedUp.atLeastOne))
             + " times"
     }
 
@@ -60,7 +63,7 @@ struct Standing {
     var text: String {
         switch outcome {
         case .sooner: "\(workers) reach the target \(times) sooner than one worker."
-        case .level: "\(workers) take as long as one worker, within \(sooner.boundInPercent) percent."
+        case .level: "\(workers) take as long as one worker, within \(speedUp.boundInPercent) percent."
         case .later: "\(workers) take \(times) as long as one worker."
         case .undecided:
             "It is undecided whether \(workers) reach the target sooner than one, because \(doubt.why). \(doubt.remedy)."
@@ -70,22 +73,22 @@ struct Standing {
     /// Why the outcome is undecided, and what would decide it.
     private var doubt: (why: String, remedy: String) {
         let larger = "A larger \(Setting("budget")) may decide it"
-        let lacksTrials = line.race?.lacksTrials == true
-        let lacksSeeds = lacksTrials || line.race?.lacksSeeds == true
+        let lacksTrials = config.race?.lacksTrials == true
+        let lacksSeeds = lacksTrials || config.race?.lacksSeeds == true
         if isBound {
             let remedy = lacksTrials ? larger : "More \(Setting.epochs) allow longer ones"
             return ("their longest runs ended before the target", remedy)
         }
-        let rowsVaryMore = line.arrival?.rowsNeeded.uncertainty ?? 1 > line.speedOverBaseline?.uncertainty ?? 1
+        let rowsVaryMore = config.timeToTarget?.rowsNeeded.uncertainty ?? 1 > config.speedOverBaseline?.uncertainty ?? 1
         if rowsVaryMore {
             let remedy =
                 lacksSeeds ? larger : "To decide it, see whether studies with other values of \(Setting.seed) agree"
             return ("the rows that they need vary too much between seeds", remedy)
         }
         let remedy =
-            if line.record.isSimulated {
+            if config.record.isSimulated {
                 "More \(Setting("repeats")) would decide it"
-            } else if lacksTrials && !line.lackedCores {
+            } else if lacksTrials && !config.lackedCores {
                 larger
             } else {
                 "To decide it, repeat the study on an idle machine"

@@ -11,13 +11,13 @@ struct StudyColumn {
     var meaning: String?
     var isText = false
     /// Nil if the configuration has no such value. A column without any value is left out.
-    let cell: (StudiedLine) -> String?
+    let cell: (StudiedConfig) -> String?
 
     var layout: TextTable.Column { isText ? .text(header) : .number(header) }
 
     static var workers: StudyColumn {
-        StudyColumn(header: "N") { line in
-            line.record.settings.knownWorkers.map { "\($0)" + (line.tookTurns ? StalenessRemarks.turnsMark : "") }
+        StudyColumn(header: "N") { config in
+            config.record.settings.knownWorkers.map { "\($0)" + (config.tookTurns ? StalenessRemarks.turnsMark : "") }
         }
     }
 
@@ -65,50 +65,51 @@ struct StudyColumn {
     static var ofGains: [StudyColumn] {
         [
             StudyColumn(header: "rows per second") { $0.speedOverBaseline.map(Quantity.times) },
-            StudyColumn(header: "rows needed") { line in
-                let mark = line.hasReplayedRaces ? "~" : ""
-                return line.arrival.map {
+            StudyColumn(header: "rows needed") { config in
+                let mark = config.hasReplayedRaces ? "~" : ""
+                return config.timeToTarget.map {
                     $0.own.isLowerBound
                         ? "over " + mark + bound($0.rowsNeeded.value) : mark + Quantity.times($0.rowsNeeded)
                 }
             },
-            StudyColumn(header: "time to target", isText: true, cell: arrival),
+            StudyColumn(header: "time to target", isText: true, cell: timeToTarget),
         ]
     }
 
     private static func bound(_ ratio: Double) -> String { Quantity.shortest(ratio, digits: 2) + "x" }
 
     /// The cell of the time to the target, such as `1.8x ± 0.1 sooner`.
-    private static func arrival(of line: StudiedLine) -> String? {
-        if line.wasOnlyTimed { return "not tested; faster at other N" }
-        guard let arrival = line.arrival, let sooner = arrival.sooner else { return nil }
-        if arrival.own.isLowerBound {
-            return sooner.value > 1
-                ? "undecided, at most \(bound(sooner.value)) sooner" : "over \(bound(1 / sooner.value)) later"
+    private static func timeToTarget(of config: StudiedConfig) -> String? {
+        if config.wasOnlyTimed { return "not tested; faster at other N" }
+        guard let timeToTarget = config.timeToTarget, let speedUp = timeToTarget.speedUp else { return nil }
+        if timeToTarget.own.isLowerBound {
+            return speedUp.value > 1
+                ? "undecided, at most \(bound(speedUp.value)) sooner" : "over \(bound(1 / speedUp.value)) later"
         }
         // Simulated times can differ by less than the last digit shows.
-        if abs(sooner.value - 1) < 0.005 && sooner.standardError == 0 {
-            return line.workers == 1 && line.name == arrival.baseline ? "best single worker" : "at the same time"
+        if abs(speedUp.value - 1) < 0.005 && speedUp.standardError == 0 {
+            return config.workers == 1 && config.name == timeToTarget.baseline
+                ? "best single worker" : "at the same time"
         }
-        let text = Quantity.times(sooner.atLeastOne) + (sooner.value > 1 ? " sooner" : " later")
-        return text + (sooner.isClear || sooner.isNearOne ? "" : ", undecided")
+        let text = Quantity.times(speedUp.atLeastOne) + (speedUp.value > 1 ? " sooner" : " later")
+        return text + (speedUp.isClear || speedUp.isNearOne ? "" : ", undecided")
     }
 
-    /// The columns of the speed. `lines` decides what the legend says.
-    static func ofSpeed(_ lines: [StudiedLine]) -> [StudyColumn] {
+    /// The columns of the speed. `configs` decides what the legend says.
+    static func ofSpeed(_ configs: [StudiedConfig]) -> [StudyColumn] {
         [
             StudyColumn(header: "rows/s") { $0.rowsPerSecond.map { Quantity.count($0) } },
-            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: lines))") { line in
-                line.speedUp.map { Quantity.times(MeasuredRatio($0)) }
+            StudyColumn(header: "speed-up", meaning: "rows/s over \(singleWorker(of: configs))") { config in
+                config.speedUp.map { Quantity.times(MeasuredRatio($0)) }
             },
         ]
     }
 
-    private static func singleWorker(of lines: [StudiedLine]) -> String {
+    private static func singleWorker(of configs: [StudiedConfig]) -> String {
         let single = "worker of the same algorithm"
-        guard lines.contains(where: { $0.record.identity?[.straggler] != nil }) else { return "one \(single)" }
-        let singles = lines.filter { $0.workers == 1 }.flatMap(\.runs)
-        let hasTimedAlone = lines.contains { $0.repeats.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
+        guard configs.contains(where: { $0.record.identity?[.straggler] != nil }) else { return "one \(single)" }
+        let singles = configs.filter { $0.workers == 1 }.flatMap(\.runs)
+        let hasTimedAlone = configs.contains { $0.repeats.first?.oneWorker?.rowsPerSecond != nil || $0.timings != nil }
         let isUndisturbed = hasTimedAlone || singles.allSatisfy { $0.undisturbedRowsPerSecond != nil }
         return isUndisturbed ? "one undisturbed \(single)" : "one \(single), which \(Setting.straggler) slows, too"
     }
@@ -116,8 +117,9 @@ struct StudyColumn {
     /// The updates after which a target ended the runs. Their step size was not tuned for reaching it soon, so they
     /// need more rows than the trials do.
     static var stoppedAfter: StudyColumn {
-        StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { line in
-            line.runs.contains(where: \.hasTarget) ? line.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+        StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { config in
+            config.runs.contains(where: \.hasTarget)
+                ? config.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
         }
     }
 
@@ -125,7 +127,7 @@ struct StudyColumn {
 
     static var ofTrials: [StudyColumn] {
         func column(_ header: String, _ meaning: String?, _ cell: @escaping (RowsToTarget) -> String?) -> StudyColumn {
-            StudyColumn(header: header, meaning: meaning) { ($0.arrival?.own).flatMap(cell) }
+            StudyColumn(header: header, meaning: meaning) { ($0.timeToTarget?.own).flatMap(cell) }
         }
         return [
             column("rows", nil) { ($0.isLowerBound ? "over " : "") + $0.text },
@@ -160,13 +162,13 @@ struct StudyColumn {
 
     /// The loss comes from the repeats, if there are any, so that it agrees with the excess loss.
     static func loss(like first: RunRecord) -> StudyColumn {
-        StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { line in
-            guard let first = line.runs.first else { return nil }
+        StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { config in
+            guard let first = config.runs.first else { return nil }
             if first.lacksTuning && first.status != .interrupted { return "untuned" }
-            if line.divergedRuns == line.repeatCount { return "diverged" }
-            if line.divergedRuns > 0 { return "\(line.divergedRuns)/\(line.repeatCount) diverged" }
-            guard let loss = line.loss, !line.repeatedLosses.isEmpty else {
-                return RunSummary(ofAll: line.runs).text(of: .loss(of: first), \.mean)
+            if config.divergedRuns == config.repeatCount { return "diverged" }
+            if config.divergedRuns > 0 { return "\(config.divergedRuns)/\(config.repeatCount) diverged" }
+            guard let loss = config.loss, !config.repeatedLosses.isEmpty else {
+                return RunSummary(ofAll: config.runs).text(of: .loss(of: first), \.mean)
             }
             return QualityFields.lossText(first.points[0])(loss)
         }
@@ -183,19 +185,20 @@ struct StudyColumn {
         return training + [column("accuracy", \.accuracy), column("AUC", \.auc), column("R2", \.r2)]
     }
 
-    static func ofPrice(like first: RunRecord) -> [StudyColumn] {
+    static func ofExcessLoss(like first: RunRecord) -> [StudyColumn] {
         // A table of ratings shows the root of the mean squared error.
         let loss = first.points[0].rmse == nil ? "loss" : "squared error"
         let sameSteps = first.varied?[Setting.stepSize.name] == nil ? "" : ", at the same step size"
-        let price = "excess \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
+        let excessLoss = "excess \(loss) over one worker on equally many rows, of the same algorithm\(sameSteps)"
         let cost = "the part of the excess loss that a twin avoids: a copy of the run with fresh gradients"
         return [
-            StudyColumn(header: "excess loss", meaning: price) { line in
-                line.workers > 1 && line.divergedRuns > 0 ? "diverges" : line.price.map { LossPercent.cell($0.ratio) }
+            StudyColumn(header: "excess loss", meaning: excessLoss) { config in
+                config.workers > 1 && config.divergedRuns > 0
+                    ? "diverges" : config.excessLoss.map { LossPercent.cell($0.ratio) }
             },
-            StudyColumn(header: "staleness cost", meaning: cost) { line in
-                if PriceVerdict(line)?.divergesFromStaleness == true { return "diverges" }
-                return line.cost.map { LossPercent.cell($0.ratio) }
+            StudyColumn(header: "staleness cost", meaning: cost) { config in
+                if ExcessLossVerdict(config)?.divergesFromStaleness == true { return "diverges" }
+                return config.cost.map { LossPercent.cell($0.ratio) }
             },
         ]
     }

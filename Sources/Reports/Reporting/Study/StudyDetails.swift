@@ -6,37 +6,37 @@ import Platform
 /// The trials, the runs, the excess losses and the control runs of a study. It repeats no value of the default output
 /// with other digits.
 package struct StudyDetails {
-    private let lines: [StudiedLine]
-    private var records: [RunRecord] { lines.flatMap(\.runs) }
+    private let configs: [StudiedConfig]
+    private var records: [RunRecord] { configs.flatMap(\.runs) }
 
-    init(_ lines: [StudiedLine]) { self.lines = lines }
+    init(_ configs: [StudiedConfig]) { self.configs = configs }
 
-    package init(_ report: StudyReport) { self.init(report.configurations) }
+    package init(_ report: StudyReport) { self.init(report.configs) }
 
     /// The tables on the trials and the runs, with their titles. None is empty.
     var ofRuns: [(title: String, table: StudyTable)] {
-        guard let first = lines.first?.record else { return [] }
+        guard let first = configs.first?.record else { return [] }
         // Without a race, the main table has the speeds.
-        let speeds = RaceVerdict.all(of: lines).isEmpty ? [] : StudyColumn.ofSpeed(lines)
+        let speeds = RaceVerdict.all(of: configs).isEmpty ? [] : StudyColumn.ofSpeed(configs)
         let all = [
-            ("The shortest runs that reach the target", StudyTable(lines, StudyColumn.ofTrials, remarks: onTrials)),
-            ("More on speed and staleness", StudyTable(lines, speeds + StudyColumn.ofTauInDetail)),
-            (StudyTable.titleOfLaws, StudyTable(lawsOf: lines)),
-            ("The runs that measured tau", StudyTable(lines, StudyColumn.ofRuns, remarks: onRuns)),
-            ("The models of these runs", StudyTable(lines, StudyColumn.ofScores(like: first))),
+            ("The shortest runs that reach the target", StudyTable(configs, StudyColumn.ofTrials, remarks: onTrials)),
+            ("More on speed and staleness", StudyTable(configs, speeds + StudyColumn.ofTauInDetail)),
+            (StudyTable.titleOfLaws, StudyTable(lawsOf: configs)),
+            ("The runs that measured tau", StudyTable(configs, StudyColumn.ofRuns, remarks: onRuns)),
+            ("The models of these runs", StudyTable(configs, StudyColumn.ofScores(like: first))),
         ]
-        return all.filter { !$1.lines.isEmpty }
+        return all.filter { !$1.configs.isEmpty }
     }
 
     /// All tables and their findings for a terminal, each after an empty line.
     package var tables: String {
-        if lines.isEmpty { return "" }
+        if configs.isEmpty { return "" }
         let findings = StalenessFindings(records)
-        let onGradients = lines.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
+        let onGradients = configs.contains { $0.gradientError != nil } ? [StalenessFindings.meaningOfGradientError] : []
         let explained = [
             (
                 "The final loss, and the excess loss of N workers where it was measured",
-                [StudyTable(pricesOf: lines).text, Paragraphs.wrapped(findings.furtherSentences)]
+                [StudyTable(excessLossesOf: configs).text, Paragraphs.wrapped(findings.furtherSentences)]
             ),
             (
                 "Where the time goes, and how wrong stale gradients are",
@@ -63,10 +63,10 @@ package struct StudyDetails {
     }
 
     private var onTrials: [String] {
-        let alternatives = lines.filter(\.isRival).map {
+        let alternatives = configs.filter(\.isAlternative).map {
             "To run \($0.label), use \(Setting.algorithm) \($0.algorithm)"
         }.distinct
-        let hasOwnTarget = lines.contains { $0.arrival?.target.isGiven == false }
+        let hasOwnTarget = configs.contains { $0.timeToTarget?.target.isGiven == false }
         let target =
             "The target lies 95% of the way from a model that has learnt nothing to the best loss of one worker."
         return (hasOwnTarget ? [target] : []) + alternatives

@@ -9,15 +9,16 @@ struct StudyDistance {
     private static let longestSeconds = 5e-6
 
     /// For each algorithm, the configuration with the most workers that has timed a cache line.
-    private let lines: [StudiedLine]
+    private let configs: [StudiedConfig]
 
-    init(_ all: [StudiedLine]) {
-        lines = all.filter { $0.workers > 1 && $0.race?.lineSpans != nil }.grouped(by: \.name).compactMap(\.last)
+    init(_ all: [StudiedConfig]) {
+        configs = all.filter { $0.workers > 1 && $0.race?.lineSpans != nil }.grouped(by: \.name).compactMap(\.last)
     }
 
     /// Empty if no cache line was timed.
     var sentences: [String] {
-        guard let mostTimed = lines.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 }) else {
+        guard let mostTimed = configs.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 })
+        else {
             return []
         }
         let times = (mostTimed.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.filter {
@@ -39,15 +40,15 @@ struct StudyDistance {
 
     /// The sentences on the timings at another latency than the usual one, and on how it changed the speeds.
     private func onOther(_ other: DistanceStates.State) -> String {
-        let sharesN = lines.allSatisfy { $0.workers == lines[0].workers }
-        let factors = lines.compactMap { line -> String? in
-            guard let rounds = line.distances?.other?.rounds, let speeds = line.speeds(inRounds: rounds),
-                let moved = MeanRatio(zip(speeds.own, speeds.single).map(/)), let usual = line.speedUp
+        let sharesN = configs.allSatisfy { $0.workers == configs[0].workers }
+        let factors = configs.compactMap { config -> String? in
+            guard let rounds = config.distances?.other?.rounds, let speeds = config.speeds(inRounds: rounds),
+                let moved = MeanRatio(zip(speeds.own, speeds.single).map(/)), let usual = config.speedUp
             else { return nil }
-            let name = line.label + (sharesN ? "" : ", N = \(line.workers)")
+            let name = config.label + (sharesN ? "" : ", N = \(config.workers)")
             return "\(Quantity.rounded(moved.value / usual.value, digits: 2)) (\(name))"
         }
         return " In \(Quantity.plural(other.rounds.count, "other timing")), it was \(Self.text(other.lineSeconds)). "
-            + "That multiplied the speed\(sharesN ? " at N = \(lines[0].workers)" : "") by \(factors.listed("and"))."
+            + "That multiplied the speed\(sharesN ? " at N = \(configs[0].workers)" : "") by \(factors.listed("and"))."
     }
 }

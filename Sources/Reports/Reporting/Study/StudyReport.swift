@@ -10,26 +10,27 @@ package struct StudyReport {
 
     private let records: [RunRecord]
     /// Each algorithm with each N.
-    let configurations: [StudiedLine]
+    let configs: [StudiedConfig]
     private let findings: StalenessFindings
 
     /// `records` must have their speed-ups.
     package init(_ records: [RunRecord]) {
         self.records = records
-        configurations = StudiedLine.all(of: records)
+        configs = StudiedConfig.all(of: records)
         findings = StalenessFindings(records)
     }
 
-    package var rows: [StudyRow] { configurations.filter { !$0.isRival }.map(StudyRow.init) }
+    package var rows: [StudyRow] { configs.filter { !$0.isAlternative }.map(StudyRow.init) }
     /// The alternatives that the study has tried on the same cores.
-    package var rivals: [StudyRow] { configurations.filter(\.isRival).map(StudyRow.init) }
+    package var alternatives: [StudyRow] { configs.filter(\.isAlternative).map(StudyRow.init) }
 
     /// The rows and the texts of the study in a record. There are no rows if its runs are no study.
     package static func json(of record: StoredRecord) throws -> String {
         let stored = record.runs
         let report = StudyReport(stored.areOfStudy ? StalenessSpeedUps(stored).runs : [])
         let content: JSONObject = [
-            "rows": report.rows, "rivals": report.rivals, "text": report.text, "details": StudyDetails(report).tables,
+            "rows": report.rows, "rivals": report.alternatives, "text": report.text,
+            "details": StudyDetails(report).tables,
         ]
         return try JSONOutput.text(of: content)
     }
@@ -37,9 +38,9 @@ package struct StudyReport {
     /// The default output. No part of it is left out for lack of room.
     package var text: String {
         if records.isEmpty { return "" }
-        let verdicts = RaceVerdict.all(of: configurations)
-        let keysWithVerdict = verdicts.map(\.lines[0].raceKey)
-        let withoutVerdict = configurations.filter { !keysWithVerdict.contains($0.raceKey) }
+        let verdicts = RaceVerdict.all(of: configs)
+        let keysWithVerdict = verdicts.map(\.configs[0].raceKey)
+        let withoutVerdict = configs.filter { !keysWithVerdict.contains($0.raceKey) }
         var sections = [warnings, tauSection]
         sections += verdicts.map { TimeToTargetSection($0).text }
         sections.append(speedSection(of: withoutVerdict))
@@ -49,16 +50,16 @@ package struct StudyReport {
 
     /// The tables of a quick study, for the progress of a full one.
     package var preview: String {
-        records.isEmpty ? "" : Paragraphs.joined([tauSection, speedSection(of: configurations)])
+        records.isEmpty ? "" : Paragraphs.joined([tauSection, speedSection(of: configs)])
     }
 
     /// Whether the study made only short untuned runs, which say nothing about the loss.
-    private var isQuick: Bool { configurations.contains { $0.race?.omission == RaceResult.onlySpeeds } }
+    private var isQuick: Bool { configs.contains { $0.race?.omission == RaceResult.onlySpeeds } }
 
-    private var tauSection: String { TauSection(records: records, configurations: configurations).text }
+    private var tauSection: String { TauSection(records: records, configs: configs).text }
 
-    private func speedSection(of configurations: [StudiedLine]) -> String {
-        SpeedSection(configurations: configurations, showsTimeToLoss: !isQuick).text
+    private func speedSection(of configs: [StudiedConfig]) -> String {
+        SpeedSection(configs: configs, showsTimeToLoss: !isQuick).text
     }
 
     /// The reasons why the results cannot support a conclusion.
@@ -71,13 +72,13 @@ package struct StudyReport {
 
     /// A sentence on the configurations with diverged runs, unless the findings name them all.
     private var divergences: [String] {
-        let inStepSweeps = findings.bestSteps.flatMap(\.lines).map(\.title)
-        let allDiverged = configurations.filter { $0.runs.contains { $0.status == .diverged } }
+        let inStepSweeps = findings.bestSteps.flatMap(\.configs).map(\.title)
+        let allDiverged = configs.filter { $0.runs.contains { $0.status == .diverged } }
         let diverged = allDiverged.filter { !inStepSweeps.contains($0.title) }
         guard let first = diverged.first else { return [] }
         // The findings on the loss name only one diverged configuration.
-        let isInFindings = diverged.count == 1 && first.divergedRuns > 0 && PriceVerdict(first) != nil
+        let isInFindings = diverged.count == 1 && first.divergedRuns > 0 && ExcessLossVerdict(first) != nil
         if isInFindings { return [] }
-        return ["Runs diverged for \(diverged.titles(among: configurations).joined(separator: "; "))."]
+        return ["Runs diverged for \(diverged.titles(among: configs).joined(separator: "; "))."]
     }
 }

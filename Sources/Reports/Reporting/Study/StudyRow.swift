@@ -97,56 +97,56 @@ public struct StudyRow: Codable, Sendable {
     /// The mean number of updates that the runs needed for their target.
     public let updatesToTarget: Double?
 
-    init(_ line: StudiedLine) {
+    init(_ config: StudiedConfig) {
         func percent(_ ratio: Double?) -> Double? { ratio.flatMap { $0.isFinite ? 100 * ($0 - 1) : nil } }
-        let price = line.price?.ratio
-        let cost = line.cost?.ratio
-        algorithm = line.algorithm
-        workers = line.workers
-        varied = line.record.varied
-        repeats = max(line.repeatCount, line.repeatedLosses.count)
-        divergedRuns = line.divergedRuns
+        let excessLoss = config.excessLoss?.ratio
+        let cost = config.cost?.ratio
+        algorithm = config.algorithm
+        workers = config.workers
+        varied = config.record.varied
+        repeats = max(config.repeatCount, config.repeatedLosses.count)
+        divergedRuns = config.divergedRuns
         epochs =
-            SampleMean(line.repeats.compactMap(\.stale.epochs))?.value ?? line.runs.first?.points.last?.epoch
-        updatesPerSecond = line.updatesPerSecond
-        rowsPerSecond = line.rowsPerSecond
-        speedOverBaseline = line.speedOverBaseline?.value
-        speedOverBaselineStandardError = line.speedOverBaseline?.standardError
-        speedUp = line.speedUp?.value
-        speedUpStandardError = line.speedUp?.standardError
-        let isBound = line.arrival?.own.isLowerBound == true
-        let arrival = isBound ? nil : line.arrival
-        rowsNeeded = arrival?.rowsNeeded.value
-        rowsNeededStandardError = arrival?.rowsNeeded.standardError
-        rowsNeededLow = arrival?.rowsNeeded.interval.lowerBound
-        rowsNeededHigh = arrival?.rowsNeeded.interval.upperBound
-        sooner = arrival?.sooner?.value
-        soonerStandardError = arrival?.sooner?.standardError
-        rowsNeededAtLeast = isBound ? line.arrival?.rowsNeeded.value : nil
-        soonerAtMost = isBound ? line.arrival?.sooner?.value : nil
-        rowsToTarget = arrival?.own.meanRows
-        baseline = line.arrival?.baseline
-        baselineSeconds = line.arrival?.baselineSeconds
-        targetLoss = line.race?.target?.loss
-        targetRows = line.race?.target.map { $0.isOnTestRows ? "test" : "training" }
-        let tolerated = line.race?.toleratedDelay
+            SampleMean(config.repeats.compactMap(\.stale.epochs))?.value ?? config.runs.first?.points.last?.epoch
+        updatesPerSecond = config.updatesPerSecond
+        rowsPerSecond = config.rowsPerSecond
+        speedOverBaseline = config.speedOverBaseline?.value
+        speedOverBaselineStandardError = config.speedOverBaseline?.standardError
+        speedUp = config.speedUp?.value
+        speedUpStandardError = config.speedUp?.standardError
+        let isBound = config.timeToTarget?.own.isLowerBound == true
+        let timeToTarget = isBound ? nil : config.timeToTarget
+        rowsNeeded = timeToTarget?.rowsNeeded.value
+        rowsNeededStandardError = timeToTarget?.rowsNeeded.standardError
+        rowsNeededLow = timeToTarget?.rowsNeeded.interval.lowerBound
+        rowsNeededHigh = timeToTarget?.rowsNeeded.interval.upperBound
+        sooner = timeToTarget?.speedUp?.value
+        soonerStandardError = timeToTarget?.speedUp?.standardError
+        rowsNeededAtLeast = isBound ? config.timeToTarget?.rowsNeeded.value : nil
+        soonerAtMost = isBound ? config.timeToTarget?.speedUp?.value : nil
+        rowsToTarget = timeToTarget?.own.meanRows
+        baseline = config.timeToTarget?.baseline
+        baselineSeconds = config.timeToTarget?.baselineSeconds
+        targetLoss = config.race?.target?.loss
+        targetRows = config.race?.target.map { $0.isOnTestRows ? "test" : "training" }
+        let tolerated = config.race?.toleratedDelay
         toleratedTau = tolerated?.isLowerBound == false ? tolerated?.tau : nil
         toleratedTauAtLeast = tolerated?.isLowerBound == true ? tolerated?.tau : nil
-        loss = line.loss
-        pricePercent = percent(price?.value)
-        priceLowPercent = percent(price?.interval?.lowerBound)
-        priceHighPercent = percent(price?.interval?.upperBound)
-        shorterStepsPercent = percent(line.repeats.effectOfSteps?.ratio.value)
-        rowOrderPercent = percent(line.repeats.effectOfOrder?.ratio.value)
-        hasSeparateStates = line.hasSeparateStates ? true : nil
+        loss = config.loss
+        pricePercent = percent(excessLoss?.value)
+        priceLowPercent = percent(excessLoss?.interval?.lowerBound)
+        priceHighPercent = percent(excessLoss?.interval?.upperBound)
+        shorterStepsPercent = percent(config.repeats.effectOfSteps?.ratio.value)
+        rowOrderPercent = percent(config.repeats.effectOfOrder?.ratio.value)
+        hasSeparateStates = config.hasSeparateStates ? true : nil
         stalenessCostPercent = percent(cost?.value)
         stalenessCostLowPercent = percent(cost?.interval?.lowerBound)
         stalenessCostHighPercent = percent(cost?.interval?.upperBound)
-        meanTau = line.meanTau?.value
-        p99Tau = line.p99Tau
-        maxTau = line.maxTau
-        tauUnit = meanTau.map { _ in line.record.delayUnit ?? "updates" }
-        lostUpdateRate = SampleMean(line.runs.compactMap(\.staleness.lostUpdateRate))?.value
-        updatesToTarget = line.updatesToTarget
+        meanTau = config.meanTau?.value
+        p99Tau = config.p99Tau
+        maxTau = config.maxTau
+        tauUnit = meanTau.map { _ in config.record.delayUnit ?? "updates" }
+        lostUpdateRate = SampleMean(config.runs.compactMap(\.staleness.lostUpdateRate))?.value
+        updatesToTarget = config.updatesToTarget
     }
 }

@@ -5,61 +5,61 @@ import Platform
 
 /// A table of a staleness study, for a terminal, a page or a paper.
 struct StudyTable {
-    let lines: [StudiedLine]
+    let configs: [StudiedConfig]
     private let columns: [StudyColumn]
     /// What the legend says after the meanings of the columns.
     private let remarks: [String]
 
     /// The table has N, and those of `columns` in which some configuration has a value. Configurations without any
     /// value are left out.
-    init(_ lines: [StudiedLine], _ columns: [StudyColumn], remarks: [String?] = [], keepsEmptyLines: Bool = false) {
-        let filled = columns.filter { column in lines.contains { column.cell($0) != nil } }
-        self.lines = lines.filter { line in keepsEmptyLines || filled.contains { $0.cell(line) != nil } }
+    init(_ configs: [StudiedConfig], _ columns: [StudyColumn], remarks: [String?] = [], keepsEmptyRows: Bool = false) {
+        let filled = columns.filter { column in configs.contains { column.cell($0) != nil } }
+        self.configs = configs.filter { config in keepsEmptyRows || filled.contains { $0.cell(config) != nil } }
         self.columns = [.workers] + filled
         self.remarks = remarks.compactMap(\.self)
     }
 
     /// The final losses, and what N workers pay in loss.
-    init(pricesOf lines: [StudiedLine]) {
-        let first = lines[0].record
-        let counts = lines.map(\.repeatCount).filter { $0 > 1 }.sorted()
+    init(excessLossesOf configs: [StudiedConfig]) {
+        let first = configs[0].record
+        let counts = configs.map(\.repeatCount).filter { $0 > 1 }.sorted()
         let range = (counts.prefix(1) + counts.suffix(1)).map { "\($0)" }.distinct.joined(separator: " to ")
         let errors = counts.isEmpty ? nil : "± is the standard error of \(range) repeats"
         self.init(
-            lines, [.loss(like: first)] + StudyColumn.ofPrice(like: first),
-            remarks: [errors] + Self.remarks(onPricesOf: lines))
+            configs, [.loss(like: first)] + StudyColumn.ofExcessLoss(like: first),
+            remarks: [errors] + Self.remarks(onExcessLossesOf: configs))
     }
 
     /// The main tables for a page or a paper, with their titles. They have the columns of the terminal's tables, and
     /// legends that need no other text.
-    static func main(of lines: [StudiedLine]) -> [(title: String, table: StudyTable)] {
+    static func main(of configs: [StudiedConfig]) -> [(title: String, table: StudyTable)] {
         let errors = "± is a standard error"
         let ofTau = StudyColumn.ofTau.dropFirst().map { StudyColumn(header: $0.header + " tau", cell: $0.cell) }
-        let races = RaceVerdict.all(of: lines)
-        let ofTime = races.isEmpty ? StudyColumn.ofSpeed(lines) + [.stoppedAfter] : StudyColumn.ofGains
+        let races = RaceVerdict.all(of: configs)
+        let ofTime = races.isEmpty ? StudyColumn.ofSpeed(configs) + [.stoppedAfter] : StudyColumn.ofGains
         let target = races.count == 1 ? races[0].onTarget : "Each problem has its own target."
         let onGains = [
             errors, races.isEmpty ? nil : "All columns compare with the best single worker. \(target)",
-            lines.contains(where: \.hasReplicas) ? StudiedLine.meaningOfReplicas : nil,
-            lines.contains(where: \.hasReplayedRaces) ? StudiedLine.meaningOfReplayed : nil,
+            configs.contains(where: \.hasReplicas) ? StudiedConfig.meaningOfReplicas : nil,
+            configs.contains(where: \.hasReplayedRaces) ? StudiedConfig.meaningOfReplayed : nil,
         ]
         let onTau = [
             "tau: the number of updates that a gradient has missed", errors,
-            lines.contains { $0.overlap != nil } ? StudyColumn.meaningOfOverlap : nil,
+            configs.contains { $0.overlap != nil } ? StudyColumn.meaningOfOverlap : nil,
         ]
         let all = [
-            ("Staleness", StudyTable(lines, ofTau + StudyColumn.ofOverlap, remarks: onTau)),
-            ("What the workers gain", StudyTable(lines, ofTime, remarks: onGains + StudyDistance(lines).sentences)),
-            ("The final loss", StudyTable(pricesOf: lines)),
+            ("Staleness", StudyTable(configs, ofTau + StudyColumn.ofOverlap, remarks: onTau)),
+            ("What the workers gain", StudyTable(configs, ofTime, remarks: onGains + StudyDistance(configs).sentences)),
+            ("The final loss", StudyTable(excessLossesOf: configs)),
         ]
-        return all.filter { !$1.lines.isEmpty }
+        return all.filter { !$1.configs.isEmpty }
     }
 
-    private static func remarks(onPricesOf lines: [StudiedLine]) -> [String?] {
-        let outlasts = lines.contains(where: \.outlastsSingles)
+    private static func remarks(onExcessLossesOf configs: [StudiedConfig]) -> [String?] {
+        let outlasts = configs.contains(where: \.outlastsSingles)
         let onBaseline = outlasts ? "the excess loss compares with a longer run than the one shown for N = 1" : nil
         // If a stop rule has ended runs, the excess loss does not belong to the losses in the table.
-        let repeats = lines.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
+        let repeats = configs.filter(\.hasStopped).flatMap(\.repeats).filter { !$0.stale.hasDiverged }
         let epochs = repeats.compactMap(\.stale.epochs)
         guard let least = epochs.min(), let most = epochs.max() else { return [onBaseline] }
         let range = [least, most].map { Quantity.shortest($0, digits: 2) }.distinct.joined(separator: " to ")
@@ -69,7 +69,7 @@ struct StudyTable {
         ]
     }
 
-    private func cells(of line: StudiedLine) -> [String] { columns.map { $0.cell(line) ?? "-" } }
+    private func cells(of config: StudiedConfig) -> [String] { columns.map { $0.cell(config) ?? "-" } }
 
     private var legend: [String] {
         columns.compactMap { column in column.meaning.map { "\(column.header): \($0)" } } + remarks
@@ -77,19 +77,20 @@ struct StudyTable {
 
     /// The table for a terminal, followed by its legend.
     var text: String {
-        if lines.isEmpty { return "" }
-        let rows = NamedRows(columns.map(\.layout), lines.map { ($0.label, cells(of: $0)) }, room: Terminal.shortWidth)
+        if configs.isEmpty { return "" }
+        let rows = NamedRows(
+            columns.map(\.layout), configs.map { ($0.label, cells(of: $0)) }, room: Terminal.shortWidth)
         return rows.text + legend.map { $0.wrapped() + "\n" }.joined()
     }
 
     /// The table for a page or a paper.
     var paperTable: PaperTable {
-        let rows = lines.map { line in
-            let cut = line.runs.first?.defaults?.shortening?.text
-            return [line.label + (cut.map { ", \($0)" } ?? "")] + cells(of: line)
+        let rows = configs.map { config in
+            let cut = config.runs.first?.defaults?.shortening?.text
+            return [config.label + (cut.map { ", \($0)" } ?? "")] + cells(of: config)
         }
-        let simulated = lines.contains { $0.record.isSimulated } ? " Times and tau are simulated." : ""
-        let doubt = lines.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
+        let simulated = configs.contains { $0.record.isSimulated } ? " Times and tau are simulated." : ""
+        let doubt = configs.contains(where: \.lackedCores) ? " In some runs, workers lacked cores." : ""
         let entries = (["N: workers"] + legend).map { $0.hasSuffix(".") ? $0 : $0 + "." }
         let caption = entries.joined(separator: " ") + simulated + doubt
         return PaperTable(head: ["algorithm"] + columns.map(\.header), rows: rows, caption: caption, keyColumns: 2)

@@ -15,44 +15,44 @@ struct TauTable {
     /// Configurations share an axis only if the axes that they need differ by at most this factor.
     private static let mostSqueezing = 4.0
 
-    private let all: [StudiedLine]
+    private let all: [StudiedConfig]
     /// The configurations with a histogram, divided into those that share an axis.
-    private let groups: [[StudiedLine]]
+    private let groups: [[StudiedConfig]]
     private let showsNames: Bool
 
-    init(_ lines: [StudiedLine], showsNames: Bool = true) {
-        all = lines
+    init(_ configs: [StudiedConfig], showsNames: Bool = true) {
+        all = configs
         self.showsNames = showsNames
         let byUnit = all.filter { $0.maxTau ?? 0 > 0 }.grouped(by: \.record.delayUnit)
         let byWorkers = byUnit.flatMap { $0.grouped(by: \.workers).sorted { $0[0].workers < $1[0].workers } }
         groups = byWorkers.flatMap(Self.sharingAxes)
     }
 
-    private static func sharingAxes(_ lines: [StudiedLine]) -> [[StudiedLine]] {
-        var groups: [[StudiedLine]] = []
-        for line in lines {
-            let ends = ((groups.last ?? []) + [line]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
+    private static func sharingAxes(_ configs: [StudiedConfig]) -> [[StudiedConfig]] {
+        var groups: [[StudiedConfig]] = []
+        for config in configs {
+            let ends = ((groups.last ?? []) + [config]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
             let fits = ends.count > 1 && (ends.max() ?? 0) <= mostSqueezing * (ends.min() ?? 0)
-            if fits { groups[groups.count - 1].append(line) } else { groups.append([line]) }
+            if fits { groups[groups.count - 1].append(config) } else { groups.append([config]) }
         }
         return groups
     }
 
     /// The largest tau that gets its own bar. The limit keeps a long tail of interrupted updates from squeezing the
     /// other bars.
-    private static func lastTau(of line: StudiedLine) -> UInt64 {
-        let percentiles = StalenessTable.percentiles([0.9, 0.995], of: [line.delays])
-        let bulk = min(1 << 60, max(percentiles[0], UInt64(line.workers)))
+    private static func lastTau(of config: StudiedConfig) -> UInt64 {
+        let percentiles = StalenessTable.percentiles([0.9, 0.995], of: [config.delays])
+        let bulk = min(1 << 60, max(percentiles[0], UInt64(config.workers)))
         return max(1, min(percentiles[1], 2 * bulk))
     }
 
     /// The configurations that have a histogram, in the order of the table.
-    var lines: [StudiedLine] { groups.flatMap(\.self) }
+    var configs: [StudiedConfig] { groups.flatMap(\.self) }
 
     /// A log need not name its workers.
     private var knowsWorkers: Bool { all.contains { $0.record.settings.knownWorkers != nil } }
 
-    private var hasOverlap: Bool { lines.contains { $0.overlap != nil } }
+    private var hasOverlap: Bool { configs.contains { $0.overlap != nil } }
 
     /// The table, its legend, and the sentences on it.
     func text(width: Int = Terminal.shortWidth) -> String {
@@ -64,7 +64,7 @@ struct TauTable {
         if groups.isEmpty { return "" }
         let columns =
             Array(StudyColumn.ofTau.dropFirst(knowsWorkers ? 0 : 1)) + (hasOverlap ? StudyColumn.ofOverlap : [])
-        let cells = lines.map { line in (showsNames ? line.name : "", columns.map { $0.cell(line) ?? "-" }) }
+        let cells = configs.map { config in (showsNames ? config.name : "", columns.map { $0.cell(config) ?? "-" }) }
         let rows = NamedRows(columns.map(\.layout), cells, room: width - Self.leastColumns)
         let gap = "  "
         var texts = [rows.header + gap + "distribution"]
@@ -72,8 +72,8 @@ struct TauTable {
         for group in groups {
             let axis = HistogramAxis(
                 last: group.map(Self.lastTau).max() ?? 1, columns: max(12, width - rows.width - gap.count))
-            for line in group {
-                texts.append(rows.text(ofRow: index) + gap + axis.bars(of: line.delays))
+            for config in group {
+                texts.append(rows.text(ofRow: index) + gap + axis.bars(of: config.delays))
                 index += 1
             }
             texts.append("tau".padded(to: rows.width, .right) + gap + axis.labels)
@@ -82,7 +82,7 @@ struct TauTable {
     }
 
     private var legend: String {
-        let varies = showsNames && lines.contains { $0.runs.count == 1 && !$0.record.deterministic }
+        let varies = showsNames && configs.contains { $0.runs.count == 1 && !$0.record.deterministic }
         let workers = knowsWorkers ? "N is the number of workers, and ± a" : "± is a"
         return "\(workers) standard error. A dot is a very low bar."
             + (varies ? " Each configuration ran once; the next run may differ. \(Setting.seeds) makes several." : "")
@@ -90,16 +90,16 @@ struct TauTable {
 
     /// The sentences on workers that stand out, on other units, and on the configurations without a histogram.
     private var remarks: [String] {
-        let units = lines.grouped(by: \.record.delayUnit).compactMap { group in
+        let units = configs.grouped(by: \.record.delayUnit).compactMap { group in
             group[0].record.delayUnit.map { "For \(group.map(\.name).distinct.listed("and")), tau counts \($0)." }
         }
         return (hasOverlap ? [StudyColumn.meaningOfOverlap] : []) + onUnusualWorkers + units + onFreshGradients
     }
 
     var onUnusualWorkers: [String] {
-        all.filter { $0.maxTau != nil }.flatMap { line in
-            UnusualWorkers(of: line.runs.map(\.staleness)).sentences.map {
-                showsNames ? "In \(line.title), \($0)" : $0.asTitle
+        all.filter { $0.maxTau != nil }.flatMap { config in
+            UnusualWorkers(of: config.runs.map(\.staleness)).sentences.map {
+                showsNames ? "In \(config.title), \($0)" : $0.asTitle
             }
         }
     }
@@ -108,8 +108,8 @@ struct TauTable {
     private var onFreshGradients: [String] {
         let fresh = all.filter { $0.maxTau == 0 && ($0.workers > 1 || groups.isEmpty) }
         // Racing threads can miss each other in a short run, which says nothing about their algorithm.
-        func hasRaced(_ line: StudiedLine) -> Bool {
-            showsNames && line.workers > 1 && line.record.variesBy == .threads && line.record.staleness.countsTau
+        func hasRaced(_ config: StudiedConfig) -> Bool {
+            showsNames && config.workers > 1 && config.record.variesBy == .threads && config.record.staleness.countsTau
         }
         return fresh.grouped(by: hasRaced).map { group in
             let which = showsNames ? " for \(group.titles(among: all).listed("and"))" : ""

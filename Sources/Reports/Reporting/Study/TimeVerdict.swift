@@ -9,14 +9,14 @@ struct TimeVerdict {
     /// A part of the run time is mentioned only if it has at least this share.
     private static let smallestShare = 0.05
 
-    let line: StudiedLine
+    let config: StudiedConfig
     /// The control runs of each seed. Never empty.
     private let controls: [RunRecord.Controls]
 
     /// Nil if the configuration has no control runs.
-    init?(_ line: StudiedLine) {
-        self.line = line
-        controls = line.runs.compactMap(\.controls).filter { $0.sharedSeconds > 0 }
+    init?(_ config: StudiedConfig) {
+        self.config = config
+        controls = config.runs.compactMap(\.controls).filter { $0.sharedSeconds > 0 }
         if controls.isEmpty { return nil }
     }
 
@@ -28,7 +28,7 @@ struct TimeVerdict {
     /// Where the time went, and why. `wasBusy` says whether other programs kept the machine busy during any run of
     /// the study. The control runs do not measure that themselves.
     func sentences(wasBusy: Bool) -> [String] {
-        if wasBusy { return ["The machine was too busy to explain the run time of \(line.name)."] }
+        if wasBusy { return ["The machine was too busy to explain the run time of \(config.name)."] }
         return [onShares, onCause].compactMap(\.self)
     }
 
@@ -45,7 +45,7 @@ struct TimeVerdict {
         }
         .filter { $0.0.value >= Self.smallestShare }.sorted { $0.0.value > $1.0.value }
         .map { "\(Self.percent($0)) \($1)" }
-        return "Time of \(line.title): \(named.joined(separator: ", "))."
+        return "Time of \(config.title): \(named.joined(separator: ", "))."
             + (omitted.map { " Controls with private models were left out: they need \(Quantity.bytes($0))." } ?? "")
     }
 

@@ -15,10 +15,11 @@ struct Finding {
 }
 
 extension ReportFigures {
-    /// The findings for which the record has measurements. They take their values from the lines of the tables.
+    /// The findings for which the record has measurements. They take their values from the rows of the tables.
     var findings: [Finding] {
-        let lines = studiedLines.filter { !$0.isRival }
-        let ofTraining = [meanStaleness(lines), onNetwork, bestWorkers(lines), spreadOfStaleness(lines)] + answers
+        let configs = studiedConfigs.filter { !$0.isAlternative }
+        let ofTraining =
+            [meanStaleness(configs), onNetwork, bestWorkers(configs), spreadOfStaleness(configs)] + answers
         return (ofTraining + [fastestAllReduce, payingCodecs, coreLatency]).compactMap(\.self)
     }
 
@@ -27,7 +28,7 @@ extension ReportFigures {
 
     /// The figures of that study, under names of their own.
     var networkFigures: [Figure] {
-        (network.map { [$0.stalenessHistogram, $0.sooner] } ?? []).filter { !$0.isEmpty }.map { figure in
+        (network.map { [$0.stalenessHistogram, $0.speedUpToTarget] } ?? []).filter { !$0.isEmpty }.map { figure in
             var figure = figure
             figure.name = "network-" + figure.name
             figure.title += ", for the neural network"
@@ -36,37 +37,37 @@ extension ReportFigures {
     }
 
     private var onNetwork: Finding? {
-        guard let lines = network?.studiedLines else { return nil }
-        let races = RaceVerdict.all(of: lines)
+        guard let configs = network?.studiedConfigs else { return nil }
+        let races = RaceVerdict.all(of: configs)
         let answer = races.flatMap { $0.answer + $0.onTolerances }
-        let isQuick = lines.contains { $0.race?.omission == RaceResult.onlySpeeds }
+        let isQuick = configs.contains { $0.race?.omission == RaceResult.onlySpeeds }
         let onBudget =
             "A larger \(Setting("budget")) would also measure how much sooner the workers reach a good model."
-        let omissions = isQuick ? [onBudget] : RaceVerdict.omissions(in: lines)
-        let sentences = [Self.onMeanTau(lines)].compactMap(\.self) + answer + omissions
+        let omissions = isQuick ? [onBudget] : RaceVerdict.omissions(in: configs)
+        let sentences = [Self.onMeanTau(configs)].compactMap(\.self) + answer + omissions
         let text = "For a small neural network on the same flights: " + sentences.joined(separator: " ")
         return Finding(text: text, figures: networkFigures)
     }
 
-    /// How much sooner the workers arrive, their excess loss, and where their time goes.
+    /// The speed-up in time to the target of the workers, their excess loss, and where their time goes.
     private var answers: [Finding?] {
         let findings = StalenessFindings(groups.flatMap(\.runs))
-        let onPrices = findings.answer.filter { !findings.onRaces.contains($0) }
-        return [findings.onRaces, onPrices, findings.explanations].filter { !$0.isEmpty }
+        let onExcessLosses = findings.answer.filter { !findings.onRaces.contains($0) }
+        return [findings.onRaces, onExcessLosses, findings.explanations].filter { !$0.isEmpty }
             .map { Finding(text: $0.joined(separator: " "), figures: []) }
     }
 
-    /// The line of an algorithm with the most workers.
-    private static func largest(_ algorithm: String, among lines: [StudiedLine]) -> StudiedLine? {
-        lines.filter { $0.algorithm == algorithm && $0.workers > 1 && $0.meanTau != nil }
+    /// The configuration of an algorithm with the most workers.
+    private static func largest(_ algorithm: String, among configs: [StudiedConfig]) -> StudiedConfig? {
+        configs.filter { $0.algorithm == algorithm && $0.workers > 1 && $0.meanTau != nil }
             .max { $0.workers < $1.workers }
     }
 
-    private static func onMeanTau(_ lines: [StudiedLine]) -> String? {
-        guard let hogwild = largest(SurveyFacts.hogwild, among: lines), let tau = hogwild.meanTauText else {
+    private static func onMeanTau(_ configs: [StudiedConfig]) -> String? {
+        guard let hogwild = largest(SurveyFacts.hogwild, among: configs), let tau = hogwild.meanTauText else {
             return nil
         }
-        let asgd = largest(SurveyFacts.asgd, among: lines).flatMap {
+        let asgd = largest(SurveyFacts.asgd, among: configs).flatMap {
             $0.workers == hogwild.workers ? $0.meanTauText : nil
         }
         return
@@ -75,46 +76,46 @@ extension ReportFigures {
             + (asgd.map { " Under asgd, whose lock allows none, it misses \($0)." } ?? "")
     }
 
-    private func meanStaleness(_ lines: [StudiedLine]) -> Finding? {
+    private func meanStaleness(_ configs: [StudiedConfig]) -> Finding? {
         let shared = only { !$0.isOfTrain }
-        return Self.onMeanTau(lines).map {
+        return Self.onMeanTau(configs).map {
             Finding(text: $0, figures: [shared.stalenessHistogram, shared.stalenessByWorkers])
         }
     }
 
     /// The recommended number of workers for the default training.
-    private func bestWorkers(_ lines: [StudiedLine]) -> Finding? {
-        let parallel = lines.filter { $0.record.isOfTrain && !$0.record.workersTookTurns && $0.workers > 1 }
+    private func bestWorkers(_ configs: [StudiedConfig]) -> Finding? {
+        let parallel = configs.filter { $0.record.isOfTrain && !$0.record.workersTookTurns && $0.workers > 1 }
         guard let first = parallel.first else { return nil }
         let gains = parallel.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUp) } }
-            .compactMap { line in line.speedUp.map { (line: line, gain: $0) } }
+            .compactMap { config in config.speedUp.map { (config: config, gain: $0) } }
         // Recommend the fewest workers whose speed-up is within 5% of the best, because smaller gains may be noise.
         let top = gains.map(\.gain.value).max() ?? 0
-        let best = gains.filter { $0.gain.value >= top / 1.05 }.min { $0.line.workers < $1.line.workers }
-        let run = (best?.line ?? first).record
+        let best = gains.filter { $0.gain.value >= top / 1.05 }.min { $0.config.workers < $1.config.workers }
+        let run = (best?.config ?? first).record
         let name =
             run.settings.algorithm + (run.network != nil && run.defaults == nil ? "" : ", the default of relaxed train")
         var sentence = "Use 1 worker for \(name), on these data: more do not reach its loss."
-        if let (line, gain) = best {
+        if let (config, gain) = best {
             let speed = "train \(Quantity.short(MeasuredRatio(gain))) times as many rows per second"
             sentence =
                 gain.value > 1.05 && gain.interval?.lowerBound ?? gain.value > 1
-                ? "Use \(line.workers) workers for \(name): they \(speed) as one, and reach its loss."
-                : "Use 1 worker for \(name), on these data: at best, \(line.workers) workers \(speed)."
+                ? "Use \(config.workers) workers for \(name): they \(speed) as one, and reach its loss."
+                : "Use 1 worker for \(name), on these data: at best, \(config.workers) workers \(speed)."
         }
-        return Finding(text: sentence + (fastestRun(lines) ?? ""), figures: [speedUp])
+        return Finding(text: sentence + (fastestRun(configs) ?? ""), figures: [speedUp])
     }
 
-    private func fastestRun(_ lines: [StudiedLine]) -> String? {
-        let speeds = lines.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
-            .compactMap { line in line.rowsPerSecond.map { (line, $0) } }
+    private func fastestRun(_ configs: [StudiedConfig]) -> String? {
+        let speeds = configs.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUpOverFastest) } }
+            .compactMap { config in config.rowsPerSecond.map { (config, $0) } }
         guard let (fastest, speed) = speeds.max(by: { $0.1 < $1.1 }) else { return nil }
         return " Of all runs that reach the loss of one worker, \(fastest.name) with "
             + "\(Quantity.plural(fastest.workers, "worker")) trains the most rows per second: \(Quantity.count(speed))."
     }
 
-    private func spreadOfStaleness(_ lines: [StudiedLine]) -> Finding? {
-        guard let hogwild = Self.largest(SurveyFacts.hogwild, among: lines) else { return nil }
+    private func spreadOfStaleness(_ configs: [StudiedConfig]) -> Finding? {
+        guard let hogwild = Self.largest(SurveyFacts.hogwild, among: configs) else { return nil }
         let taus = [0.5, 0.99, 1].map { Quantity.whole(hogwild.tau(atShare: $0) ?? 0) }
         let lost = StalenessTable.lostWrites(of: hogwild.runs.map(\.staleness))
             .flatMap { $0 == "?" ? nil : " Other workers overwrite \($0) of its writes." }

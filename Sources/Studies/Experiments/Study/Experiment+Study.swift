@@ -10,12 +10,12 @@ package import Training
 /// What makes the runs of an experiment a study.
 package struct StudyPlan {
     /// The configurations: one for each series of the experiment, followed by those that only have trials.
-    package var lines: [PreparedLine]
+    package var configs: [PreparedConfig]
     let budget: Double
     let clock: BudgetClock
 
-    package init(_ lines: [PreparedLine], budget: Double, on clock: @escaping BudgetClock) {
-        self.lines = lines
+    package init(_ configs: [PreparedConfig], budget: Double, on clock: @escaping BudgetClock) {
+        self.configs = configs
         self.budget = budget
         self.clock = clock
     }
@@ -31,13 +31,15 @@ extension Experiment {
         try wakeHost()
         let call = RunScheduler.Call(
             mostAtOnce: mostAtOnce, stop: stop, checkpoint: nil, observer: ExperimentObserver())
-        let trials = TrainedStudy(plan.lines, scheduler, call)
-        let plans = plan.lines.enumerated().map { $1.plan(number: $0, in: plan, mostAtOnce: mostAtOnce) }
+        let trials = TrainedStudy(plan.configs, scheduler, call)
+        let plans = plan.configs.enumerated().map { $1.plan(number: $0, in: plan, mostAtOnce: mostAtOnce) }
         let owner = Study(plans, trials, budget: plan.budget, on: plan.clock)
         study = (plan, owner, trials)
         var shortened: [(run: PreparedRun, length: ChosenDefaults.Shortening)] = []
-        for (line, seeds) in zip(owner.lines, scheduler.series) {
-            guard let length = line.length.shortening, let shorten = trials.prepared(line).shortened else { continue }
+        for (config, seeds) in zip(owner.configs, scheduler.series) {
+            guard let length = config.length.shortening, let shorten = trials.prepared(config).shortened else {
+                continue
+            }
             for (index, var run) in zip(seeds, try shorten(length)) {
                 run.origin.options = runs[index].origin.options
                 run.origin.notes = runs[index].origin.notes
@@ -52,7 +54,7 @@ extension Experiment {
         }
         let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
         let shorteningNote = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
-        let isShortAnyway = plan.lines[0].isQuick
+        let isShortAnyway = plan.configs[0].isQuick
         let notes = [shortened.isEmpty || isShortAnyway ? nil : shorteningNote, overrun].compactMap {
             $0.map { Note($0) }
         }
@@ -80,7 +82,7 @@ extension Experiment {
         // normalisation. So the last run must come after all trials.
         let last = runs.count - 1
         guard unguidedHost != nil, !call.stop.isRequested, let studied = records[last],
-            plan.lines.contains(where: { $0.entersRace || $0.scope.repeatCount > 0 })
+            plan.configs.contains(where: { $0.entersRace || $0.scope.repeatCount > 0 })
         else { return }
         scheduler.records[last] = nil
         try scheduler.run(call)

@@ -1,4 +1,4 @@
-// Predicts how long the work of a configuration (`Line`) takes, from a few brief timings. One thread uses this code.
+// Predicts how long the work of a configuration (`Config`) takes, from a few brief timings. One thread uses this code.
 
 import Measurement
 
@@ -20,23 +20,25 @@ extension Ledger: TimeEstimates {
     /// A timed trial takes this share of the step size `auto`, because a trial that diverges would end early.
     private static let safeShareOfStep = 0.0625
 
-    func width(of line: Line) -> Int { line.plan.width }
+    func width(of config: Config) -> Int { config.plan.width }
 
-    func paceOfRuns(_ line: Line) -> Pace {
-        if line.plan.hasTrials && !line.plan.isReplayed && !line.plan.isPadded { return paceOfTrials(line) }
+    func paceOfRuns(_ config: Config) -> Pace {
+        if config.plan.hasTrials && !config.plan.isReplayed && !config.plan.isPadded { return paceOfTrials(config) }
         let pace =
-            line.paceOfRuns ?? measure(line) { try trials.time(line, rows: $0, seconds: nil, forSpeed: false).rows }
-        line.paceOfRuns = pace
+            config.paceOfRuns
+            ?? measure(config) { try trials.time(config, rows: $0, seconds: nil, forSpeed: false).rows }
+        config.paceOfRuns = pace
         return pace
     }
 
     /// A replay takes as long as a trial of the single worker.
-    func paceOfTrials(_ line: Line) -> Pace {
-        let losses = line.plan.isReplayed ? line.single.losses : line.losses
+    func paceOfTrials(_ config: Config) -> Pace {
+        let losses = config.plan.isReplayed ? config.single.losses : config.losses
         if let known = losses.pace { return known }
-        let pace = measure(line) { rows in
-            let place = LossTable.Place(rows: rows, stepSize: Self.safeShareOfStep * line.plan.automaticStep)
-            let order = TrialOrder(line: line, trials: [(place, 0)], delays: line.plan.isReplayed ? [[0, 1]] : nil)
+        let pace = measure(config) { rows in
+            let place = LossTable.Place(rows: rows, stepSize: Self.safeShareOfStep * config.plan.automaticStep)
+            let order = TrialOrder(
+                config: config, trials: [(place, 0)], delays: config.plan.isReplayed ? [[0, 1]] : nil)
             return try trials.make([order])[0].get()[0].rows
         }
         losses.pace = pace
@@ -45,7 +47,7 @@ extension Ledger: TimeEstimates {
 
     /// Times ever longer runs, until training outweighs setting them up. A pause of the machine can spoil a timing, so
     /// the last one is repeated. A configuration that fails here counts as free: its real work will report the error.
-    private func measure(_ line: Line, _ train: (_ rows: Double) throws -> Double) -> Pace {
+    private func measure(_ config: Config, _ train: (_ rows: Double) throws -> Double) -> Pace {
         var setUpSeconds = Double.infinity
         func time(_ rows: Double) throws -> (rows: Double, seconds: Double) {
             let begin = now()
@@ -54,9 +56,10 @@ extension Ledger: TimeEstimates {
             setUpSeconds = min(setUpSeconds, seconds)
             return (max(1, used), seconds)
         }
-        let longest = min(Self.longestTiming.share * line.plannedRows, Self.longestTiming.epochs * line.plan.epochRows)
-        let mostRows = max(Self.growth.lowerBound * line.plan.fewestRows, longest)
-        var rows = line.plan.fewestRows
+        let longest = min(
+            Self.longestTiming.share * config.plannedRows, Self.longestTiming.epochs * config.plan.epochRows)
+        let mostRows = max(Self.growth.lowerBound * config.plan.fewestRows, longest)
+        var rows = config.plan.fewestRows
         var growth = Self.growth.upperBound
         var requiredSeconds: Double { Self.shortestSeconds + Self.leastSetUps * setUpSeconds }
         func isEnough(_ seconds: Double) -> Bool { rows == mostRows || seconds > requiredSeconds }

@@ -33,7 +33,7 @@ struct LossSearch {
     /// A trial with this step size ends at the loss of the first model.
     private static let negligibleStepSize = 1e-30
 
-    let lines: [Line]
+    let configs: [Config]
     let ledger: Ledger
     let queue: TrialQueue
     private var trials: any StudyTrials { ledger.trials }
@@ -43,43 +43,43 @@ struct LossSearch {
     /// The losses at each place, for the first `seeds` seeds. That of a diverged trial is infinite.
     ///
     /// `likelyNext` has places of the same length and delay that the search may need later, the likeliest first.
-    func losses(of line: Line, at places: [Place], seeds: Int, likelyNext: @autoclosure () -> [Place] = []) throws
+    func losses(of config: Config, at places: [Place], seeds: Int, likelyNext: @autoclosure () -> [Place] = []) throws
         -> [[Double]]
     {
-        for place in places { line.losses.enter(at: place, seeds: seeds) }
-        let missing = line.losses.missing(at: places, seeds: seeds)
+        for place in places { config.losses.enter(at: place, seeds: seeds) }
+        let missing = config.losses.missing(at: places, seeds: seeds)
         if !missing.isEmpty {
-            let delays = try places[0].tau.map { [[$0, 1]] } ?? delays(of: line)
-            let order = TrialOrder(line: line, trials: missing, delays: delays)
-            try queue.wait(for: order, likelyNext: line.losses.missing(at: likelyNext(), seeds: seeds))
+            let delays = try places[0].tau.map { [[$0, 1]] } ?? delays(of: config)
+            let order = TrialOrder(config: config, trials: missing, delays: delays)
+            try queue.wait(for: order, likelyNext: config.losses.missing(at: likelyNext(), seeds: seeds))
         }
-        return places.map { line.losses.table[$0].losses.prefix(seeds).map { $0 ?? .infinity } }
+        return places.map { config.losses.table[$0].losses.prefix(seeds).map { $0 ?? .infinity } }
     }
 
-    func median(of line: Line, at place: Place, seeds: Int = Seeds.fewest) throws -> Double {
-        try losses(of: line, at: [place], seeds: seeds)[0].midpointMedian ?? .infinity
+    func median(of config: Config, at place: Place, seeds: Int = Seeds.fewest) throws -> Double {
+        try losses(of: config, at: [place], seeds: seeds)[0].midpointMedian ?? .infinity
     }
 
     /// The loss of the best constant prediction, or of the first model if that is lower.
-    func firstLoss(of line: Line) throws -> Double {
-        if let constant = line.plan.constantLoss, !line.plan.continuesModel { return constant }
-        let place = Place(rows: line.plan.fewestRows, stepSize: Self.negligibleStepSize)
-        return min(line.plan.constantLoss ?? .infinity, try median(of: line, at: place, seeds: 1))
+    func firstLoss(of config: Config) throws -> Double {
+        if let constant = config.plan.constantLoss, !config.plan.continuesModel { return constant }
+        let place = Place(rows: config.plan.fewestRows, stepSize: Self.negligibleStepSize)
+        return min(config.plan.constantLoss ?? .infinity, try median(of: config, at: place, seeds: 1))
     }
 
     /// The delays that one thread replays for a configuration; nil if its own workers make its trials.
-    private func delays(of line: Line) throws -> StudyTrials.Delays? {
-        let plan = line.plan
+    private func delays(of config: Config) throws -> StudyTrials.Delays? {
+        let plan = config.plan
         guard plan.isReplayed else { return nil }
         if !plan.hasDelays { return [[0, 1]] }
-        if line.losses.table.delays == nil {
+        if config.losses.table.delays == nil {
             // Real workers need longer than simulated ones to show their usual delays.
             let usual = max(Self.stepsOfDelays.usual * plan.fewestRows, plan.isModelled ? 0 : plan.epochRows)
-            let rows = max(min(line.rows, usual), Self.stepsOfDelays.least * plan.fewestRows)
-            try queue.allowAlone(seconds: ledger.secondsOfRun(line, rows: rows))
-            line.losses.table.delays = try trials.time(line, rows: rows, seconds: nil, forSpeed: false).delays ?? []
+            let rows = max(min(config.rows, usual), Self.stepsOfDelays.least * plan.fewestRows)
+            try queue.allowAlone(seconds: ledger.secondsOfRun(config, rows: rows))
+            config.losses.table.delays = try trials.time(config, rows: rows, seconds: nil, forSpeed: false).delays ?? []
         }
-        let counted = (line.losses.table.delays ?? []).filter { $0.count == 2 && $0[1] > 0 }
+        let counted = (config.losses.table.delays ?? []).filter { $0.count == 2 && $0[1] > 0 }
         return counted.isEmpty ? nil : counted
     }
 
@@ -87,11 +87,11 @@ struct LossSearch {
 
     /// The step size with the lowest median loss, followed by the next smaller and the next larger one. It moves along
     /// `grid` from that of `start`.
-    func bestSteps(of line: Line, from start: Place, seeds: Int = Seeds.fewest, on grid: Grid = .powersOfTwo) throws
+    func bestSteps(of config: Config, from start: Place, seeds: Int = Seeds.fewest, on grid: Grid = .powersOfTwo) throws
         -> [Place]
     {
-        if line.plan.hasGivenStep {
-            return [Place(rows: start.rows, stepSize: try trials.givenStep(of: line), tau: start.tau)]
+        if config.plan.hasGivenStep {
+            return [Place(rows: start.rows, stepSize: try trials.givenStep(of: config), tau: start.tau)]
         }
         let unit = grid.rawValue
         let limits = Self.exponentsOfSteps
@@ -105,7 +105,7 @@ struct LossSearch {
         var directions = [1.0, -1]
         for _ in 0..<Self.mostMoves {
             let ahead = Self.movesAhead.flatMap { moves in directions.map { $0 * moves } }
-            let medians = try losses(of: line, at: [-1, 0, 1].map(place), seeds: seeds, likelyNext: ahead.map(place))
+            let medians = try losses(of: config, at: [-1, 0, 1].map(place), seeds: seeds, likelyNext: ahead.map(place))
                 .compactMap(\.midpointMedian)
             let (smaller, current, larger) = (medians[0], medians[1], medians[2])
             if smaller < min(current, larger) || current == .infinity {
@@ -122,40 +122,40 @@ struct LossSearch {
 
     /// Where the searches of a table begin: at the best step size of one seed in short trials. One worker shows how far
     /// from `auto` that is.
-    func firstPlace(of line: Line) throws -> Place {
+    func firstPlace(of config: Config) throws -> Place {
         // Configurations that share a table must begin at the same place, so the first of them decides.
-        let owner = lines.first { $0.losses === line.losses } ?? line
+        let owner = configs.first { $0.losses === config.losses } ?? config
         let single = owner.single
         var step = owner.plan.automaticStep
-        if single.losses !== owner.losses && single.plan.hasTrials && !line.plan.hasGivenStep {
+        if single.losses !== owner.losses && single.plan.hasTrials && !config.plan.hasGivenStep {
             step *= try firstPlace(of: single).stepSize / single.plan.automaticStep
         }
         let start = Place(rows: owner.plan.rungRows(atMost: Self.shareOfFirstTrials * owner.rows), stepSize: step)
-        return try bestSteps(of: line, from: start, seeds: 1)[0]
+        return try bestSteps(of: config, from: start, seeds: 1)[0]
     }
 
     /// The best step size of one seed for trials of this length.
-    func guess(for line: Line, rows: Double) throws -> Place {
-        let first = try firstPlace(of: line)
+    func guess(for config: Config, rows: Double) throws -> Place {
+        let first = try firstPlace(of: config)
         let start = Place(rows: rows, stepSize: first.stepSize / (rows > Self.lengthsPerHalving * first.rows ? 2 : 1))
-        return try bestSteps(of: line, from: start, seeds: 1)[0]
+        return try bestSteps(of: config, from: start, seeds: 1)[0]
     }
 
     /// The best step size for a long run of `rows`, among those at which no seed has diverged.
-    func tuning(of line: Line, rows: Double) throws -> (tuning: StepSizeTuning, loss: Double) {
-        var tried = try bestSteps(of: line, from: guess(for: line, rows: rows))
+    func tuning(of config: Config, rows: Double) throws -> (tuning: StepSizeTuning, loss: Double) {
+        var tried = try bestSteps(of: config, from: guess(for: config, rows: rows))
         var best = tried[0]
         // A network can blow up, and yet end at a finite loss. So a trial has failed if it loses half of the gain, and
         // ends 50 percent above the best median.
-        let lowest = try median(of: line, at: best)
-        let limit = max((try firstLoss(of: line) + lowest) / 2, lowest + abs(lowest) / 2)
+        let lowest = try median(of: config, at: best)
+        let limit = max((try firstLoss(of: config) + lowest) / 2, lowest + abs(lowest) / 2)
         func diverges(_ places: [Place], seeds: Int) throws -> Bool {
-            try losses(of: line, at: places, seeds: seeds).joined().contains { $0 > limit }
+            try losses(of: config, at: places, seeds: seeds).joined().contains { $0 > limit }
         }
-        if try !line.plan.hasGivenStep && diverges([best, tried[2]], seeds: Seeds.fewest) {
+        if try !config.plan.hasGivenStep && diverges([best, tried[2]], seeds: Seeds.fewest) {
             // Steps that are far too small would exceed the limit, too, but with the median of their seeds.
-            while try diverges([best], seeds: Seeds.atEdgeOfStability(of: line)),
-                try median(of: line, at: best) <= limit, tried.count < Self.mostMoves
+            while try diverges([best], seeds: Seeds.atEdgeOfStability(of: config)),
+                try median(of: config, at: best) <= limit, tried.count < Self.mostMoves
             {
                 best.stepSize /= 2
                 tried.append(Place(rows: rows, stepSize: best.stepSize / 2))
@@ -163,16 +163,16 @@ struct LossSearch {
         }
         let schedule = StepSize(nil, annealing: .linear()).description
         func summary(_ place: Place) throws -> StepSizeTuning.Trial {
-            StepSizeTuning.Trial(stepSize: place.stepSize, schedule: schedule, loss: try median(of: line, at: place))
+            StepSizeTuning.Trial(stepSize: place.stepSize, schedule: schedule, loss: try median(of: config, at: place))
         }
         tried.sort { $0.stepSize < $1.stepSize }
-        var tuning = try StepSizeTuning(tried.map(summary), best: summary(best), seed: line.plan.seed)
-        tuning.byTestRows = line.plan.target.isOnTestRows ? true : nil
-        return (tuning, try median(of: line, at: best))
+        var tuning = try StepSizeTuning(tried.map(summary), best: summary(best), seed: config.plan.seed)
+        tuning.byTestRows = config.plan.target.isOnTestRows ? true : nil
+        return (tuning, try median(of: config, at: best))
     }
 }
 
-extension LinePlan {
+extension ConfigPlan {
     /// The greatest length of 2^k epochs within `rows`, but at least one step of each worker.
     func rungRows(atMost rows: Double) -> Double {
         epochRows * exp2(max(log2(rows / epochRows).rounded(.down), log2(fewestRows / epochRows).rounded(.up)))

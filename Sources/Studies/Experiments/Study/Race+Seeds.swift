@@ -10,17 +10,17 @@ extension Race {
 
     /// Sets `chosenSeeds` for the configurations that have all their planned seeds, and for their baselines.
     func chooseSeeds() {
-        for line in admitted {
-            guard let rowsNeeded = line.rowsOfPlannedSeeds, !rowsNeeded.isLowerBound,
-                case let baselines = possibleBaselines(for: line), let baseline = baselines.first,
+        for config in admitted {
+            guard let rowsNeeded = config.rowsOfPlannedSeeds, !rowsNeeded.isLowerBound,
+                case let baselines = possibleBaselines(for: config), let baseline = baselines.first,
                 let baselineRows = baseline.rowsOfPlannedSeeds
             else { continue }
             let seeds =
-                line.chosenSeeds
-                ?? Seeds.needed(for: rowsNeeded, over: baselineRows, errorOfSpeed: line.errorOfSpeed(over: baseline))
-            line.chosenSeeds = max(seeds, rowsNeeded.seeds ?? seeds)
+                config.chosenSeeds
+                ?? Seeds.needed(for: rowsNeeded, over: baselineRows, errorOfSpeed: config.errorOfSpeed(over: baseline))
+            config.chosenSeeds = max(seeds, rowsNeeded.seeds ?? seeds)
             // The luck of the baseline counts as much. Configurations with the same trials must keep the same result.
-            for other in admitted where (baselines + [line]).contains(where: { $0.losses === other.losses }) {
+            for other in admitted where (baselines + [config]).contains(where: { $0.losses === other.losses }) {
                 other.chosenSeeds = max(seeds, other.chosenSeeds ?? Seeds.planned(for: other))
             }
         }
@@ -31,16 +31,16 @@ extension Race {
     var searchesWithMoreSeeds: [TrialQueue.Search] {
         Seeds.levels.flatMap { seeds in
             let due = admitted.filter { seeds > Seeds.planned(for: $0) && seeds <= ($0.chosenSeeds ?? 0) }
-            return (due.filter(\.isSingle) + due.filter { !$0.isSingle }).map { line in
-                (line, { try self.settleRows(of: line, seeds: seeds) })
+            return (due.filter(\.isSingle) + due.filter { !$0.isSingle }).map { config in
+                (config, { try self.settleRows(of: config, seeds: seeds) })
             }
         }
     }
 
     /// The single worker that reaches the target first by its planned seeds, followed by those that are close.
-    private func possibleBaselines(for line: Line) -> [Line] {
-        let singles = admitted.filter { $0.isSingle && $0.plan.raceKey == line.plan.raceKey }
-        let times = singles.compactMap { single -> (line: Line, seconds: Double)? in
+    private func possibleBaselines(for config: Config) -> [Config] {
+        let singles = admitted.filter { $0.isSingle && $0.plan.raceKey == config.plan.raceKey }
+        let times = singles.compactMap { single -> (config: Config, seconds: Double)? in
             guard let rows = single.rowsOfPlannedSeeds, !rows.isLowerBound, let speed = single.speeds.median
             else {
                 return nil
@@ -48,13 +48,13 @@ extension Race {
             return (single, rows.meanRows / speed)
         }
         let sorted = times.sorted { $0.seconds < $1.seconds }
-        return sorted.filter { $0.seconds <= Self.closeToBaseline * sorted[0].seconds }.map(\.line)
+        return sorted.filter { $0.seconds <= Self.closeToBaseline * sorted[0].seconds }.map(\.config)
     }
 }
 
-extension Line {
+extension Config {
     /// The relative error of this configuration's speed over that of `other`, in the rounds at the usual distance.
-    fileprivate func errorOfSpeed(over other: Line) -> Double {
+    fileprivate func errorOfSpeed(over other: Config) -> Double {
         let ratios = zip(speeds, other.speeds).map(/)
         let rounds = DistanceStates(spans)?.usual.rounds ?? Array(ratios.indices)
         return MeanRatio(rounds.filter(ratios.indices.contains).map { ratios[$0] })?.logarithm.standardError ?? 0

@@ -5,38 +5,39 @@ import Measurement
 
 extension Race {
     /// Makes trials of twice the rows that a single worker of plain SGD needs, with growing delays, until they miss.
-    func findToleratedDelay(of line: Line, seeds: Int) throws {
-        let planned = Seeds.planned(for: line)
-        let seedsSoFar = line.tolerated?.seeds ?? 0
-        guard line.isSingle, !line.plan.hasGivenStep, seedsSoFar < seeds,
-            let target = targets[line.plan.raceKey], let undelayed = line.rowsOfPlannedSeeds, !undelayed.isLowerBound,
-            let placeOfRows = line.placeOfRows
+    func findToleratedDelay(of config: Config, seeds: Int) throws {
+        let planned = Seeds.planned(for: config)
+        let seedsSoFar = config.tolerated?.seeds ?? 0
+        guard config.isSingle, !config.plan.hasGivenStep, seedsSoFar < seeds,
+            let target = targets[config.plan.raceKey], let undelayed = config.rowsOfPlannedSeeds,
+            !undelayed.isLowerBound,
+            let placeOfRows = config.placeOfRows
         else { return }
         let rows = (2 * undelayed.meanRows).rounded()
         // With a delay of over half the updates, much of the trial would not see it.
-        let longestDelay = min(line.plan.longestDelay, UInt64(rows / line.plan.fewestRows / 2))
+        let longestDelay = min(config.plan.longestDelay, UInt64(rows / config.plan.fewestRows / 2))
         guard longestDelay >= 2 else { return }
         // The tolerated tau grows about like the square root of the updates.
         let guess = UInt64(exp2((log2(Double(longestDelay)) / 2).rounded()))
-        let start = line.placeOfDelay ?? LossTable.Place(rows: rows, stepSize: undelayed.stepSize / 2, tau: guess)
-        try line.unlessOmitted(in: search.ledger) {
+        let start = config.placeOfDelay ?? LossTable.Place(rows: rows, stepSize: undelayed.stepSize / 2, tau: guess)
+        try config.unlessOmitted(in: search.ledger) {
             func rung(near place: LossTable.Place, seeds: Int) throws -> Target.Rung {
-                try target.rung(of: line, near: place, seeds: seeds, on: .halfSteps, search)
+                try target.rung(of: config, near: place, seeds: seeds, on: .halfSteps, search)
             }
             let reached = try rung(near: placeOfRows, seeds: planned)
             let fresh = try rung(near: LossTable.Place(rows: rows, stepSize: start.stepSize), seeds: seeds)
             let (lastRung, crossing) = try target.eased(for: fresh, after: reached).enclose(
-                for: line, from: start, isNear: line.placeOfDelay != nil, seeds: seeds, search
+                for: config, from: start, isNear: config.placeOfDelay != nil, seeds: seeds, search
             ) { rung in
                 var next = rung.best
                 next.tau = next.tau.map { rung.reaches ? 2 * $0 : $0 / 2 }
                 return (1...longestDelay).contains(next.tau ?? 0) ? next : nil
             }
-            line.placeOfDelay = lastRung.best
+            config.placeOfDelay = lastRung.best
             let delay = ToleratedDelay(
                 tau: crossing?.position ?? lastRung.side.position, isLowerBound: crossing == nil && lastRung.reaches,
                 standardError: undelayed.resampledRows.flatMap { crossing?.standardError(withRows: $0) })
-            line.tolerated = (delay, seeds)
+            config.tolerated = (delay, seeds)
         }
     }
 }

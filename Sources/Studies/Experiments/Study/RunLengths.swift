@@ -18,7 +18,7 @@ struct RunLengths {
     /// It does not wait if its wave still fits this share of the budget.
     private static let shareOfWave = 0.7
 
-    private let lines: [Line]
+    private let configs: [Config]
     private let ledger: Ledger
     /// The expected time of the runs that are still to be made, with their tuning and any given repeats.
     private(set) var seconds = 0.0
@@ -26,115 +26,117 @@ struct RunLengths {
     private(set) var secondsOfRuns = 0.0
     /// The configurations with runs, the quickest first. Each wave gets its answers before the next one begins. There
     /// is only one, unless the runs exceed the budget.
-    private(set) var waves: [[Line]] = []
+    private(set) var waves: [[Config]] = []
 
     /// Sets `length` and `isLeftUntuned` of each configuration.
-    init(choosingFor lines: [Line], _ ledger: Ledger) {
-        self.lines = lines
+    init(choosingFor configs: [Config], _ ledger: Ledger) {
+        self.configs = configs
         self.ledger = ledger
-        let timed = lines.filter { $0.hasRuns && $0.plan.mayBeTimedFirst }
+        let timed = configs.filter { $0.hasRuns && $0.plan.mayBeTimedFirst }
         let missing = timed.filter { $0.plan.storedLength == nil }
         // The stored configurations take part, so that a resumed study has the lengths and the waves of an undisturbed
         // one.
         if !missing.isEmpty { fit(timed) }
         seconds = missing.map { cost(of: $0, by: ledger) }.reduce(0, +)
         secondsOfRuns = missing.map { secondsOfRuns(of: $0, by: ledger) }.reduce(0, +)
-        waves = missing.isEmpty ? [lines.filter(\.hasRuns)] : waves(of: timed)
-        for line in lines { line.length = line.plan.storedLength ?? line.length }
+        waves = missing.isEmpty ? [configs.filter(\.hasRuns)] : waves(of: timed)
+        for config in configs { config.length = config.plan.storedLength ?? config.length }
         // A configuration without runs is shortened like the longest one that it is compared with.
-        for line in lines where !line.hasRuns {
-            let others = lines.filter { $0.hasRuns && ($0.single == line || $0 == line.rivalOf) }
-            line.length.rows *= others.map { $0.rows / $0.plannedRows }.max() ?? 1
+        for config in configs where !config.hasRuns {
+            let others = configs.filter { $0.hasRuns && ($0.single == config || $0 == config.alternativeTo) }
+            config.length.rows *= others.map { $0.rows / $0.plannedRows }.max() ?? 1
         }
     }
 
-    private func fit(_ timed: [Line]) {
+    private func fit(_ timed: [Config]) {
         var adjustable = timed
         var allowedSeconds = Self.shareOfBudget * ledger.budget
         while case let costs = adjustable.map(cost), costs.reduce(0, +) > allowedSeconds,
-            let (line, cost) = zip(adjustable, costs).max(by: { $0.1 < $1.1 })
+            let (config, cost) = zip(adjustable, costs).max(by: { $0.1 < $1.1 })
         {
-            let sameAlgorithm = adjustable.filter { $0.plan.algorithm == line.plan.algorithm }
-            if let shorter = line.plan.lengths.first(where: { $0.rows < line.rows }) {
-                shorten(line, to: shorter, with: sameAlgorithm)
-            } else if line.plan.isTuned && !line.plan.mustBeTuned && !line.isLeftUntuned {
+            let sameAlgorithm = adjustable.filter { $0.plan.algorithm == config.plan.algorithm }
+            if let shorter = config.plan.lengths.first(where: { $0.rows < config.rows }) {
+                shorten(config, to: shorter, with: sameAlgorithm)
+            } else if config.plan.isTuned && !config.plan.mustBeTuned && !config.isLeftUntuned {
                 // Without its tuning, it may be longer again, and so may those that were shortened with it.
-                line.isLeftUntuned = true
+                config.isLeftUntuned = true
                 for other in sameAlgorithm { other.length = other.plan.lengths[0] }
             } else {
-                adjustable.removeAll { $0 == line }
+                adjustable.removeAll { $0 == config }
                 allowedSeconds = max(allowedSeconds - cost, Self.leastShare * ledger.budget)
             }
         }
         // Make the lengths of each algorithm equal again, in case some were reset above.
-        for line in timed where line.rows < line.plannedRows {
-            shorten(line, to: line.length, with: timed.filter { $0.plan.algorithm == line.plan.algorithm })
+        for config in timed where config.rows < config.plannedRows {
+            shorten(config, to: config.length, with: timed.filter { $0.plan.algorithm == config.plan.algorithm })
         }
     }
 
-    /// Shortens `line`, and those of `others` that must stay equally long.
-    private func shorten(_ line: Line, to length: LinePlan.Length, with others: [Line]) {
-        line.length = length
-        for other in others where other.rows > length.rows && !isFarSlower(line, than: other) {
+    /// Shortens `config`, and those of `others` that must stay equally long.
+    private func shorten(_ config: Config, to length: ConfigPlan.Length, with others: [Config]) {
+        config.length = length
+        for other in others where other.rows > length.rows && !isFarSlower(config, than: other) {
             let lengths = other.plan.lengths
             let nearest = lengths.first { $0.rows <= length.rows } ?? lengths[lengths.count - 1]
             if nearest.rows < other.rows { shorten(other, to: nearest, with: others) }
         }
     }
 
-    private func isFarSlower(_ line: Line, than other: Line) -> Bool {
-        let times = estimates(for: line)
-        return times.secondsOfTraining(line, rows: 1) > Self.farSlower * times.secondsOfTraining(other, rows: 1)
+    private func isFarSlower(_ config: Config, than other: Config) -> Bool {
+        let times = estimates(for: config)
+        return times.secondsOfTraining(config, rows: 1) > Self.farSlower * times.secondsOfTraining(other, rows: 1)
     }
 
     /// Divides the configurations with runs into waves. Those that were not `timed` are in the first.
-    private func waves(of timed: [Line]) -> [[Line]] {
-        let withRuns = lines.filter(\.hasRuns)
+    private func waves(of timed: [Config]) -> [[Config]] {
+        let withRuns = configs.filter(\.hasRuns)
         guard timed.map(cost).reduce(0, +) > ledger.budget else { return [withRuns] }
         // A configuration is compared with its single worker, so it cannot come before that.
-        func weight(of line: Line) -> Double { [line, line.single].filter(timed.contains).map(cost).max() ?? 0 }
-        var waves: [[Line]] = []
-        for line in timed.sorted(by: { weight(of: $0) < weight(of: $1) }) {
-            let wave = (waves.last ?? []) + [line]
-            let isAlike = weight(of: line) <= Self.farCostlier * weight(of: wave[0])
+        func weight(of config: Config) -> Double {
+            [config, config.single].filter(timed.contains).map(cost).max() ?? 0
+        }
+        var waves: [[Config]] = []
+        for config in timed.sorted(by: { weight(of: $0) < weight(of: $1) }) {
+            let wave = (waves.last ?? []) + [config]
+            let isAlike = weight(of: config) <= Self.farCostlier * weight(of: wave[0])
             let fits = wave.map(cost).reduce(0, +) <= Self.shareOfWave * ledger.budget
-            if !waves.isEmpty && (isAlike || fits) { waves[waves.count - 1] = wave } else { waves.append([line]) }
+            if !waves.isEmpty && (isAlike || fits) { waves[waves.count - 1] = wave } else { waves.append([config]) }
         }
         let later = waves.dropFirst()
         return [withRuns.filter { !later.joined().contains($0) }] + later
     }
 
     /// The times that decide the length and the wave of a configuration.
-    private func estimates(for line: Line) -> any TimeEstimates {
-        if line.plan.hasCountedLength { CountedWork() } else { ledger }
+    private func estimates(for config: Config) -> any TimeEstimates {
+        if config.plan.hasCountedLength { CountedWork() } else { ledger }
     }
 
-    private func cost(of line: Line) -> Double { cost(of: line, by: estimates(for: line)) }
+    private func cost(of config: Config) -> Double { cost(of: config, by: estimates(for: config)) }
 
-    private func secondsOfRuns(of line: Line, by times: any TimeEstimates) -> Double {
-        Double(line.plan.runCount) * times.secondsOfRun(line, rows: line.rows)
+    private func secondsOfRuns(of config: Config, by times: any TimeEstimates) -> Double {
+        Double(config.plan.runCount) * times.secondsOfRun(config, rows: config.rows)
     }
 
     /// The seconds of all work that grows with the length of a configuration's runs.
-    private func cost(of line: Line, by times: any TimeEstimates) -> Double {
-        var seconds = secondsOfRuns(of: line, by: times)
-        if line.plan.hasGivenRepeats { seconds += times.seconds(ofRepeats: line.plan.repeatCount, of: line) }
-        if line.isLeftUntuned { return seconds }
-        if line.plan.isTuned {
-            let sharing = lines.count { $0.losses === line.losses && $0.rows == line.rows && $0.hasRuns }
-            seconds += times.seconds(ofTrials: Self.tuningTrials, of: line, rows: line.rows) / Double(sharing)
+    private func cost(of config: Config, by times: any TimeEstimates) -> Double {
+        var seconds = secondsOfRuns(of: config, by: times)
+        if config.plan.hasGivenRepeats { seconds += times.seconds(ofRepeats: config.plan.repeatCount, of: config) }
+        if config.isLeftUntuned { return seconds }
+        if config.plan.isTuned {
+            let sharing = configs.count { $0.losses === config.losses && $0.rows == config.rows && $0.hasRuns }
+            seconds += times.seconds(ofTrials: Self.tuningTrials, of: config, rows: config.rows) / Double(sharing)
         }
-        if paysForTarget(line) {
-            seconds += times.seconds(ofTrials: Self.tuningTrials, of: line.single, rows: line.rows)
+        if paysForTarget(config) {
+            seconds += times.seconds(ofTrials: Self.tuningTrials, of: config.single, rows: config.rows)
         }
         return seconds
     }
 
     /// The target needs trials of one worker. Unless these tune that worker anyway, the first configuration that needs
     /// them pays.
-    private func paysForTarget(_ line: Line) -> Bool {
-        let needsTarget = line.plan.raceKey != nil && !line.plan.isQuick && line.plan.lengths.count > 1
-        let isTunedAnyway = line.single.hasRuns && line.single.plan.isTuned
-        return needsTarget && !isTunedAnyway && line == lines.first { $0.single == line.single }
+    private func paysForTarget(_ config: Config) -> Bool {
+        let needsTarget = config.plan.raceKey != nil && !config.plan.isQuick && config.plan.lengths.count > 1
+        let isTunedAnyway = config.single.hasRuns && config.single.plan.isTuned
+        return needsTarget && !isTunedAnyway && config == configs.first { $0.single == config.single }
     }
 }

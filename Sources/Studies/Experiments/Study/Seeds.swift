@@ -27,10 +27,12 @@ enum Seeds {
     private static let normalQuantile = 1.96
 
     /// The seeds that the counted work allows for the trials near the target.
-    static func planned(for line: Line) -> Int { affordable(for: line, rows: shareOfTrial * line.plannedRows) }
+    static func planned(for config: Config) -> Int { affordable(for: config, rows: shareOfTrial * config.plannedRows) }
 
     /// The seeds that test whether a long run's step size is safe. Three would often miss that a fifth of all diverge.
-    static func atEdgeOfStability(of line: Line) -> Int { 2 * affordable(for: line, rows: line.plannedRows) - fewest }
+    static func atEdgeOfStability(of config: Config) -> Int {
+        2 * affordable(for: config, rows: config.plannedRows) - fewest
+    }
 
     /// The seeds with which the speed-up in time to the target should get its wanted error, from the results of the
     /// planned seeds alone.
@@ -48,9 +50,9 @@ enum Seeds {
         return levels.first { $0 >= seeds && Double($0) >= needed } ?? TargetCrossing.mostSeeds
     }
 
-    private static func affordable(for line: Line, rows: Double) -> Int {
-        let trial = line.work(rows: rows)
-        let byLongRuns = max(Double(usual), longRunsOfCell * line.work(rows: line.plannedRows) / trial)
+    private static func affordable(for config: Config, rows: Double) -> Int {
+        let trial = config.work(rows: rows)
+        let byLongRuns = max(Double(usual), longRunsOfCell * config.work(rows: config.plannedRows) / trial)
         return levels.last { Double($0) <= min(workOfCell / trial, byLongRuns) } ?? fewest
     }
 }

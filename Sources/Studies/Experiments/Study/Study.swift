@@ -14,30 +14,30 @@ final class Study {
     /// The first answers leave a quarter of the time, so that a slow configuration cannot take all from the quick ones.
     private static let shareOfFirstAnswers = 0.75
     /// The first repeats leave half of the time to the seeds, without which the answer is often undecided.
-    private static let shareOfFirstPrices = 0.5
+    private static let shareOfFirstRepeats = 0.5
     /// A configuration's first answer is worth ten times the work of further seeds.
     private static let worthOfFirstAnswer = 10.0
     /// The time after which new results are saved again.
     private static let secondsBetweenSaves = 5.0
 
-    let lines: [Line]
+    let configs: [Config]
     let ledger: Ledger
     private let lengths: RunLengths
     private let search: LossSearch
-    private let prices: Prices
+    private let extraRuns: ExtraRuns
     private unowned let trials: any StudyTrials
     /// It begins with what the records of a resumed study hold, and these are read after `init`.
     private lazy var race = Race(search)
     private var savedAt = 0.0
 
     /// Times the configurations briefly, and chooses the lengths of their runs.
-    init(_ plans: [LinePlan], _ trials: any StudyTrials, budget: Double, on clock: @escaping BudgetClock) {
+    init(_ plans: [ConfigPlan], _ trials: any StudyTrials, budget: Double, on clock: @escaping BudgetClock) {
         self.trials = trials
-        lines = Line.all(plans, trials)
+        configs = Config.all(plans, trials)
         ledger = Ledger(budget: budget, trials, on: clock)
-        lengths = RunLengths(choosingFor: lines, ledger)
-        search = LossSearch(lines: lines, ledger: ledger, queue: TrialQueue(ledger))
-        prices = Prices(search: search)
+        lengths = RunLengths(choosingFor: configs, ledger)
+        search = LossSearch(configs: configs, ledger: ledger, queue: TrialQueue(ledger))
+        extraRuns = ExtraRuns(search: search)
         search.queue.madeTrials = { [unowned self] in saveFromTimeToTime() }
     }
 
@@ -52,7 +52,7 @@ final class Study {
     /// Makes what is missing, the most important first. It ends when the plan is done or the budget is spent.
     func make() throws {
         restore()
-        if lines[0].plan.isQuick { return try makeQuickly() }
+        if configs[0].plan.isQuick { return try makeQuickly() }
         var lacking: [String] = []
         defer { save(reason: trials.isStopped ? "the study was interrupted" : RaceResult.noTime, lacking) }
 
@@ -60,15 +60,15 @@ final class Study {
             try tune(wave)
             try makeRuns(of: wave)
             try ledger.stage(share: Self.shareOfFirstAnswers, makeFirstAnswers)
-            try ledger.stage(share: Self.shareOfFirstPrices) { try prices.makeFirst(of: lines) }
-            if race.admitted.contains(where: \.awaitsFirstAnswer) { try ledger.stage(share: 1, refineAnsweredLines) }
+            try ledger.stage(share: Self.shareOfFirstRepeats) { try extraRuns.makeFirst(of: configs) }
+            if race.admitted.contains(where: \.awaitsFirstAnswer) { try ledger.stage(share: 1, refineAnsweredConfigs) }
             let hasTrials = try ledger.stage(share: 1, makePreciseAnswers)
-            let hasRepeats = try ledger.stage(share: 1) { try prices.makeAll(of: lines) }
+            let hasRepeats = try ledger.stage(share: 1) { try extraRuns.makeAll(of: configs) }
             // The choice is final, so it must not rest on the half of the timings that a stop request has left.
             if !trials.isStopped { race.chooseSeeds() }
             let hasSeeds = try ledger.stage(share: 1) { try search.queue.complete(race.searchesWithMoreSeeds) }
             lacking = [("trials", hasTrials), ("repeats", hasRepeats), ("seeds", hasSeeds)].filter { !$1 }.map(\.0)
-            try prices.makeRepeats(of: wave.filter(\.plan.hasGivenRepeats), upTo: .max)
+            try extraRuns.makeRepeats(of: wave.filter(\.plan.hasGivenRepeats), upTo: .max)
             // The next wave may take hours.
             if wave != lengths.waves.last { save(reason: Self.notEnded, lacking) }
         }
@@ -77,20 +77,20 @@ final class Study {
     /// Makes the runs without tuning, and times the configurations in turns.
     private func makeQuickly() throws {
         defer { save(reason: RaceResult.onlySpeeds, []) }
-        try makeRuns(of: lines.filter(\.hasRuns))
+        try makeRuns(of: configs.filter(\.hasRuns))
         ledger.stage(share: 1) {
-            race.time(rounds: Timings.firstRounds, withSlowLines: false)
-            race.time(rounds: Timings.allRounds, withSlowLines: true)
+            race.time(rounds: Timings.firstRounds, withSlowConfigs: false)
+            race.time(rounds: Timings.allRounds, withSlowConfigs: true)
         }
     }
 
     // MARK: The long runs
 
-    private func tune(_ wave: [Line]) throws {
-        func tune(_ configurations: [Line]) throws {
+    private func tune(_ wave: [Config]) throws {
+        func tune(_ configs: [Config]) throws {
             try search.queue.complete(
-                configurations.map { [search] line in
-                    (line, { line.tuning = try search.tuning(of: line, rows: line.rows).tuning })
+                configs.map { [search] config in
+                    (config, { config.tuning = try search.tuning(of: config, rows: config.rows).tuning })
                 })
         }
         let untuned = wave.filter { $0.plan.isTuned && $0.progress.awaitsStep }
@@ -103,12 +103,12 @@ final class Study {
     }
 
     /// Makes the long runs of a wave, lets its configurations race, and sets the time that they have for this.
-    private func makeRuns(of wave: [Line]) throws {
+    private func makeRuns(of wave: [Config]) throws {
         try trials.makeRuns(of: wave)
         takeCountedWork()
         race.admit(wave)
         // Given repeats are made in any case, so their time is set aside.
-        let given = wave.filter(\.plan.hasGivenRepeats).map { prices.seconds(ofRepeats: .max, of: $0) }
+        let given = wave.filter(\.plan.hasGivenRepeats).map { extraRuns.seconds(ofRepeats: .max, of: $0) }
         ledger.secondsLeft = max(ledger.budget - given.reduce(ledger.secondsUsed, +), Self.leastShare * ledger.budget)
     }
 
@@ -116,51 +116,51 @@ final class Study {
 
     /// Gives each configuration its speed and its rows to the target, with the fewest rounds and seeds.
     private func makeFirstAnswers() throws {
-        race.time(rounds: Timings.firstRounds, withSlowLines: false)
+        race.time(rounds: Timings.firstRounds, withSlowConfigs: false)
         try complete(race.admitted.map(firstSearch))
     }
 
     /// Adds the first answers that are still missing, the planned seeds, the tolerated tau and the other rounds.
     private func makePreciseAnswers() throws {
-        race.time(rounds: Timings.firstRounds, withSlowLines: false)
+        race.time(rounds: Timings.firstRounds, withSlowConfigs: false)
         try complete(race.admitted.flatMap { [firstSearch(of: $0)] + furtherSearches(of: $0) })
-        race.time(rounds: Timings.allRounds, withSlowLines: true)
+        race.time(rounds: Timings.allRounds, withSlowConfigs: true)
     }
 
     /// A search that has not fitted into the first stage may use the rest of the budget without finishing. So the
     /// configurations that have an answer first get their planned seeds and an excess loss.
-    private func refineAnsweredLines() throws {
+    private func refineAnsweredConfigs() throws {
         let answered = race.admitted.filter { !$0.awaitsFirstAnswer }
         try complete(answered.flatMap(furtherSearches))
-        try prices.makeRepeats(of: answered.filter { !$0.plan.hasGivenRepeats }, upTo: Prices.fewestRepeats)
+        try extraRuns.makeRepeats(of: answered.filter { !$0.plan.hasGivenRepeats }, upTo: ExtraRuns.fewestRepeats)
     }
 
     /// A search with its priority, which is its work in trials of one epoch. Less work comes first.
     private typealias WeighedSearch = (trials: Double, search: TrialQueue.Search)
 
-    private func firstSearch(of line: Line) -> WeighedSearch {
+    private func firstSearch(of config: Config) -> WeighedSearch {
         let trials = Double(Seeds.fewest) / Self.worthOfFirstAnswer
-        return (trials, (line, { [race] in try race.findRows(of: line, seeds: Seeds.fewest) }))
+        return (trials, (config, { [race] in try race.findRows(of: config, seeds: Seeds.fewest) }))
     }
 
-    private func furtherSearches(of line: Line) -> [WeighedSearch] {
-        let planned = Seeds.planned(for: line)
+    private func furtherSearches(of config: Config) -> [WeighedSearch] {
+        let planned = Seeds.planned(for: config)
         let usual = min(Seeds.usual, planned)
-        let guide: WeighedSearch = (Double(usual), (line, { [race] in try race.findRows(of: line, seeds: usual) }))
+        let guide: WeighedSearch = (Double(usual), (config, { [race] in try race.findRows(of: config, seeds: usual) }))
         let rowSearches = [usual, planned].map { [race] seeds -> WeighedSearch in
-            (Double(seeds), (line, { try race.settleRows(of: line, seeds: seeds) }))
+            (Double(seeds), (config, { try race.settleRows(of: config, seeds: seeds) }))
         }
         // The tolerated tau builds on the rows of the planned seeds, so it must not come before them.
         let delaySearches = [Seeds.fewest, usual].map { [race] seeds -> WeighedSearch in
-            (Double(planned), (line, { try race.findToleratedDelay(of: line, seeds: seeds) }))
+            (Double(planned), (config, { try race.findToleratedDelay(of: config, seeds: seeds) }))
         }
-        return (line.onThreads == nil ? [] : [guide]) + rowSearches + delaySearches
+        return (config.onThreads == nil ? [] : [guide]) + rowSearches + delaySearches
     }
 
     /// Makes the searches, those with the least counted work first.
     private func complete(_ searches: [WeighedSearch]) throws {
         func work(_ weighed: WeighedSearch) -> Double {
-            weighed.trials * weighed.search.line.work(rows: weighed.search.line.plan.epochRows)
+            weighed.trials * weighed.search.config.work(rows: weighed.search.config.plan.epochRows)
         }
         try search.queue.complete(searches.sorted { work($0) < work($1) }.map(\.search))
     }
@@ -172,13 +172,14 @@ final class Study {
     /// Gives each configuration the fullest table that a resumed record has for it.
     private func restore() {
         for table in trials.tables.sorted(by: { $0.trialCount < $1.trialCount }) {
-            (lines + lines.compactMap(\.onThreads)).first { $0.plan.identity == table.identity }?.losses.table = table
+            (configs + configs.compactMap(\.onThreads)).first { $0.plan.identity == table.identity }?.losses.table =
+                table
         }
         takeCountedWork()
     }
 
     private func takeCountedWork() {
-        for line in lines { line.passOverRows = line.progress.passOverRows }
+        for config in configs { config.passOverRows = config.progress.passOverRows }
     }
 
     private func saveFromTimeToTime() {
@@ -187,10 +188,10 @@ final class Study {
 
     private func save(reason: String, _ lacking: [String]) {
         savedAt = ledger.secondsUsed
-        let results = lines.map { line in
-            var result = race.result(of: line, reason: reason)
+        let results = configs.map { config in
+            var result = race.result(of: config, reason: reason)
             if lacking.contains("trials") { result?.lacksTrials = true }
-            return (line: line, race: result)
+            return (config: config, race: result)
         }
         trials.save(results, lacking: lacking)
     }

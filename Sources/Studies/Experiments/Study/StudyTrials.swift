@@ -3,7 +3,7 @@
 import Measurement
 
 /// What the long runs of a configuration have so far.
-struct LineProgress {
+struct ConfigProgress {
     /// Whether runs are missing, and no other has fixed their step size.
     var awaitsStep = false
     var isTuned = false
@@ -21,7 +21,7 @@ struct LineProgress {
 
 /// Complete runs of one configuration and one length.
 struct TrialOrder {
-    let line: Line
+    let config: Config
     let trials: [StudyTrials.Trial]
     /// If set, one thread replays these delays, instead of the configuration's own workers.
     let delays: StudyTrials.Delays?
@@ -37,14 +37,14 @@ protocol StudyTrials: AnyObject {
     /// Pairs of a tau and its count.
     typealias Delays = [[UInt64]]
     /// In the repeats, one worker takes `stepSize`, if the study has tuned it.
-    typealias RepeatOrder = (line: Line, count: Int, stepSize: Double?)
+    typealias RepeatOrder = (config: Config, count: Int, stepSize: Double?)
 
     var isStopped: Bool { get }
-    func progress(of line: Line) -> LineProgress
+    func progress(of config: Config) -> ConfigProgress
     /// The tables that the records of a resumed study hold.
     var tables: [LossTable] { get }
     /// The step size that the user has given, or that their search finds.
-    func givenStep(of line: Line) throws -> Double
+    func givenStep(of config: Config) throws -> Double
 
     /// Makes all trials side by side, as far as cores and memory allow. Several orders must each need only one thread.
     func make(_ orders: [TrialOrder]) -> [Result<[End], any Error>]
@@ -52,17 +52,17 @@ protocol StudyTrials: AnyObject {
     func freeCores(for orders: [TrialOrder]) -> Int
     /// Trains as the long runs do, on about `rows`. These are expected to take `seconds`, if that is known.
     /// A run `forSpeed` only samples tau, because a single worker records none.
-    func time(_ line: Line, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
+    func time(_ config: Config, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
         rows: Double, seconds: Double, delays: Delays?
     )
     /// Runs `round`, and returns the time of a cache line before and after it; nil without several real cores.
     func watchingDistance(during round: () -> Void) -> LineSpan?
     /// Makes the missing long runs of these configurations, with their `tuning`.
-    func makeRuns(of lines: [Line]) throws
+    func makeRuns(of configs: [Config]) throws
     /// Completes the repeats of each configuration to its count.
     func makeRepeats(_ orders: [RepeatOrder]) throws
-    func makeControls(of line: Line, seconds: Double) throws
+    func makeControls(of config: Config, seconds: Double) throws
 
     /// Adds the results so far to the records. `lacking` names the work for which the budget had no time.
-    func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String])
+    func save(_ results: [(config: Config, race: RaceResult?)], lacking: [String])
 }

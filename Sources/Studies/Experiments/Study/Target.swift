@@ -44,7 +44,7 @@ struct Target {
 
     /// `singles` are the configurations of one worker that set the target. Each keeps its own length. Otherwise a slow
     /// worker that the budget has cut would ease the target for all.
-    init(of singles: [Line], _ search: LossSearch) throws {
+    init(of singles: [Config], _ search: LossSearch) throws {
         let plan = singles[0].plan
         let reference = plan.constantLoss != nil && !plan.continuesModel ? "a constant prediction" : "the first model"
         start = try search.firstLoss(of: singles[0])
@@ -106,14 +106,16 @@ struct Target {
         var missesWithAllSeeds: Bool { side.gaps.joined().allSatisfy { $0 > 0 } }
     }
 
-    func rung(of line: Line, near place: LossTable.Place, seeds: Int, on grid: LossSearch.Grid, _ search: LossSearch)
+    func rung(
+        of config: Config, near place: LossTable.Place, seeds: Int, on grid: LossSearch.Grid, _ search: LossSearch
+    )
         throws -> Rung
     {
-        let places = try search.bestSteps(of: line, from: place, seeds: seeds, on: grid)
-        let losses = try search.losses(of: line, at: places, seeds: seeds)
+        let places = try search.bestSteps(of: config, from: place, seeds: seeds, on: grid)
+        let losses = try search.losses(of: config, at: places, seeds: seeds)
         let gaps = losses.map { $0.map(gap) }
         let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
-        let used = line.losses.table[places[0]].usedRows
+        let used = config.losses.table[places[0]].usedRows
         let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
         return Rung(
             best: places[0], side: (position, gaps), gap: lowest, losses: losses, hasLearnt: lowest < gap(of: start))
@@ -123,23 +125,23 @@ struct Target {
     ///
     /// Twice the rows at best halve the distance to the floor. If the loss has fallen further, the floor must be lower
     /// than was assumed. Without this correction, the rows needed would come out up to a sixth too few.
-    private func crossing(of line: Line, missing: Rung, reaching: Rung) -> TargetCrossing {
+    private func crossing(of config: Config, missing: Rung, reaching: Rung) -> TargetCrossing {
         func loss(of rung: Rung) -> Double { min(start, rung.losses.compactMap(\.midpointMedian).min() ?? start) }
         var fitted = self
         if missing.best.tau == nil {
             let floor = 2 * loss(of: reaching) - loss(of: missing)
             fitted.scale = max(scale, record.loss - floor)
             // The loss of a built-in model is never negative. A lower floor would give too many rows.
-            if line.plan.constantLoss != nil && record.loss > 0 { fitted.scale = min(fitted.scale, record.loss) }
+            if config.plan.constantLoss != nil && record.loss > 0 { fitted.scale = min(fitted.scale, record.loss) }
         }
         func side(of rung: Rung) -> TargetCrossing.Side { (rung.side.position, rung.losses.map { $0.map(fitted.gap) }) }
         return TargetCrossing(missing: side(of: missing), reaching: side(of: reaching))
     }
 
     /// A place near the target, for a single worker that has set it. One seed is enough to pass the far shorter lengths.
-    func approach(for line: Line, _ search: LossSearch) throws -> LossTable.Place {
-        var place = try search.firstPlace(of: line)
-        while 2 * place.rows < rows, try gap(of: search.median(of: line, at: place, seeds: 1)) > Self.farGap {
+    func approach(for config: Config, _ search: LossSearch) throws -> LossTable.Place {
+        var place = try search.firstPlace(of: config)
+        while 2 * place.rows < rows, try gap(of: search.median(of: config, at: place, seeds: 1)) > Self.farGap {
             place.rows *= 2
         }
         return place
@@ -150,16 +152,16 @@ struct Target {
     ///
     /// Powers of two lead near the target, unless `start` is already there. Half steps then give the result.
     func enclose(
-        for line: Line, from start: LossTable.Place, isNear: Bool, seeds: Int, _ search: LossSearch,
+        for config: Config, from start: LossTable.Place, isNear: Bool, seeds: Int, _ search: LossSearch,
         next: (Rung) -> LossTable.Place?
     ) throws -> (last: Rung, crossing: TargetCrossing?) {
         func walk(from start: LossTable.Place, on grid: LossSearch.Grid) throws -> (Rung, TargetCrossing?) {
-            var current = try rung(of: line, near: start, seeds: seeds, on: grid, search)
+            var current = try rung(of: config, near: start, seeds: seeds, on: grid, search)
             while let place = next(current) {
-                let neighbour = try rung(of: line, near: place, seeds: seeds, on: grid, search)
+                let neighbour = try rung(of: config, near: place, seeds: seeds, on: grid, search)
                 if neighbour.reaches != current.reaches {
                     let (missing, reaching) = current.reaches ? (neighbour, current) : (current, neighbour)
-                    return (reaching, self.crossing(of: line, missing: missing, reaching: reaching))
+                    return (reaching, self.crossing(of: config, missing: missing, reaching: reaching))
                 }
                 current = neighbour
             }

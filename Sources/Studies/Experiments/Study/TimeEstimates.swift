@@ -1,37 +1,37 @@
-// Predicts how long the work of a configuration (`Line`) takes. One thread uses this code.
+// Predicts how long the work of a configuration (`Config`) takes. One thread uses this code.
 
 /// A source of predicted times: the `Ledger` times brief runs, and `CountedWork` uses only the sizes of the problem.
 protocol TimeEstimates {
     typealias Pace = (secondsPerRow: Double, secondsPerRun: Double)
 
-    func paceOfRuns(_ line: Line) -> Pace
-    func paceOfTrials(_ line: Line) -> Pace
+    func paceOfRuns(_ config: Config) -> Pace
+    func paceOfTrials(_ config: Config) -> Pace
     /// How many trials run at the same time.
-    func width(of line: Line) -> Int
+    func width(of config: Config) -> Int
 }
 
 extension TimeEstimates {
     /// Besides the run itself, a repeat trains one worker twice, and times it for a fifth of a run.
     private var singleRunsOfRepeat: Double { 2.2 }
 
-    func seconds(ofTrials count: Int, of line: Line, rows: Double) -> Double {
-        let pace = paceOfTrials(line)
-        let turns = (Double(count) / Double(width(of: line))).rounded(.up)
+    func seconds(ofTrials count: Int, of config: Config, rows: Double) -> Double {
+        let pace = paceOfTrials(config)
+        let turns = (Double(count) / Double(width(of: config))).rounded(.up)
         return turns * (pace.secondsPerRun + rows * pace.secondsPerRow)
     }
 
-    func secondsOfTraining(_ line: Line, rows: Double) -> Double {
-        min(line.plan.mostSeconds, rows * paceOfRuns(line).secondsPerRow)
+    func secondsOfTraining(_ config: Config, rows: Double) -> Double {
+        min(config.plan.mostSeconds, rows * paceOfRuns(config).secondsPerRow)
     }
 
-    func secondsOfRun(_ line: Line, rows: Double) -> Double {
-        paceOfRuns(line).secondsPerRun + secondsOfTraining(line, rows: rows)
+    func secondsOfRun(_ config: Config, rows: Double) -> Double {
+        paceOfRuns(config).secondsPerRun + secondsOfTraining(config, rows: rows)
     }
 
     /// The time of `count` repeats of each long run.
-    func seconds(ofRepeats count: Int, of line: Line) -> Double {
-        let ofSingle = singleRunsOfRepeat * secondsOfRun(line.single, rows: line.rows)
-        return Double(count * line.plan.runCount) * (secondsOfRun(line, rows: line.rows) + ofSingle)
+    func seconds(ofRepeats count: Int, of config: Config) -> Double {
+        let ofSingle = singleRunsOfRepeat * secondsOfRun(config.single, rows: config.rows)
+        return Double(count * config.plan.runCount) * (secondsOfRun(config, rows: config.rows) + ofSingle)
     }
 }
 
@@ -39,9 +39,11 @@ extension TimeEstimates {
 struct CountedWork: TimeEstimates {
     private static let secondsPerUnit = 1e-9
 
-    func paceOfRuns(_ line: Line) -> Pace { pace(of: line.plan.workOfRun) }
-    func paceOfTrials(_ line: Line) -> Pace { pace(of: line.plan.isReplayed ? line.plan.work : line.plan.workOfRun) }
-    func width(of line: Line) -> Int { 1 }
+    func paceOfRuns(_ config: Config) -> Pace { pace(of: config.plan.workOfRun) }
+    func paceOfTrials(_ config: Config) -> Pace {
+        pace(of: config.plan.isReplayed ? config.plan.work : config.plan.workOfRun)
+    }
+    func width(of config: Config) -> Int { 1 }
 
     private func pace(of work: (perRow: Double, perTrial: Double)) -> Pace {
         (Self.secondsPerUnit * work.perRow, Self.secondsPerUnit * work.perTrial)

@@ -20,49 +20,49 @@ struct Timings {
     private static let fewestSteps = 64.0
 
     /// All configurations that are to be timed, now or later.
-    let lines: [Line]
+    let configs: [Config]
     let ledger: Ledger
 
     /// Completes the speeds of `chosen` to `rounds`. On a modelled clock, one run is enough. If the host of a virtual
     /// machine moves the cores, some rounds do not count. Up to `rounds` further ones replace them.
-    func time(_ chosen: [Line], rounds: Int) {
+    func time(_ chosen: [Config], rounds: Int) {
         for round in 0..<2 * rounds {
             let lacksRounds = round < rounds || chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
             let pending = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
             guard lacksRounds, pending.contains(where: { $0.omission == nil }) else { continue }
             // A configuration that the budget refuses is left out of later rounds, and the others continue.
-            let span = ledger.trials.watchingDistance { for line in pending { try? timeOnce(line) } }
-            for line in pending where line.speeds.count > round && line.spans.count == round {
-                if let span { line.spans.append(span) }
+            let span = ledger.trials.watchingDistance { for config in pending { try? timeOnce(config) } }
+            for config in pending where config.speeds.count > round && config.spans.count == round {
+                if let span { config.spans.append(span) }
             }
         }
     }
 
-    private func timeOnce(_ line: Line) throws {
-        if line.plan.isModelled, let known = line.progress.rowsPerSecond {
-            line.speeds = [known]
+    private func timeOnce(_ config: Config) throws {
+        if config.plan.isModelled, let known = config.progress.rowsPerSecond {
+            config.speeds = [known]
             return
         }
-        try line.unlessOmitted(in: ledger) {
-            try ledger.allow(ledger.secondsOfRun(line, rows: timedRows(of: line)))
-            let rows = timedRows(of: line)
-            let seconds = rows < line.rows ? ledger.secondsOfTraining(line, rows: rows) : nil
-            let end = try ledger.trials.time(line, rows: rows, seconds: seconds, forSpeed: true)
-            if end.seconds > 0 { line.speeds.append(end.rows / end.seconds) }
+        try config.unlessOmitted(in: ledger) {
+            try ledger.allow(ledger.secondsOfRun(config, rows: timedRows(of: config)))
+            let rows = timedRows(of: config)
+            let seconds = rows < config.rows ? ledger.secondsOfTraining(config, rows: rows) : nil
+            let end = try ledger.trials.time(config, rows: rows, seconds: seconds, forSpeed: true)
+            if end.seconds > 0 { config.speeds.append(end.rows / end.seconds) }
         }
     }
 
-    private func timedRows(of line: Line) -> Double {
-        if line.plan.isModelled { return line.rows }
-        let isQuickSingle = line.plan.isQuick && line.isSingle
-        let share = isQuickSingle ? Self.shareOfQuickSingle : Self.shareOfRound / Double(lines.count)
-        let rows = min(Self.longestSeconds, share * ledger.budget) / ledger.secondsOfTraining(line, rows: 1)
-        let least = min(line.rows, Self.fewestSteps * line.plan.fewestRows)
-        return min(line.plannedRows, max(rows, least))
+    private func timedRows(of config: Config) -> Double {
+        if config.plan.isModelled { return config.rows }
+        let isQuickSingle = config.plan.isQuick && config.isSingle
+        let share = isQuickSingle ? Self.shareOfQuickSingle : Self.shareOfRound / Double(configs.count)
+        let rows = min(Self.longestSeconds, share * ledger.budget) / ledger.secondsOfTraining(config, rows: 1)
+        let least = min(config.rows, Self.fewestSteps * config.plan.fewestRows)
+        return min(config.plannedRows, max(rows, least))
     }
 }
 
-extension Line {
+extension Config {
     /// The speed in the first rounds. Later ones depend on the budget, so they must not steer a search.
     var firstSpeed: Double? { speeds.prefix(Timings.firstRounds).median }
 

@@ -9,40 +9,40 @@ extension TrainedStudy {
     private static let budgetNotePrefix = "\(Setting("budget")) left time for fewer "
 
     /// The indices of a configuration's runs in `longRuns`.
-    func runs(of line: Line) -> Range<Int> { line.hasRuns ? longRuns.series[line.number] : 0..<0 }
+    func runs(of config: Config) -> Range<Int> { config.hasRuns ? longRuns.series[config.number] : 0..<0 }
 
     /// The index of the run whose record holds the results of a configuration. One without runs uses another's.
-    private func holder(of line: Line) -> Int { holder(ofLine: line.number) }
+    private func holder(of config: Config) -> Int { holder(ofConfig: config.number) }
 
-    private func holder(ofLine number: Int) -> Int {
-        switch lines[number].role {
-        case .run: longRuns.series[number].lowerBound + lines[number].first
-        case .rival(let other): holder(ofLine: other)
-        case .single: holder(ofLine: lines.firstIndex { $0.single == number } ?? 0)
+    private func holder(ofConfig number: Int) -> Int {
+        switch configs[number].role {
+        case .run: longRuns.series[number].lowerBound + configs[number].first
+        case .alternative(let other): holder(ofConfig: other)
+        case .single: holder(ofConfig: configs.firstIndex { $0.single == number } ?? 0)
         }
     }
 
-    private func finishedRuns(of line: Line) -> [(index: Int, record: RunRecord)] {
-        runs(of: line).filter { !longRuns.skipped.contains($0) }.compactMap { index in
+    private func finishedRuns(of config: Config) -> [(index: Int, record: RunRecord)] {
+        runs(of: config).filter { !longRuns.skipped.contains($0) }.compactMap { index in
             longRuns.records[index].flatMap { $0.status != .interrupted && $0.updates > 0 ? (index, $0) : nil }
         }
     }
 
-    func repeatableRuns(of line: Line) -> [(index: Int, record: RunRecord)] {
-        finishedRuns(of: line).filter { !closedRuns.contains($0.index) }
+    func repeatableRuns(of config: Config) -> [(index: Int, record: RunRecord)] {
+        finishedRuns(of: config).filter { !closedRuns.contains($0.index) }
     }
 
-    func progress(of line: Line) -> LineProgress {
-        let held = longRuns.records[holder(of: line)]
-        let records = runs(of: line).compactMap { longRuns.records[$0] }.filter { $0.status != .interrupted }
-        let repeatable = repeatableRuns(of: line).map(\.record)
-        var progress = LineProgress()
-        progress.awaitsStep = records.isEmpty && !longRuns.skipped.isSuperset(of: runs(of: line))
+    func progress(of config: Config) -> ConfigProgress {
+        let held = longRuns.records[holder(of: config)]
+        let records = runs(of: config).compactMap { longRuns.records[$0] }.filter { $0.status != .interrupted }
+        let repeatable = repeatableRuns(of: config).map(\.record)
+        var progress = ConfigProgress()
+        progress.awaitsStep = records.isEmpty && !longRuns.skipped.isSuperset(of: runs(of: config))
         progress.isTuned = records.first?.tuning != nil
-        progress.hasPlaceForResult = !longRuns.skipped.contains(holder(of: line))
+        progress.hasPlaceForResult = !longRuns.skipped.contains(holder(of: config))
         progress.repeatCount = repeatable.map(\.repeats.count).min()
         progress.lacksControls = repeatable.contains { $0.gradientError == nil && $0.controls == nil }
-        switch prepared(line).role {
+        switch prepared(config).role {
         case .run:
             progress.stored = held?.race
             progress.passOverRows = held?.exchange?.passOverRows ?? 0
@@ -50,47 +50,47 @@ extension TrainedStudy {
         case .single:
             progress.hasPlaceForResult = false
             progress.passOverRows = held?.exchange?.passOverRows ?? 0
-        case .rival: progress.stored = held?.rival?.race
+        case .alternative: progress.stored = held?.rival?.race
         }
         return progress
     }
 
     var tables: [LossTable] { storedTables + longRuns.records.flatMap { $0?.lossTables ?? [] } }
 
-    func save(_ results: [(line: Line, race: RaceResult?)], lacking: [String]) {
+    func save(_ results: [(config: Config, race: RaceResult?)], lacking: [String]) {
         let recorded = longRuns.records.indices.filter { longRuns.records[$0] != nil && !longRuns.skipped.contains($0) }
         guard let fallback = recorded.first else { return }
         let notes = lacking.isEmpty ? [] : [Note(Self.budgetNotePrefix + lacking.listed("and") + " than planned")]
-        let withRivals = results.map(\.line).filter { $0.rivalOf != nil }.map(holder(of:))
+        let withAlternatives = results.map(\.config).filter { $0.alternativeTo != nil }.map(holder(of:))
         for index in recorded {
             // A study that is resumed with more workers may have another alternative.
-            if !withRivals.isEmpty && !withRivals.contains(index) { longRuns.records[index]?.rival = nil }
+            if !withAlternatives.isEmpty && !withAlternatives.contains(index) { longRuns.records[index]?.rival = nil }
             longRuns.records[index]?.lossTables = []
             longRuns.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.budgetNotePrefix) }
             longRuns.records[index]?.notes += notes
         }
-        let withTrials = results.map(\.line) + results.compactMap(\.line.onThreads)
+        let withTrials = results.map(\.config) + results.compactMap(\.config.onThreads)
         for sharing in withTrials.grouped(by: \.plan.identity) where sharing[0].losses.table.trialCount > 0 {
             let holder = holder(of: sharing[0])
             longRuns.records[recorded.contains(holder) ? holder : fallback]?.lossTables.append(sharing[0].losses.table)
         }
-        for (line, race) in results {
-            for (index, record) in finishedRuns(of: line) {
+        for (config, race) in results {
+            for (index, record) in finishedRuns(of: config) {
                 longRuns.records[index]?.estimatedMemoryBytes = record.estimatedMemoryBytes.map {
-                    max($0, prepared(line).peakBytes)
+                    max($0, prepared(config).peakBytes)
                 }
             }
-            if let race, race.mayReplace(line.progress.stored) { save(race, of: line) }
+            if let race, race.mayReplace(config.progress.stored) { save(race, of: config) }
         }
         call.observer.amended()
     }
 
     /// An alternative has no record of its own, so it gets a key in that of another configuration.
-    private func save(_ race: RaceResult, of line: Line) {
-        let algorithm = prepared(line).firstRun.options.algorithm.description
-        switch prepared(line).role {
-        case .run: longRuns.records[holder(of: line)]?.race = race
-        case .rival: longRuns.records[holder(of: line)]?.rival = RivalResult(algorithm: algorithm, race: race)
+    private func save(_ race: RaceResult, of config: Config) {
+        let algorithm = prepared(config).firstRun.options.algorithm.description
+        switch prepared(config).role {
+        case .run: longRuns.records[holder(of: config)]?.race = race
+        case .alternative: longRuns.records[holder(of: config)]?.rival = RivalResult(algorithm: algorithm, race: race)
         case .single: break
         }
     }

@@ -8,7 +8,7 @@ import Training
 
 /// The trials of a study on this machine.
 final class TrainedStudy: StudyTrials {
-    let lines: [PreparedLine]
+    let configs: [PreparedConfig]
     /// The first has the long runs, in the order of their configurations. The second has those of the others, which are
     /// never made. It only searches for their step sizes, if the user has asked for that.
     let longRuns, others: RunScheduler
@@ -23,26 +23,26 @@ final class TrainedStudy: StudyTrials {
     /// Reading the free memory takes longer than a small trial, so it is read again only after a second.
     private var room = TrialRecipe.Room()
 
-    init(_ lines: [PreparedLine], _ longRuns: RunScheduler, _ call: RunScheduler.Call) {
-        self.lines = lines
+    init(_ configs: [PreparedConfig], _ longRuns: RunScheduler, _ call: RunScheduler.Call) {
+        self.configs = configs
         self.longRuns = longRuns
         self.call = call
         others = RunScheduler(
-            lines.dropFirst(longRuns.series.count).map(\.runs), on: longRuns.machine, team: longRuns.team)
+            configs.dropFirst(longRuns.series.count).map(\.runs), on: longRuns.machine, team: longRuns.team)
     }
 
-    func prepared(_ line: Line) -> PreparedLine { lines[line.number] }
+    func prepared(_ config: Config) -> PreparedConfig { configs[config.number] }
 
     var isStopped: Bool { call.stop.isRequested }
 
     /// A configuration's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
-    private func run(of line: Line, isSearched: Bool = false) throws -> PreparedRun {
-        let scheduler = prepared(line).role == .run ? longRuns : others
-        let seeds = scheduler.series[line.number - (scheduler === longRuns ? 0 : longRuns.series.count)]
+    private func run(of config: Config, isSearched: Bool = false) throws -> PreparedRun {
+        let scheduler = prepared(config).role == .run ? longRuns : others
+        let seeds = scheduler.series[config.number - (scheduler === longRuns ? 0 : longRuns.series.count)]
         others.computeSeconds = longRuns.computeSeconds
         if isSearched { try scheduler.findStepSizes(of: [seeds], call) }
         if isStopped { throw CancellationError() }
-        let run = longRuns.withKnownComputeTime(scheduler.runs[seeds.lowerBound + prepared(line).first])
+        let run = longRuns.withKnownComputeTime(scheduler.runs[seeds.lowerBound + prepared(config).first])
         let clock = run.options.clock
         guard clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace else { return run }
         // Otherwise each trial would measure the time of a minibatch, and get another value.
@@ -52,8 +52,8 @@ final class TrainedStudy: StudyTrials {
         return longRuns.withKnownComputeTime(run)
     }
 
-    func givenStep(of line: Line) throws -> Double {
-        let run = try run(of: line, isSearched: true)
+    func givenStep(of config: Config) throws -> Double {
+        let run = try run(of: config, isSearched: true)
         return run.options.stepSize.start ?? run.needs.stepSize
     }
 
@@ -63,7 +63,7 @@ final class TrainedStudy: StudyTrials {
         let prepared = orders.map { order in Result { try trials(of: order) } }
         let ready = prepared.compactMap { try? $0.get() }
         longRuns.trialCount += ready.reduce(0) { $0 + $1.runs.count }
-        let stage = orders[0].line.plan.hasGivenStep ? Stage.controls : .tuning
+        let stage = orders[0].config.plan.hasGivenStep ? Stage.controls : .tuning
         var results = stage.time { train(ready) }[...]
         return prepared.map { $0.flatMap { _ in results.removeFirst() }.map { $0.map { ($0.rows, $0.loss) } } }
     }
@@ -79,7 +79,7 @@ final class TrainedStudy: StudyTrials {
     }
 
     private func recipe(of order: TrialOrder) throws -> TrialRecipe {
-        let recipe = TrialRecipe(try run(of: order.line))
+        let recipe = TrialRecipe(try run(of: order.config))
         return order.delays.map(recipe.replaying) ?? recipe
     }
 
@@ -87,14 +87,14 @@ final class TrainedStudy: StudyTrials {
         let recipe = try recipe(of: order)
         let runs = order.trials.map { recipe.complete(rows: $0.place.rows, step: $0.place.stepSize, seed: $0.seed) }
         return Trials(
-            recipe: recipe, runs: runs, figures: recipe.figures, work: order.line.work(rows: order.rows),
-            stepsPerPass: order.line.plan.stepsPerPass)
+            recipe: recipe, runs: runs, figures: recipe.figures, work: order.config.work(rows: order.rows),
+            stepsPerPass: order.config.plan.stepsPerPass)
     }
 
-    func time(_ line: Line, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
+    func time(_ config: Config, rows: Double, seconds: Double?, forSpeed: Bool) throws -> (
         rows: Double, seconds: Double, delays: Delays?
     ) {
-        let run = try run(of: line)
+        let run = try run(of: config)
         let recipe = TrialRecipe(run)
         // In shared memory, the planned length decides how tau is recorded. Ranks would be slowed by a time limit.
         let limit = run.needs.isInPlace ? seconds : nil
@@ -107,7 +107,7 @@ final class TrainedStudy: StudyTrials {
 
     /// It watches the cores of the configuration with the most workers that have cores of their own.
     private lazy var watch: CacheLineWatch? = {
-        let real = lines.map(\.runs[0]).filter { run in
+        let real = configs.map(\.runs[0]).filter { run in
             !run.options.clock.kind.isVirtual && run.options.clock.processes == nil
                 && run.placement.oversubscription <= 1
         }
@@ -198,39 +198,39 @@ final class TrainedStudy: StudyTrials {
 
     // MARK: Long runs
 
-    func makeRuns(of lines: [Line]) throws {
+    func makeRuns(of configs: [Config]) throws {
         teams = nil
-        for line in lines {
-            for index in runs(of: line) {
-                if let tuning = line.tuning { longRuns.runs[index].use(tuning) }
+        for config in configs {
+            for index in runs(of: config) {
+                if let tuning = config.tuning { longRuns.runs[index].use(tuning) }
                 guard longRuns.runs[index].lacksTuning, !isStopped else { continue }
                 let note = "\(Setting("budget")) left no time to tune some runs; raise it in a new study"
                 longRuns.runs[index].origin.notes.append(Note(note))
             }
         }
-        try longRuns.run(call, only: Set(lines.flatMap(runs(of:))))
+        try longRuns.run(call, only: Set(configs.flatMap(runs(of:))))
         // A single worker that a straggler slows down needs a control run for its speed-up.
-        let disturbed = lines.filter { prepared($0).runs[0].workers == 1 }.flatMap(repeatableRuns)
+        let disturbed = configs.filter { prepared($0).runs[0].workers == 1 }.flatMap(repeatableRuns)
         try? explain(disturbed.filter { $1.identity?[.straggler] != nil }.map { ($0.index, StudyScope()) })
     }
 
     func makeRepeats(_ orders: [RepeatOrder]) throws {
-        let jobs = try orders.flatMap { line, count, stepSize in
-            var scope = prepared(line).scope
+        let jobs = try orders.flatMap { config, count, stepSize in
+            var scope = prepared(config).scope
             scope.repeatCount = count
             scope.explainsRun = false
-            if prepared(line).runs[0].searchesStepSize {
-                var single = try run(of: line.single, isSearched: true).options
+            if prepared(config).runs[0].searchesStepSize {
+                var single = try run(of: config.single, isSearched: true).options
                 single.stepSize.start = stepSize ?? single.stepSize.start
                 scope.searchedWithOneWorker = single
             }
-            return repeatableRuns(of: line).map { ($0.index, scope) }
+            return repeatableRuns(of: config).map { ($0.index, scope) }
         }
         try explain(jobs)
     }
 
-    func makeControls(of line: Line, seconds: Double) throws {
-        let pending = repeatableRuns(of: line).filter { $1.gradientError == nil && $1.controls == nil }
+    func makeControls(of config: Config, seconds: Double) throws {
+        let pending = repeatableRuns(of: config).filter { $1.gradientError == nil && $1.controls == nil }
         var scope = StudyScope()
         scope.explainsRun = true
         scope.secondsOfControls = seconds / Double(pending.count)

@@ -10,7 +10,7 @@ import Platform
 /// losses, and not on the cores or on the other searches.
 final class TrialQueue {
     struct Waiting: Error {}
-    typealias Search = (line: Line, make: () throws -> Void)
+    typealias Search = (config: Config, make: () throws -> Void)
 
     /// With two passes over the rows for each core, few cores are idle at the end of a batch.
     private static let passesPerCore = 2
@@ -33,15 +33,15 @@ final class TrialQueue {
         var pending = searches
         while !pending.isEmpty {
             var waiting: [Search] = []
-            var refused: Set<Line> = []
-            for search in pending where !refused.contains(search.line) {
+            var refused: Set<Config> = []
+            for search in pending where !refused.contains(search.config) {
                 do {
-                    if isFull || waiting.contains(where: { $0.line == search.line }) { throw Waiting() }
+                    if isFull || waiting.contains(where: { $0.config == search.config }) { throw Waiting() }
                     try search.make()
                 } catch is Waiting {
                     waiting.append(search)
                 } catch  where error is Ledger.OutOfTime || ledger.trials.isStopped {
-                    refused.insert(search.line)
+                    refused.insert(search.config)
                 }
             }
             makeBatch()
@@ -54,7 +54,7 @@ final class TrialQueue {
     /// Adds `order` to the batch if it fits in. Otherwise the search will ask again after that batch.
     /// Cores that the batch leaves idle make some of `likelyNext`, as spare trials.
     func wait(for order: TrialOrder, likelyNext: [StudyTrials.Trial]) throws -> Never {
-        if let failure = order.line.failure { throw failure }
+        if let failure = order.config.failure { throw failure }
         if batch.isEmpty { try ledger.allow(seconds(of: [order])) }
         if batch.isEmpty || hasRoom(for: order) {
             batch.append(order)
@@ -77,7 +77,7 @@ final class TrialQueue {
     // MARK: The batch
 
     /// How many trials of `orders` can run at the same time.
-    private func width(of orders: [TrialOrder]) -> Int { orders.map(\.line.plan.width).min() ?? 1 }
+    private func width(of orders: [TrialOrder]) -> Int { orders.map(\.config.plan.width).min() ?? 1 }
 
     private var passes: Int { batch.reduce(0) { $0 + $1.passes } }
 
@@ -86,7 +86,7 @@ final class TrialQueue {
     }
 
     private func hasRoom(for order: TrialOrder) -> Bool {
-        guard order.line.plan.width > 1, !batch.contains(where: order.sharesCells) else { return false }
+        guard order.config.plan.width > 1, !batch.contains(where: order.sharesCells) else { return false }
         let seconds = seconds(of: batch + [order])
         return mayDelay(by: seconds) && ledger.hasTime(for: seconds)
     }
@@ -98,8 +98,8 @@ final class TrialQueue {
 
     /// The expected time of `orders` side by side: that of the longest, or all their work spread over the cores.
     private func seconds(of orders: [TrialOrder]) -> Double {
-        let alone = orders.map { ledger.seconds(ofTrials: $0.trials.count, of: $0.line, rows: $0.rows) }
-        let work = orders.map { Double($0.trials.count) * ledger.seconds(ofTrials: 1, of: $0.line, rows: $0.rows) }
+        let alone = orders.map { ledger.seconds(ofTrials: $0.trials.count, of: $0.config, rows: $0.rows) }
+        let work = orders.map { Double($0.trials.count) * ledger.seconds(ofTrials: 1, of: $0.config, rows: $0.rows) }
         return max(alone.max() ?? 0, work.reduce(0, +) / Double(width(of: orders)))
     }
 
@@ -120,7 +120,7 @@ final class TrialQueue {
             make(batch, spare: spareOrders)
         } else {
             // A stop request loses the trials of one call, so these get a call each.
-            for order in batch.flatMap(\.singly) where order.line.failure == nil { make([order], spare: []) }
+            for order in batch.flatMap(\.singly) where order.config.failure == nil { make([order], spare: []) }
         }
         batch = []
         likelyOrders = []
@@ -131,12 +131,12 @@ final class TrialQueue {
         if ledger.trials.isStopped { return }
         let outcomes = ledger.trials.make(needed + spare)
         for case (let order, .success(let ends)) in zip(needed + spare, outcomes) {
-            for (trial, end) in zip(order.trials, ends) { order.line.losses.add(end, of: trial) }
+            for (trial, end) in zip(order.trials, ends) { order.config.losses.add(end, of: trial) }
         }
         // If a spare trial fails, that matters only once a search asks for it.
         for (order, outcome) in zip(needed, outcomes) {
-            if case .failure(let error) = outcome { order.line.failure = error }
-            for trial in order.trials { order.line.losses.enter(at: trial.place, seeds: trial.seed + 1) }
+            if case .failure(let error) = outcome { order.config.failure = error }
+            for trial in order.trials { order.config.losses.enter(at: trial.place, seeds: trial.seed + 1) }
         }
     }
 }
@@ -144,23 +144,23 @@ final class TrialQueue {
 extension TrialOrder {
     /// The passes over the rows, each of which takes a core. Only the trials of one seed can share a pass.
     fileprivate var passes: Int {
-        let steps = line.plan.stepsPerPass
+        let steps = config.plan.stepsPerPass
         return trials.grouped(by: \.seed).reduce(0) { $0 + ($1.count + steps - 1) / steps }
     }
 
     /// Orders like this one for `others`, each with one pass for each seed.
     fileprivate func inPasses(_ others: [StudyTrials.Trial]) -> [TrialOrder] {
         let cells = others.grouped(by: \.place).enumerated().map(\.self)
-        return cells.grouped { $0.offset / line.plan.stepsPerPass }.map { pass in
-            TrialOrder(line: line, trials: pass.flatMap(\.element), delays: delays)
+        return cells.grouped { $0.offset / config.plan.stepsPerPass }.map { pass in
+            TrialOrder(config: config, trials: pass.flatMap(\.element), delays: delays)
         }
     }
 
     /// An order for each trial.
-    fileprivate var singly: [TrialOrder] { trials.map { TrialOrder(line: line, trials: [$0], delays: delays) } }
+    fileprivate var singly: [TrialOrder] { trials.map { TrialOrder(config: config, trials: [$0], delays: delays) } }
 
     /// Whether both orders have trials at the same place of the same table.
     fileprivate func sharesCells(with other: TrialOrder) -> Bool {
-        line.losses === other.line.losses && !Set(trials.map(\.place)).isDisjoint(with: other.trials.map(\.place))
+        config.losses === other.config.losses && !Set(trials.map(\.place)).isDisjoint(with: other.trials.map(\.place))
     }
 }

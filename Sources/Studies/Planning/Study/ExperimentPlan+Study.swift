@@ -1,4 +1,4 @@
-// Lists the configurations ("lines") of `relaxed staleness`, and the extra runs that each gets. The main thread uses
+// Lists the configurations of `relaxed staleness`, and the extra runs that each gets. The main thread uses
 // this code.
 
 internal import Experiments
@@ -24,7 +24,7 @@ extension VariantData {
     }
 
     /// Whether the study finds the best step size of each run.
-    var findsBestSteps: Bool { request.tunesEachLine && request.algorithms.purpose == .staleness && !maySteerRuns }
+    var findsBestSteps: Bool { request.tunesEachConfig && request.algorithms.purpose == .staleness && !maySteerRuns }
 
     /// Whether the study may make extra runs of `run` with one worker. A host program's loop may fail with one worker,
     /// so it runs alone only if the user asks for that.
@@ -70,14 +70,14 @@ extension ExperimentPlan {
     /// The configurations of the study. They keep the lengths that the `stored` runs have.
     mutating func planStudy(resuming stored: [RunRecord]) throws -> StudyPlan {
         let request = series[0].loaded.request
-        var lines = try series.indices.map { try prepareLine(ofSeries: $0, resuming: stored) }
-        let hasRepeats = lines.contains { $0.scope.repeatCount > 0 }
+        var configs = try series.indices.map { try prepareConfig(ofSeries: $0, resuming: stored) }
+        let hasRepeats = configs.contains { $0.scope.repeatCount > 0 }
         if (request.repeats ?? 0) > 0 && !hasRepeats {
             throw InputError(
                 at: Setting("repeats"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
         }
-        let needsBudget = hasRepeats || lines.contains { $0.entersRace || $0.shortened != nil }
+        let needsBudget = hasRepeats || configs.contains { $0.entersRace || $0.shortened != nil }
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
@@ -85,106 +85,108 @@ extension ExperimentPlan {
             )
         }
         for (index, (loaded, runs)) in series.enumerated() {
-            lines[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
+            configs[index].mayBeTimedFirst = runs[0].mayBeTimed && (needsBudget || request.problem == nil)
             let mayBeReplayed = runs[0].isTuned && runs[0].needs.isPlainSGDWithDelays
-            guard lines[index].entersRace || lines[index].scope.repeatCount > 0 || mayBeReplayed else { continue }
-            try addSingle(of: index, loaded, to: &lines)
+            guard configs[index].entersRace || configs[index].scope.repeatCount > 0 || mayBeReplayed else { continue }
+            try addSingle(of: index, loaded, to: &configs)
         }
         if series.allSatisfy({ $0.loaded.request.algorithms.purpose == .staleness }) {
             for ofVariant in series.indices.map(\.self).grouped(by: { series[$0].loaded.number }) {
-                try addRivals(of: ofVariant, to: &lines)
+                try addAlternatives(of: ofVariant, to: &configs)
             }
         }
         let points = Set(series.map(\.loaded.request.names.swept)).count
-        return StudyPlan(lines, budget: request.budget ?? request.usualBudget * Double(points), on: request.now)
+        return StudyPlan(configs, budget: request.budget ?? request.usualBudget * Double(points), on: request.now)
     }
 
-    private mutating func prepareLine(ofSeries index: Int, resuming stored: [RunRecord]) throws -> PreparedLine {
+    private mutating func prepareConfig(ofSeries index: Int, resuming stored: [RunRecord]) throws -> PreparedConfig {
         let (loaded, runs) = series[index]
         let request = loaded.request
         let run = runs[0]
         let counts = series.filter { $0.loaded.number == loaded.number }.map(\.runs[0].workers)
         let isCompared = counts.contains { $0 > 1 } || loaded.algorithms.contains(where: \.facts.isSerial)
-        var line = PreparedLine(runs, role: .run)
-        line.entersRace = loaded.mayCompare(run, counts: counts) && isCompared && request.repeats != 0
-        line.hasGivenStep = request.hasGivenStep
-        line.hasGivenRepeats = request.repeats != nil
-        line.isQuick = request.isQuick
-        line.scope = loaded.studyScope(of: run, counts: counts)
-        try checkMemory(of: &line, series: index, freeBytes: request.freeBytes())
-        line.stored = stored.first(where: run.isOfSameLine)?.defaults
-        guard request.hasOpenLength, run.mayBeTimed else { return line }
+        var config = PreparedConfig(runs, role: .run)
+        config.entersRace = loaded.mayCompare(run, counts: counts) && isCompared && request.repeats != 0
+        config.hasGivenStep = request.hasGivenStep
+        config.hasGivenRepeats = request.repeats != nil
+        config.isQuick = request.isQuick
+        config.scope = loaded.studyScope(of: run, counts: counts)
+        try checkMemory(of: &config, series: index, freeBytes: request.freeBytes())
+        config.stored = stored.first(where: run.isOfSameConfig)?.defaults
+        guard request.hasOpenLength, run.mayBeTimed else { return config }
         let number = Self.algorithmNumber(of: runs)
         let team = try placement(of: run.workers, for: loaded)
-        line.shortened = { shortening in
+        config.shortened = { shortening in
             var short = loaded
             short.shortening = shortening
             let options = try short.runOptions(workers: run.workers)[number]
             return try short.runs(ofAlgorithm: number, options, workers: run.workers, team: team)
         }
-        return line
+        return config
     }
 
     /// The index of a series' algorithm in its variant.
     private static func algorithmNumber(of runs: [PreparedRun]) -> Int { (runs[0].place?.number ?? 0) / runs.count }
 
     /// Links configuration `index` to that of its single worker, and adds the latter if it is missing.
-    private func addSingle(of index: Int, _ loaded: VariantData, to lines: inout [PreparedLine]) throws {
-        let line = lines[index]
+    private func addSingle(of index: Int, _ loaded: VariantData, to configs: inout [PreparedConfig]) throws {
+        let config = configs[index]
         let runs = try loaded.seriesWithOneWorker(
-            like: line.runs[0], algorithm: Self.algorithmNumber(of: line.runs), team: placement(of: 1, for: loaded))
-        let known = lines.firstIndex { $0.runs[0].identity == runs[0].identity }
-        lines[index].single = known ?? lines.count
+            like: config.runs[0], algorithm: Self.algorithmNumber(of: config.runs), team: placement(of: 1, for: loaded))
+        let known = configs.firstIndex { $0.runs[0].identity == runs[0].identity }
+        configs[index].single = known ?? configs.count
         guard known == nil else { return }
-        var single = PreparedLine(runs, role: .single)
-        single.entersRace = line.entersRace
-        single.hasGivenStep = line.hasGivenStep
-        single.isQuick = line.isQuick
-        lines.append(single)
+        var single = PreparedConfig(runs, role: .single)
+        single.entersRace = config.entersRace
+        single.hasGivenStep = config.hasGivenStep
+        single.isQuick = config.isQuick
+        configs.append(single)
     }
 
     /// Adds the best other use of the cores of a variant's configurations, unless the user has named the algorithms. On
     /// real threads, its speed peaks at some N, so it gets a configuration for each N whose workers have cores of their
     /// own.
-    private func addRivals(of numbers: [Int], to lines: inout [PreparedLine]) throws {
+    private func addAlternatives(of numbers: [Int], to configs: inout [PreparedConfig]) throws {
         let loaded = series[numbers[0]].loaded
         guard loaded.request.algorithms.named == nil else { return }
         let parallel = numbers.filter { number in
-            let run = lines[number].runs[0]
-            return lines[number].entersRace && run.workers > 1 && run.placement.oversubscription <= 1
+            let run = configs[number].runs[0]
+            return configs[number].entersRace && run.workers > 1 && run.placement.oversubscription <= 1
         }
         // At each N, the last algorithm gets the alternative: that is hogwild, if the study has it.
-        let byWorkers = parallel.grouped { lines[$0].runs[0].workers }.compactMap(\.last)
-        let all = byWorkers.sorted { lines[$0].runs[0].workers < lines[$1].runs[0].workers }.map { number in
-            let run = lines[number].runs[0]
+        let byWorkers = parallel.grouped { configs[$0].runs[0].workers }.compactMap(\.last)
+        let all = byWorkers.sorted { configs[$0].runs[0].workers < configs[$1].runs[0].workers }.map { number in
+            let run = configs[number].runs[0]
             return (number: number, copies: run.options.algorithmWithCopies(of: run.problem, on: run.placement))
         }
         let alike = all.filter { ($0.copies == nil) == (all.last?.copies == nil) }
         for (number, copies) in loaded.request.clock == .native ? alike : all.suffix(1) {
-            try addRival(copies, of: number, loaded, to: &lines)
+            try addAlternative(copies, of: number, loaded, to: &configs)
         }
     }
 
     /// Adds `copies` as the alternative to a configuration, or synchronous SGD if that is nil.
-    private func addRival(_ copies: Algorithm?, of number: Int, _ loaded: VariantData, to lines: inout [PreparedLine])
+    private func addAlternative(
+        _ copies: Algorithm?, of number: Int, _ loaded: VariantData, to configs: inout [PreparedConfig]
+    )
         throws
     {
-        let line = lines[number]
-        let run = line.runs[0]
+        let config = configs[number]
+        let run = config.runs[0]
         // If the alternative cannot use the settings or does not fit into memory, the verdict leaves it out.
         guard
             let other = try? loaded.with(
                 copies ?? Algorithm(GradientAggregation.self), batchSize: run.options.batchSize),
             let runs = try? other.series(workers: run.workers, team: run.placement)[0]
         else { return }
-        var rival = PreparedLine(runs, role: .rival(of: number))
-        rival.entersRace = true
-        rival.hasGivenStep = line.hasGivenStep
-        rival.isQuick = line.isQuick
-        rival.single = line.single
-        lines.append(rival)
+        var alternative = PreparedConfig(runs, role: .alternative(to: number))
+        alternative.entersRace = true
+        alternative.hasGivenStep = config.hasGivenStep
+        alternative.isQuick = config.isQuick
+        alternative.single = config.single
+        configs.append(alternative)
         // One worker of synchronous SGD has its own speed.
-        if copies == nil { try addSingle(of: lines.count - 1, other, to: &lines) }
+        if copies == nil { try addSingle(of: configs.count - 1, other, to: &configs) }
     }
 
     /// Throws if the extra runs do not fit.
@@ -192,17 +194,17 @@ extension ExperimentPlan {
     /// A twin repeats a run's updates with fresh gradients. It keeps their order, in at most half of the memory that
     /// the run leaves. If that is too little, twins are left out, and the repeats compare the run with one worker
     /// alone.
-    private mutating func checkMemory(of line: inout PreparedLine, series index: Int, freeBytes: Int?) throws {
-        let run = line.runs[0]
-        guard line.scope.explainsRun || line.scope.repeatCount > 0 else { return }
+    private mutating func checkMemory(of config: inout PreparedConfig, series index: Int, freeBytes: Int?) throws {
+        let run = config.runs[0]
+        guard config.scope.explainsRun || config.scope.repeatCount > 0 else { return }
         var memory = MemoryEstimate(run.memoryBytes)
         // A pass for the gradient error holds two gradients, and the finished run's model.
         memory.add(
-            max(run.needs.studyBytes, line.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
+            max(run.needs.studyBytes, config.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
         try memory.requireFit(
             at: run.problem.summary.train.name, "a study of \(run.options.algorithm.name) at N = \(run.workers)")
-        line.peakBytes = memory.peakBytes
-        if line.scope.explainsRun, memory.bytes / Self.surprisingMemory.factor > run.memoryBytes,
+        config.peakBytes = memory.peakBytes
+        if config.scope.explainsRun, memory.bytes / Self.surprisingMemory.factor > run.memoryBytes,
             memory.bytes > Self.surprisingMemory.leastBytes
         {
             let note =
@@ -210,15 +212,15 @@ extension ExperimentPlan {
                 + "\(Quantity.bytes(memory.bytes)) besides the data; training needs \(Quantity.bytes(run.memoryBytes))"
             add([note], to: index..<index + 1)
         }
-        guard run.needs.hasTwin, line.scope.repeatCount > 0 else { return }
+        guard run.needs.hasTwin, config.scope.repeatCount > 0 else { return }
         let spare = max(0, (freeBytes ?? .max) - run.memoryBytes) / 2
         let updates = run.usualRows / Double(run.options.rowsPerUpdate)
         let bytes = Int(min(1e18, updates * Double(run.needs.orderBytesPerUpdate)))
         if bytes + bytes / 10 <= spare {
-            line.scope.mostOrderedUpdates = spare / run.needs.orderBytesPerUpdate
-            line.peakBytes += bytes
+            config.scope.mostOrderedUpdates = spare / run.needs.orderBytesPerUpdate
+            config.peakBytes += bytes
         } else {
-            line.scope.mostOrderedUpdates = 0
+            config.scope.mostOrderedUpdates = 0
             add(
                 ["the cost of staleness is left out, because twins would need about \(Quantity.bytes(bytes))"],
                 to: index..<index + 1)
@@ -230,7 +232,7 @@ extension PreparedRun {
     /// Whether trials may run before the study. A host program's own parts may have a state that these would change.
     fileprivate var mayBeTimed: Bool { needs.mayBeRepeated && !hasHostedParts }
 
-    fileprivate func isOfSameLine(as record: RunRecord) -> Bool {
+    fileprivate func isOfSameConfig(as record: RunRecord) -> Bool {
         [.algorithm, .workers].allSatisfy { record.identity?[$0] == identity[$0] } && record.varied ?? [:] == varied
             && record.defaults?.hasAutomaticAlgorithm == origin.defaults?.hasAutomaticAlgorithm
     }

@@ -53,9 +53,9 @@ public struct StalenessResult: Sendable, CustomStringConvertible {
 
     /// The row of the best alternative use of the same cores, for each point of a sweep. Empty if the algorithms were
     /// named.
-    public var rivals: [StudyRow] { StudyReport(records).rivals }
+    public var rivals: [StudyRow] { StudyReport(records).alternatives }
 
-    /// Sentences on which N arrives first, on the excess loss of N workers and its parts, and on where the time went.
+    /// Sentences on which N reaches the target first, on the excess loss and its parts, and on where the time went.
     public var verdicts: [String] { StalenessFindings(records).sentences }
 
     public var description: String {

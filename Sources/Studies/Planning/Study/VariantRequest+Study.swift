@@ -26,7 +26,7 @@ extension VariantRequest {
 
     /// Whether the study tunes the step size of each configuration. With a time limit, the length over which it should
     /// decay is unknown.
-    var tunesEachLine: Bool {
+    var tunesEachConfig: Bool {
         purpose == .staleness && !hasGivenStep && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil
     }
 
@@ -51,7 +51,7 @@ extension VariantRequest {
         let hasBundledTestRows = problem == nil && data.path == nil && data.test == nil && data.holdOut == nil
         let hasGivenTarget = commonOptions.targetLoss != nil || commonOptions.targetAccuracy != nil
         let needsUsualRows = hasGivenTarget || modelIn != nil || replay != nil
-        return hasBundledTestRows && tunesEachLine && !needsUsualRows
+        return hasBundledTestRows && tunesEachConfig && !needsUsualRows
     }
 
     /// Holds out a random tenth of the rows. It is the same for all seeds, so that their records can be pooled.

@@ -11,13 +11,13 @@ package struct LogReport {
     /// The default output: the distribution of tau.
     package var text: String {
         let heading = Paragraphs.wrapped([TauTable.title, "The log has \(Quantity.grouped(record.updates)) updates."])
-        let table = TauTable([StudiedLine([record])], showsNames: false)
+        let table = TauTable([StudiedConfig([record])], showsNames: false)
         return Paragraphs.joined([heading, table.text()])
     }
 
     /// How well probability distributions fit tau, after an empty line. Empty if none was fitted.
     package var fits: String {
-        let table = StudyTable(lawsOf: [StudiedLine([record])]).text
+        let table = StudyTable(lawsOf: [StudiedConfig([record])]).text
         return table.isEmpty ? "" : "\n\(StudyTable.titleOfLaws)\n\n\(table)"
     }
 }

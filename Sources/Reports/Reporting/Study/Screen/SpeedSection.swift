@@ -5,38 +5,38 @@ import Platform
 
 /// The table of rows per second, and the speed-ups in time to the loss of one worker.
 struct SpeedSection {
-    let configurations: [StudiedLine]
+    let configs: [StudiedConfig]
     let showsTimeToLoss: Bool
 
     /// Empty if no configuration has a speed.
     var text: String {
-        let table = StudyTable(configurations, StudyColumn.ofSpeed(configurations) + [.stoppedAfter]).text
+        let table = StudyTable(configs, StudyColumn.ofSpeed(configs) + [.stoppedAfter]).text
         if table.isEmpty { return "" }
-        let coreLatency = Paragraphs.wrapped(StudyDistance(configurations).sentences)
+        let coreLatency = Paragraphs.wrapped(StudyDistance(configs).sentences)
         return Paragraphs.joined(["How fast the workers train\n", table + coreLatency + speedUpsToLoss.wrapped()])
     }
 
     /// A line for each algorithm that has enough seeds.
     private var speedUpsToLoss: String {
         guard showsTimeToLoss else { return "" }
-        return configurations.grouped(by: \.name).compactMap(Self.speedUpsToLoss(ofAlgorithm:)).joined()
+        return configs.grouped(by: \.name).compactMap(Self.speedUpsToLoss(ofAlgorithm:)).joined()
     }
 
     /// The time to a loss within one run varies much more than the speed, so it is shown only as a range over the seeds.
-    private static func speedUpsToLoss(ofAlgorithm configurations: [StudiedLine]) -> String? {
-        let seeds = configurations[0].runs.count
-        let compared = configurations.filter { $0.workers > 1 && $0.record.speedUp?.loss != nil }
+    private static func speedUpsToLoss(ofAlgorithm configs: [StudiedConfig]) -> String? {
+        let seeds = configs[0].runs.count
+        let compared = configs.filter { $0.workers > 1 && $0.record.speedUp?.loss != nil }
         guard seeds >= StudyReport.seedsForTimeToLoss, !compared.isEmpty else { return nil }
         let ranges = compared.map { "\(rangeOverSeeds(of: $0)) at N = \($0.workers)" }
-        let subject = "speed-up of \(configurations[0].name) to the loss of one worker, over \(seeds) seeds"
+        let subject = "speed-up of \(configs[0].name) to the loss of one worker, over \(seeds) seeds"
         return "\(subject): \(ranges.joined(separator: ", "))\n"
     }
 
-    private static func rangeOverSeeds(of configuration: StudiedLine) -> String {
-        if let speedUps = configuration.speedUpsToLoss, let least = speedUps.min(), let most = speedUps.max() {
+    private static func rangeOverSeeds(of config: StudiedConfig) -> String {
+        if let speedUps = config.speedUpsToLoss, let least = speedUps.min(), let most = speedUps.max() {
             return "\(Quantity.number(least, digits: 2)) to \(Quantity.number(most, digits: 2))"
         }
-        let missesLoss = configuration.runs.contains { $0.speedUp?.ownLoss != nil || $0.status == .diverged }
+        let missesLoss = config.runs.contains { $0.speedUp?.ownLoss != nil || $0.status == .diverged }
         return missesLoss ? "some never reach it" : "unknown"
     }
 }

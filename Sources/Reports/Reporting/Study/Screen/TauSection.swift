@@ -10,11 +10,11 @@ struct TauSection {
 
     /// There is at least one.
     let records: [RunRecord]
-    let configurations: [StudiedLine]
+    let configs: [StudiedConfig]
 
     var text: String {
         let heading = Paragraphs.wrapped([TauTable.title, setup])
-        return Paragraphs.joined([heading, TauTable(configurations).text() + remarks.wrapped()])
+        return Paragraphs.joined([heading, TauTable(configs).text() + remarks.wrapped()])
     }
 
     /// The data, and the settings that the study may have chosen.
@@ -35,7 +35,7 @@ struct TauSection {
 
     /// The batch size of each algorithm; nil if all of them are swept, and so appear in the table.
     private var batchSizes: String? {
-        let unswept = configurations.filter { $0.record.varied?[Setting.batchSize.name] == nil }
+        let unswept = configs.filter { $0.record.varied?[Setting.batchSize.name] == nil }
         let algorithms = unswept.grouped(by: \.label).map { $0[0] }
         let bySize = algorithms.grouped(by: \.record.settings.batchSize)
         if bySize.isEmpty { return nil }
@@ -56,11 +56,11 @@ struct TauSection {
 
     /// The remarks that a straggler or a padded gradient was not as slow as requested, at each algorithm's largest N.
     private var inexactSlowdowns: String {
-        let withTau = configurations.filter { $0.runs.contains { $0.staleness.counts != .mergeDelay } }
+        let withTau = configs.filter { $0.runs.contains { $0.staleness.counts != .mergeDelay } }
         let atLargestN = withTau.grouped(by: \.name).compactMap(\.last)
-        return atLargestN.flatMap { configuration -> [String] in
-            let remarks = configuration.record.allFigures.filter { $0.isRemark && Self.slowdownNames.contains($0.name) }
-            return remarks.compactMap(\.text).map { "\(configuration.title): \(TrainingTables.text($0))\n" }
+        return atLargestN.flatMap { config -> [String] in
+            let remarks = config.record.allFigures.filter { $0.isRemark && Self.slowdownNames.contains($0.name) }
+            return remarks.compactMap(\.text).map { "\(config.title): \(TrainingTables.text($0))\n" }
         }.joined()
     }
 }

@@ -5,54 +5,56 @@ import Platform
 
 /// The answer for one algorithm and worker count: the whole excess loss, and then its parts. A twin is a copy of a run
 /// with fresh gradients.
-struct PriceVerdict {
-    let line: StudiedLine
+struct ExcessLossVerdict {
+    let config: StudiedConfig
 
     /// Nil if the configuration was not compared with anything.
-    init?(_ line: StudiedLine) {
-        if line.repeats.isEmpty && line.price == nil || line.record.lacksTuning { return nil }
-        self.line = line
+    init?(_ config: StudiedConfig) {
+        if config.repeats.isEmpty && config.excessLoss == nil || config.record.lacksTuning { return nil }
+        self.config = config
     }
 
-    private var repeats: [RunRecord.Repeat] { line.repeats }
+    private var repeats: [RunRecord.Repeat] { config.repeats }
     private var hasTwins: Bool { repeats.contains { $0.twin != nil } }
-    private var repeatsText: String { Quantity.plural(line.repeatCount, "repeat") }
+    private var repeatsText: String { Quantity.plural(config.repeatCount, "repeat") }
 
     /// Orders verdicts from harmless to harmful.
-    var severity: Double { line.divergedRuns > 0 ? .infinity : (line.price ?? repeats.cost)?.ratio.value ?? 0 }
+    var severity: Double { config.divergedRuns > 0 ? .infinity : (config.excessLoss ?? repeats.cost)?.ratio.value ?? 0 }
 
     /// The excess loss, its parts, and advice if they are undecided.
     var text: String {
-        if line.divergedRuns > 0 { return onDivergence }
-        if line.hasZeroLoss { return onWhole }
+        if config.divergedRuns > 0 { return onDivergence }
+        if config.hasZeroLoss { return onWhole }
         return [onWhole, onOtherParts, onStaleness, advice].compactMap(\.self).joined(separator: " ")
     }
 
     /// The excess loss, and only those of its parts that are clear. Each algorithm has its own single worker.
     var brief: String {
-        if line.divergedRuns > 0 { return onDivergence }
-        let reference = line.workers > 1 ? "its own single worker's" : "that without delays"
-        let price = "The excess loss of \(line.title): its \(line.lossName) \(onLoss(against: reference))."
-        guard !line.hasZeroLoss else { return price }
+        if config.divergedRuns > 0 { return onDivergence }
+        let reference = config.workers > 1 ? "its own single worker's" : "that without delays"
+        let excessLoss = "The excess loss of \(config.title): its \(config.lossName) \(onLoss(against: reference))."
+        guard !config.hasZeroLoss else { return excessLoss }
         let hasCost = if let cost = repeats.cost, case .difference = LossPercent(cost.ratio) { true } else { false }
-        return [price, onOtherParts, hasCost ? onStaleness : nil].compactMap(\.self).joined(separator: " ")
+        return [excessLoss, onOtherParts, hasCost ? onStaleness : nil].compactMap(\.self).joined(separator: " ")
     }
 
     private var subject: String {
-        let doubt = line.lackedCores ? " that lacked cores" : ""
-        return line.workers > 1 ? "With \(line.workers) workers\(doubt), \(line.name)" : line.name
+        let doubt = config.lackedCores ? " that lacked cores" : ""
+        return config.workers > 1 ? "With \(config.workers) workers\(doubt), \(config.name)" : config.name
     }
 
     // MARK: The whole excess loss
 
     private var onWhole: String {
-        "\(subject) ends at a \(line.lossName) that \(onLoss(against: line.workers > 1 ? "one worker's" : "that without delays"))."
+        "\(subject) ends at a \(config.lossName) that \(onLoss(against: config.workers > 1 ? "one worker's" : "that without delays"))."
     }
 
     /// What follows "the loss".
     private func onLoss(against reference: String) -> String {
-        guard let price = line.price else { return "cannot be compared with \(reference): \(whyPriceIsUnknown)" }
-        return Self.comparison(price.ratio, with: reference)
+        guard let excessLoss = config.excessLoss else {
+            return "cannot be compared with \(reference): \(whyExcessLossIsUnknown)"
+        }
+        return Self.comparison(excessLoss.ratio, with: reference)
     }
 
     /// A clause such as `is 12% higher (95% interval 9% to 15%)`. `reference` names the other loss.
@@ -71,10 +73,10 @@ struct PriceVerdict {
         }
     }
 
-    private var whyPriceIsUnknown: String {
+    private var whyExcessLossIsUnknown: String {
         let diverged = repeats.count { $0.baseline?.hasDiverged == true }
         if diverged > 0 { return "one worker diverged in \(diverged) of \(repeats.count) repeats" }
-        if line.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
+        if config.hasZeroLoss { return "some runs reach a loss of 0, which has no percentage" }
         let losses = repeats.flatMap { [$0.stale.loss, $0.baseline?.loss] }.compactMap(\.self)
         return losses.contains { $0 < 0 }
             ? "a negative loss has no percentage" : "no single worker trained on equally many rows"
@@ -84,11 +86,11 @@ struct PriceVerdict {
 
     /// The factors other than staleness, as far as they are clear.
     private var onOtherParts: String? {
-        let cause = line.workers > 1 ? "\(line.workers) workers" : "the delays"
-        let steps = line.record.isTuned ? "the step size that \(cause) need" : "shortening the steps"
+        let cause = config.workers > 1 ? "\(config.workers) workers" : "the delays"
+        let steps = config.record.isTuned ? "the step size that \(cause) need" : "shortening the steps"
         // The twin keeps the workers' states, and the second twin has one worker with one state.
         let order =
-            line.hasSeparateStates
+            config.hasSeparateStates
             ? "a separate optimizer state for each worker, together with the order of the rows,"
             : "the order of the rows"
         let parts = [(steps, repeats.effectOfSteps), (order, repeats.effectOfOrder)]
@@ -106,7 +108,7 @@ struct PriceVerdict {
     /// The subject of sentences on the cost. A twin loses no writes either, so their harm is part of the cost, even if
     /// they could not be counted.
     private var cause: String {
-        let hasLostWrites = line.runs.map(\.staleness).contains {
+        let hasLostWrites = config.runs.map(\.staleness).contains {
             $0.lostUpdateRate ?? 0 > 0 || $0.lostUpdateSamples == 0
         }
         return hasLostWrites ? "Staleness, with lost writes," : "Staleness"
@@ -140,17 +142,17 @@ struct PriceVerdict {
 
     /// Whether these runs have all lowered the loss. An absent run has not failed.
     private func trainsWell(_ results: [RunRecord.Repeat.Result?]) -> Bool {
-        let initialLoss = line.runs.map { $0.points[0].loss }.max() ?? 0
+        let initialLoss = config.runs.map { $0.points[0].loss }.max() ?? 0
         return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? initialLoss <= initialLoss }
     }
 
     /// Whether runs have diverged although the same steps work with fresh gradients.
     var divergesFromStaleness: Bool {
-        line.divergedRuns > 0 && hasTwins && trainsWell(repeats.map(\.twin) + repeats.map(\.oneWorker))
+        config.divergedRuns > 0 && hasTwins && trainsWell(repeats.map(\.twin) + repeats.map(\.oneWorker))
     }
 
     private var onDivergence: String {
-        let fact = "\(subject) diverged in \(line.divergedRuns) of \(repeatsText)"
+        let fact = "\(subject) diverged in \(config.divergedRuns) of \(repeatsText)"
         if divergesFromStaleness { return "\(fact). \(cause) is the cause: no twin with fresh gradients diverged." }
         if hasTwins { return "\(fact), but training fails without staleness, too." }
         return fact + (trainsWell(repeats.map(\.baseline)) ? "; one worker did not." : ", but one worker fails, too.")

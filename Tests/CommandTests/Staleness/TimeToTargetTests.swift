@@ -3,8 +3,8 @@ import Testing
 
 @testable import Reporting
 
-/// Tests the rows that N workers need, and how much sooner they arrive.
-@Suite struct SoonerTests {
+/// Tests the rows that N workers need, and their speed-up in time to the target.
+@Suite struct TimeToTargetTests {
     private struct File: Decodable {
         let study: [StudyRow]
         let rivals: [StudyRow]?
@@ -99,7 +99,7 @@ import Testing
         let rows = try study("data \(algorithms) --workers 1,2 --epochs 2 --batch-size 4 --repeats 1").rows
         let singles = rows.filter { $0.workers == 1 }
         #expect(singles.allSatisfy { $0.rowsNeeded == 1 })
-        // Each line of two workers has its own table, and so has the rival.
+        // Each configuration of two workers has its own table, and so has the alternative.
         let tables = try runs().flatMap { $0["lossTables", as: [Any].self] ?? [] }
         #expect(tables.count == 1 + singles.count + (algorithms.isEmpty ? 1 : 0))
     }
@@ -176,13 +176,13 @@ import Testing
         }
     }
 
-    @Test func `a rival has a line, unless the algorithms are named`() throws {
+    @Test func `an alternative has a row, unless the algorithms are named`() throws {
         let (text, rows) = try study("data --workers 1,2,4 --epochs 1 --batch-size 2 --repeats 1")
-        let rival = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
+        let alternative = try #require(try decode(File.self, workspace.text("record")).rivals?.first)
         #expect(try rows.map(\.algorithm) == ["asgd", "asgd", "asgd"] && runs().count == 3)
-        #expect(rival.workers == 4 && abs((rival.speedUp ?? 0) - 4) < 0.01 && rival.sooner != nil)
-        #expect(rival.meanTau == nil && rival.loss == nil && text.contains("synchronous SGD 4 4.00x"))
-        #expect(rival.baseline == "asgd" && rows[0].sooner == 1)
+        #expect(alternative.workers == 4 && abs((alternative.speedUp ?? 0) - 4) < 0.01 && alternative.sooner != nil)
+        #expect(alternative.meanTau == nil && alternative.loss == nil && text.contains("synchronous SGD 4 4.00x"))
+        #expect(alternative.baseline == "asgd" && rows[0].sooner == 1)
         _ = try study("data --workers 1,2,4,6 --epochs 1 --batch-size 2 --repeats 1 --resume")
         #expect(try decode(File.self, workspace.text("record")).rivals?.map(\.workers) == [6])
         #expect(try !study("data --algorithm asgd --workers 1,4 --epochs 1 --repeats 1").text.contains("synchronous"))

@@ -63,9 +63,9 @@ struct MeasuredRatio {
 
 /// How one configuration compares with the baseline: the single worker, of any algorithm, that reaches the target
 /// first.
-struct Arrival {
+struct TimeToTarget {
     /// An alternative's single worker is not shown, so it must be this much faster to become the baseline.
-    private static let handicapOfRivals = 1.05
+    private static let handicapOfAlternatives = 1.05
 
     let target: RaceTarget
     /// The name of the baseline's algorithm.
@@ -78,27 +78,27 @@ struct Arrival {
     let rowsNeeded: MeasuredRatio
     /// The baseline's time to the target, over that of this configuration. It is an upper bound if `own` is a lower
     /// one.
-    let sooner: MeasuredRatio?
+    let speedUp: MeasuredRatio?
 
     /// For each configuration, the one whose single worker is its baseline; nil where no search has found one.
-    static func baselines(of lines: [StudiedLine]) -> [StudiedLine?] {
-        let races = lines.map(\.race)
-        var baselines = [StudiedLine?](repeating: nil, count: lines.count)
-        for racing in lines.indices.filter({ races[$0]?.target != nil }).grouped(by: { lines[$0].raceKey }) {
+    static func baselines(of configs: [StudiedConfig]) -> [StudiedConfig?] {
+        let races = configs.map(\.race)
+        var baselines = [StudiedConfig?](repeating: nil, count: configs.count)
+        for racing in configs.indices.filter({ races[$0]?.target != nil }).grouped(by: { configs[$0].raceKey }) {
             let times = racing.compactMap { index -> (index: Int, seconds: Double)? in
                 guard let single = races[index]?.single, !single.isLowerBound else { return nil }
-                let handicap = lines[index].isRival ? Self.handicapOfRivals : 1
-                return lines[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
+                let handicap = configs[index].isAlternative ? Self.handicapOfAlternatives : 1
+                return configs[index].rowsPerSecondAlone.map { (index, handicap * single.meanRows / $0.value) }
             }
             guard let fastest = times.min(by: { $0.seconds < $1.seconds }) else { continue }
-            for index in racing { baselines[index] = lines[fastest.index] }
+            for index in racing { baselines[index] = configs[fastest.index] }
         }
         return baselines
     }
 
-    /// Nil if no search has found the rows that `line` needs.
-    init?(_ line: StudiedLine, baseline: StudiedLine) {
-        guard let race = line.race, let target = race.target, let own = race.own, let single = baseline.race?.single,
+    /// Nil if no search has found the rows that `config` needs.
+    init?(_ config: StudiedConfig, baseline: StudiedConfig) {
+        guard let race = config.race, let target = race.target, let own = race.own, let single = baseline.race?.single,
             let rows = Self.ratio(of: own, to: single)
         else { return nil }
         self.target = target
@@ -107,7 +107,7 @@ struct Arrival {
         ofBaseline = single
         baselineSeconds = baseline.rowsPerSecondAlone.map { single.meanRows / $0.value }
         rowsNeeded = rows
-        sooner = Self.speed(of: line, over: baseline).map { $0 / rows }
+        speedUp = Self.speed(of: config, over: baseline).map { $0 / rows }
     }
 
     private static func ratio(of own: RowsToTarget, to single: RowsToTarget) -> MeasuredRatio? {
@@ -123,13 +123,13 @@ struct Arrival {
     }
 
     /// The rows per second of a configuration, over those of the baseline's single worker.
-    static func speed(of line: StudiedLine, over baseline: StudiedLine) -> MeasuredRatio? {
-        if let own = line.timings?.own, let single = baseline.timings?.single {
+    static func speed(of config: StudiedConfig, over baseline: StudiedConfig) -> MeasuredRatio? {
+        if let own = config.timings?.own, let single = baseline.timings?.single {
             return MeanRatio(zip(own, single).map(/)).map(MeasuredRatio.init)
         }
-        guard let speedUp = line.speedUp.map(MeasuredRatio.init) else { return nil }
-        if line.name == baseline.name { return speedUp }
-        guard let alone = line.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
+        guard let speedUp = config.speedUp.map(MeasuredRatio.init) else { return nil }
+        if config.name == baseline.name { return speedUp }
+        guard let alone = config.rowsPerSecondAlone, let other = baseline.rowsPerSecondAlone else { return nil }
         return speedUp * MeasuredRatio(alone) / MeasuredRatio(other)
     }
 }

@@ -6,31 +6,31 @@ import Writers
 
 extension ReportFigures {
     /// The speed-ups in time to the target and in rows per second, against N. Empty unless a study has searched for it.
-    var sooner: Figure {
+    var speedUpToTarget: Figure {
         let named = groups.series(without: [Setting.workers.name])
-        let ofRuns = named.map { StudiedLine.byWorkers($0.groups.flatMap(\.runs)) }
-        var remaining = StudiedLine.withArrivals(ofRuns.flatMap(\.self))[...]
+        let ofRuns = named.map { StudiedConfig.byWorkers($0.groups.flatMap(\.runs)) }
+        var remaining = StudiedConfig.withTimesToTarget(ofRuns.flatMap(\.self))[...]
         // `remaining` has the configurations series by series, followed by the alternatives.
         let names =
             zip(named, ofRuns).map { (name: $0.name, count: $1.count) }
-            + remaining.filter(\.isRival).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
+            + remaining.filter(\.isAlternative).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
         var curves: [Figure.Curve] = []
         var table = CSVRow.text([
             "series", "workers", "speedUp", "rowsNeeded", "sooner", "soonerLow", "soonerHigh", "soonerAtMost",
         ])
         for (number, series) in names.enumerated() {
-            let lines = Array(remaining.prefix(series.count))
-            remaining.removeFirst(lines.count)
-            guard lines.contains(where: { $0.arrival?.sooner != nil }) else { continue }
-            for row in lines.map(StudyRow.init) {
+            let configs = Array(remaining.prefix(series.count))
+            remaining.removeFirst(configs.count)
+            guard configs.contains(where: { $0.timeToTarget?.speedUp != nil }) else { continue }
+            for row in configs.map(StudyRow.init) {
                 let errors = [-1.0, 1].map { sign in row.sooner.map { $0 + sign * (row.soonerStandardError ?? 0) } }
                 table += CSVRow.text([
                     series.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, errors[0], errors[1],
                     row.soonerAtMost,
                 ])
             }
-            let name = lines[0].isRival ? lines[0].label : series.name
-            curves += Self.curves(of: lines, name: name, color: Figure.Curve.color(ofSeries: number))
+            let name = configs[0].isAlternative ? configs[0].label : series.name
+            curves += Self.curves(of: configs, name: name, color: Figure.Curve.color(ofSeries: number))
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
         var x = Figure.Axis("workers N", .logarithmic)
@@ -49,24 +49,27 @@ extension ReportFigures {
     }
 
     /// The curves of one algorithm: its speed-up in time to the target, that in rows per second, and upper bounds.
-    private static func curves(of lines: [StudiedLine], name: String, color: Int) -> [Figure.Curve] {
-        let isSimulated = lines[0].record.isSimulated
+    private static func curves(of configs: [StudiedConfig], name: String, color: Int) -> [Figure.Curve] {
+        let isSimulated = configs[0].record.isSimulated
         let onClock = isSimulated ? " (simulated)" : ""
-        let remark = lines.contains(where: \.lackedCores) ? " (waited for cores)" : onClock
-        let arrived = lines.filter { $0.arrival?.own.isLowerBound == false }.compactMap { line in
-            line.arrival?.sooner.map { Figure.Point(Double(line.workers), $0.value, error: $0.standardError) }
+        let remark = configs.contains(where: \.lackedCores) ? " (waited for cores)" : onClock
+        let reached = configs.filter { $0.timeToTarget?.own.isLowerBound == false }.compactMap { config in
+            config.timeToTarget?.speedUp.map { Figure.Point(Double(config.workers), $0.value, error: $0.standardError) }
         }
-        var sooner = CurveLook(color: color, dash: 0).curve("\(name): in time to target\(remark)", arrived)
-        sooner.hasErrorBars = true
-        let speeds = lines.compactMap { line in line.speedUp.map { Figure.Point(Double(line.workers), $0.value) } }
-        let bounds = lines.filter { $0.arrival?.own.isLowerBound == true }.compactMap { line in
-            line.arrival?.sooner.map { Figure.Point(Double(line.workers), $0.value) }
+        var measured = CurveLook(color: color, dash: 0).curve("\(name): in time to target\(remark)", reached)
+        measured.hasErrorBars = true
+        let speeds = configs.compactMap { config in
+            config.speedUp.map { Figure.Point(Double(config.workers), $0.value) }
+        }
+        let bounds = configs.filter { $0.timeToTarget?.own.isLowerBound == true }.compactMap { config in
+            config.timeToTarget?.speedUp.map { Figure.Point(Double(config.workers), $0.value) }
         }
         var atMost = CurveLook(color: color).curve("\(name): in time to target, at most", bounds, style: .points)
         atMost.isUpperBound = true
         // An alternative has one N, at which a dot for its speed-up would look like its result.
         return [
-            sooner, CurveLook(color: color, dash: 1).curve("\(name): in rows/s", lines[0].isRival ? [] : speeds),
+            measured,
+            CurveLook(color: color, dash: 1).curve("\(name): in rows/s", configs[0].isAlternative ? [] : speeds),
             atMost,
         ]
         .filter { !$0.points.isEmpty }

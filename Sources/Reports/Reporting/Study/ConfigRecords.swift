@@ -3,24 +3,24 @@
 import Measurement
 
 /// The speed-up of one algorithm with one worker count, over all its seeds.
-package struct LineSpeedUp: Codable {
+package struct ConfigSpeedUp: Codable {
     let algorithm: String
     let workers: Int
     let inRowsPerSecond: Double
     let standardError: Double?
 
     /// Nil if the configuration has no baseline.
-    init?(_ line: StudiedLine) {
-        guard let speedUp = line.speedUp else { return nil }
-        algorithm = line.name
-        workers = line.workers
+    init?(_ config: StudiedConfig) {
+        guard let speedUp = config.speedUp else { return nil }
+        algorithm = config.name
+        workers = config.workers
         inRowsPerSecond = speedUp.value
         standardError = speedUp.standardError
     }
 }
 
 /// What the twins of one algorithm with one worker count have shown, over all its seeds.
-package struct LineCost: Codable {
+package struct ConfigCost: Codable {
     struct Change: Codable {
         let difference: Double
         let standardError: Double?
@@ -49,25 +49,25 @@ package struct LineCost: Codable {
     let order: Change?
 
     /// Nil if the configuration has no twins.
-    init?(_ line: StudiedLine) {
-        guard line.repeats.contains(where: { $0.twin != nil }) else { return nil }
-        algorithm = line.name
-        workers = line.workers
-        pairs = line.repeats.count
-        divergedRuns = line.repeats.count(where: \.stale.hasDiverged)
-        divergedTwins = line.repeats.count { $0.twin?.hasDiverged == true }
-        staleness = line.repeats.cost.map(Change.init)
-        order = line.repeats.effectOfOrder.map(Change.init)
+    init?(_ config: StudiedConfig) {
+        guard config.repeats.contains(where: { $0.twin != nil }) else { return nil }
+        algorithm = config.name
+        workers = config.workers
+        pairs = config.repeats.count
+        divergedRuns = config.repeats.count(where: \.stale.hasDiverged)
+        divergedTwins = config.repeats.count { $0.twin?.hasDiverged == true }
+        staleness = config.repeats.cost.map(Change.init)
+        order = config.repeats.effectOfOrder.map(Change.init)
     }
 }
 
 /// What a sweep of the step size has shown for one algorithm with one worker count.
-package struct LineBestSteps: Codable {
+package struct ConfigBestSteps: Codable {
     let algorithm: String
     let workers: Int
     let stepSize: String?
     let stepSizeOfOneWorker: String?
-    let price: LineCost.Change?
+    let price: ConfigCost.Change?
     /// The largest step size up to which staleness costs less than 1 percent; nil if the list does not bracket it.
     let largestHarmlessStepSize: String?
 
@@ -76,7 +76,7 @@ package struct LineBestSteps: Codable {
         workers = steps.workers
         stepSize = steps.best?.stepSizeText
         stepSizeOfOneWorker = steps.bestOfOneWorker?.stepSizeText
-        price = steps.price.map(LineCost.Change.init)
+        price = steps.excessLoss.map(ConfigCost.Change.init)
         largestHarmlessStepSize = steps.largestHarmless?.stepSizeText
     }
 }

@@ -14,7 +14,7 @@ private struct LossMeasure {
     let change: @Sendable ([RunRecord.Repeat]) -> LossChange?
     let isMeasured: @Sendable (RunRecord.Repeat) -> Bool
 
-    static let price = LossMeasure(
+    static let excessLoss = LossMeasure(
         title: "The excess loss", reference: "one worker without delays", label: "excess loss over one worker (%)",
         change: \.price, isMeasured: { $0.baseline != nil })
     static let cost = LossMeasure(
@@ -26,13 +26,13 @@ extension ReportFigures {
     /// The end of the vertical axis of a cost, in percent. Higher costs would flatten those that a user may accept.
     private static let highestCost = 100.0
     /// Excess losses above this percentage get a logarithmic axis.
-    private static let highestLinearPrice = 300.0
+    private static let highestLinearExcess = 300.0
 
     /// The excess loss against each swept setting, such as `price-by-workers`.
-    var prices: [Figure] {
+    var excessLosses: [Figure] {
         swept.map { setting in
-            let linear = figure("price-by-\(setting.name)", .price, by: setting, highest: .infinity)
-            let isSteep = linear.curves.flatMap(\.points).contains { $0.y > Self.highestLinearPrice }
+            let linear = figure("price-by-\(setting.name)", .excessLoss, by: setting, highest: .infinity)
+            let isSteep = linear.curves.flatMap(\.points).contains { $0.y > Self.highestLinearExcess }
             return isSteep ? Self.withRatios(linear) : linear
         }.filter { !$0.isEmpty }
     }
@@ -67,12 +67,12 @@ extension ReportFigures {
             var divergedAt: [Double] = []
             let placed = series.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
             for (index, group) in placed.sorted(by: { $0.0 < $1.0 }) {
-                let line = StudiedLine(group.runs)
-                let point = measure.change(line.repeats).map { Self.point(at: positions[index], $0.ratio) }
+                let config = StudiedConfig(group.runs)
+                let point = measure.change(config.repeats).map { Self.point(at: positions[index], $0.ratio) }
                 if let point { points.append(point) } else { divergedAt.append(positions[index]) }
                 table += CSVRow.text([
-                    series.name, group.workers, setting?.values[index], line.repeats.count, line.divergedRuns,
-                    line.lackedCores, point?.y, point?.low, point?.high,
+                    series.name, group.workers, setting?.values[index], config.repeats.count, config.divergedRuns,
+                    config.lackedCores, point?.y, point?.low, point?.high,
                 ])
             }
             // One worker is its own reference.
@@ -99,7 +99,7 @@ extension ReportFigures {
     private static func remarks(on groups: [RunGroup]) -> String {
         let workers = groups[0].workers
         let showsWorkers = workers == 1 || groups[0].name.differingKeys.contains(Setting.workers.name)
-        let lackedCores = groups.contains { StudiedLine($0.runs).lackedCores }
+        let lackedCores = groups.contains { StudiedConfig($0.runs).lackedCores }
         let isSimulated = groups.allSatisfy { $0.runs.allSatisfy(\.isSimulated) }
         let onClock = isSimulated ? " (simulated)" : ""
         return (showsWorkers ? "" : ", N = \(workers)") + (lackedCores ? " (waited for cores)" : onClock)

@@ -4,8 +4,8 @@ import Testing
 
 @testable import Reporting
 
-/// What a study says about the price of N workers and its parts.
-@Suite struct PriceVerdictTests {
+/// What a study says about the excess loss of N workers and its parts.
+@Suite struct ExcessLossVerdictTests {
     private func run(_ repeats: [RunRecord.Repeat], workers: Int = 8, step: String? = nil) throws -> RunRecord {
         var run = try studiedRun("asgd", workers: workers)
         run.repeats = repeats
@@ -48,7 +48,7 @@ import Testing
         #expect(try verdict(losses.map { repeated($0, twin: 1) }) == "X \(whole). Staleness \(cost)")
     }
 
-    @Test func `the whole price leads, and only clear parts follow`() throws {
+    @Test func `the whole excess loss leads, and only clear parts follow`() throws {
         let repeats = [0.11, 0.111, 0.109].map { repeated(0.1, twin: $0, oneWorker: 0.11, baseline: 0.04) }
         #expect(
             try verdict(repeats) == "X is 150% higher than one worker's. Shortening the steps raises the loss by 175%. "
@@ -59,16 +59,16 @@ import Testing
 
     @Test func `the table, its row and the record pool the repeats of all seeds`() throws {
         let seeds = try [[0.52, 0.54], [0.56, 0.58]].map { try run($0.map { repeated($0, twin: 0.5, baseline: 0.25) }) }
-        let series = StudiedLine(seeds)
-        #expect(cells(StudyTable(pricesOf: [series]).text).joined().contains("8|0.54955|+120% ± 5|+10% ± 3"))
+        let series = StudiedConfig(seeds)
+        #expect(cells(StudyTable(excessLossesOf: [series]).text).joined().contains("8|0.54955|+120% ± 5|+10% ± 3"))
         let row = StudyRow(series)
         #expect(row.repeats == 4 && row.rowOrderPercent == 0 && abs((row.shorterStepsPercent ?? 0) - 100) < 1e-6)
         #expect(abs((row.pricePercent ?? 0) - 119.818) < 1e-3 && abs((row.stalenessCostPercent ?? 0) - 9.909) < 1e-3)
-        let cost = try #require(LineCost(series))
+        let cost = try #require(ConfigCost(series))
         #expect(try cost.pairs == 4 && abs(try #require(cost.staleness?.standardError) - 0.0129099) < 1e-6)
     }
 
-    @Test func `the losses and speeds of the table are those of its price and speed-up`() throws {
+    @Test func `the losses and speeds of the table are those of its excess loss and speed-up`() throws {
         var single = try studiedRun("asgd", workers: 1, loss: 1)
         single.speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: 1)
         single.speedUp?.inRowsPerSecond = 1
@@ -84,8 +84,8 @@ import Testing
         #expect(abs((rows[1].updatesPerSecond ?? 0) / (rows[0].updatesPerSecond ?? 1) - speedUp) < 1e-9)
     }
 
-    @Test(arguments: [(3.0, true), (1.5, false)]) func `without repeats, only equally long runs have a price`(
-        epochs: Double, hasPrice: Bool
+    @Test(arguments: [(3.0, true), (1.5, false)]) func `without repeats, only equally long runs have an excess loss`(
+        epochs: Double, hasExcessLoss: Bool
     ) throws {
         let runs = try [(1, 1.0, 3), (8, 1.5, epochs)].map { workers, loss, epochs in
             var run = try studiedRun("asgd", workers: workers)
@@ -93,10 +93,10 @@ import Testing
             run.points[run.points.count - 1].epoch = epochs
             return run
         }
-        #expect(StudyReport(runs).rows[1].pricePercent?.rounded() == (hasPrice ? 50 : nil))
+        #expect(StudyReport(runs).rows[1].pricePercent?.rounded() == (hasExcessLoss ? 50 : nil))
     }
 
-    @Test func `a negative loss has no price`() throws {
+    @Test func `a negative loss has no excess loss`() throws {
         #expect(
             try verdict([repeated(-1, twin: -2), repeated(-1, twin: -2)]).hasSuffix(
                 "a negative loss has no percentage."))
@@ -151,7 +151,7 @@ import Testing
 
         for index in runs.indices { runs[index].updatesToTarget = nil }
         let findings = StalenessFindings(runs)
-        #expect(findings.bestSteps[0].best == nil && findings.bestSteps[0].price == nil)
+        #expect(findings.bestSteps[0].best == nil && findings.bestSteps[0].excessLoss == nil)
         #expect(findings.answer[0].contains("so their losses cannot be compared"))
     }
 
@@ -162,7 +162,7 @@ import Testing
         #expect(answer.contains("does best at") && !answer.contains("tried") && !answer.contains("bracket"))
     }
 
-    @Test func `a baseline that diverges gives no price, and its repeats are counted`() throws {
+    @Test func `a baseline that diverges gives no excess loss, and its repeats are counted`() throws {
         let repeats = [1, Double.infinity, 1].map { repeated(1, twin: 1, baseline: $0) }
         #expect(try verdict(repeats).contains("one worker diverged in 1 of 3 repeats."))
     }
@@ -174,7 +174,7 @@ import Testing
         #expect(row.pricePercent == nil && row.stalenessCostPercent == nil)
 
         let swept = try StalenessFindings(["0.1", "0.2"].map { try run(repeats, step: $0) })
-        #expect(swept.bestSteps[0].price == nil && swept.answer[0].contains("cannot be compared"))
+        #expect(swept.bestSteps[0].excessLoss == nil && swept.answer[0].contains("cannot be compared"))
     }
 
     @Test func `a list whose steps are all harmless brackets nothing`() throws {
@@ -182,7 +182,7 @@ import Testing
         #expect(StalenessFindings(runs).answer[0].hasSuffix("add larger ones."))
     }
 
-    @Test func `the figure marks only the lines whose workers lacked cores`() throws {
+    @Test func `the figure marks only the configurations whose workers lacked cores`() throws {
         let runs = try [(2, "0.1"), (2, "0.2"), (8, "0.1"), (8, "0.2")].map { workers, step in
             var run = try run([repeated(1.1, twin: 1), repeated(1.2, twin: 1)], workers: workers)
             run.settings.stepSize = step
@@ -198,7 +198,9 @@ import Testing
         #expect(figure.curves.map { $0.label.hasSuffix("(waited for cores)") } == [false, true])
     }
 
-    @Test(arguments: ["own", "shared"]) func `separate optimizer states are named as a part of the price`(state: String)
+    @Test(arguments: ["own", "shared"]) func `separate optimizer states are named as a part of the excess loss`(
+        state: String
+    )
         throws
     {
         var run = try run([1, 1].map { repeated($0, twin: 1, oneWorker: 0.8) })

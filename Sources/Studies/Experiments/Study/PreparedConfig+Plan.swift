@@ -7,20 +7,20 @@ import Messaging
 import Platform
 import Training
 
-extension PreparedLine {
+extension PreparedConfig {
     /// A model with fewer operations in a step is replayed on one thread. Its workers are no faster than that, and its
     /// trials are too short for them to overlap.
     private static let fewOperations = 2e4
 
     /// The plan of this configuration, which has the index `number` in `study`. At most `mostAtOnce` trials run at the
     /// same time.
-    func plan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> LinePlan {
+    func plan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> ConfigPlan {
         let run = firstRun
         let recipe = TrialRecipe(run)
-        var plan = LinePlan(single: single ?? number, raceKey: entersRace ? run.identity.ofRace : nil)
+        var plan = ConfigPlan(single: single ?? number, raceKey: entersRace ? run.identity.ofRace : nil)
         plan.algorithm = ([run.label] + run.varied.sorted(by: <).map { "\($0) \($1)" }).joined(separator: ", ")
         plan.workers = run.workers
-        if case .rival(let other) = role { plan.rivalOf = other }
+        if case .alternative(let other) = role { plan.alternativeTo = other }
         plan.runCount = role == .run ? runs.count : 0
         plan.seed = run.options.seed
         plan.epochRows = Double(run.problem.rowCount)
@@ -39,7 +39,7 @@ extension PreparedLine {
         plan.isVirtual = run.options.clock.kind.isVirtual
         plan.isPadded = run.options.clock.paddedSeconds != nil
         plan.mayBeTimedFirst = mayBeTimedFirst
-        describeTrials(in: &plan, recipe, single: study.lines[plan.single].runs[0], mostAtOnce: mostAtOnce)
+        describeTrials(in: &plan, recipe, single: study.configs[plan.single].runs[0], mostAtOnce: mostAtOnce)
         describeLoss(in: &plan, recipe)
         plan.work = countedWork(isReplayed: plan.isReplayed, recipe)
         plan.workOfRun = countedWork(isReplayed: false, recipe)
@@ -51,7 +51,8 @@ extension PreparedLine {
     }
 
     /// Says which threads make the trials, and which configurations share them.
-    private func describeTrials(in plan: inout LinePlan, _ recipe: TrialRecipe, single: PreparedRun, mostAtOnce: Int) {
+    private func describeTrials(in plan: inout ConfigPlan, _ recipe: TrialRecipe, single: PreparedRun, mostAtOnce: Int)
+    {
         let run = firstRun
         let isPlain = run.needs.isPlainSGDWithDelays && !run.hasHostedParts
         let isSmall = run.problem.operationsPerRow * Double(run.options.rowsPerUpdate) < Self.fewOperations
@@ -81,7 +82,7 @@ extension PreparedLine {
     }
 
     /// Says which rows judge the trials, and where their loss begins.
-    private func describeLoss(in plan: inout LinePlan, _ recipe: TrialRecipe) {
+    private func describeLoss(in plan: inout ConfigPlan, _ recipe: TrialRecipe) {
         let run = firstRun
         plan.target = RaceTarget(
             loss: run.options.targetLoss ?? 0, isOnTestRows: run.problem.summary.test != nil,

@@ -3,24 +3,24 @@
 import Measurement
 import Platform
 
-/// A configuration (a "line" of the study's table): one algorithm with N workers, with its plan, its progress and its
+/// A configuration: one algorithm with N workers, with its plan, its progress and its
 /// results so far. README.md in this folder defines the study's other terms.
-final class Line: Hashable {
+final class Config: Hashable {
     /// The position in the study's plan.
     let number: Int
-    let plan: LinePlan
-    let losses: LineLosses
-    private var otherSingle: Line?
+    let plan: ConfigPlan
+    let losses: ConfigLosses
+    private var otherSingle: Config?
     /// For an alternative: the configuration whose cores it uses in another way.
-    private(set) var rivalOf: Line?
+    private(set) var alternativeTo: Config?
     /// The same configuration with trials on its own threads; nil unless `plan.needsRealTrials`.
-    private(set) var onThreads: Line?
+    private(set) var onThreads: Config?
     private unowned let trials: any StudyTrials
 
     // What the budget has decided.
 
     /// The length of the long runs.
-    var length: LinePlan.Length
+    var length: ConfigPlan.Length
     /// Whether it is too slow to tune, even at its shortest length.
     var isLeftUntuned = false
     /// How long a long run takes, if that differs from a trial; nil until `Ledger` has timed some.
@@ -48,10 +48,10 @@ final class Line: Hashable {
     var omission: String?
     /// The error with which one of its trials has ended.
     var failure: (any Error)?
-    /// See `LineProgress`. It is 0 until the long runs have counted it.
+    /// See `ConfigProgress`. It is 0 until the long runs have counted it.
     var passOverRows = 0.0
 
-    private init(_ number: Int, _ plan: LinePlan, _ losses: LineLosses, _ trials: any StudyTrials) {
+    private init(_ number: Int, _ plan: ConfigPlan, _ losses: ConfigLosses, _ trials: any StudyTrials) {
         self.number = number
         self.plan = plan
         self.losses = losses
@@ -60,33 +60,33 @@ final class Line: Hashable {
     }
 
     /// A configuration for each plan.
-    static func all(_ plans: [LinePlan], _ trials: any StudyTrials) -> [Line] {
-        let losses = Dictionary(plans.map { ($0.identity, LineLosses($0.identity)) }) { first, _ in first }
-        let lines = plans.enumerated().map { number, plan in
-            Line(number, plan, losses[plan.identity] ?? LineLosses(plan.identity), trials)
+    static func all(_ plans: [ConfigPlan], _ trials: any StudyTrials) -> [Config] {
+        let losses = Dictionary(plans.map { ($0.identity, ConfigLosses($0.identity)) }) { first, _ in first }
+        let configs = plans.enumerated().map { number, plan in
+            Config(number, plan, losses[plan.identity] ?? ConfigLosses(plan.identity), trials)
         }
-        for line in lines {
-            line.otherSingle = line.plan.single == line.number ? nil : lines[line.plan.single]
-            line.rivalOf = line.plan.rivalOf.map { lines[$0] }
-            if line.plan.needsRealTrials { line.onThreads = line.withoutReplay() }
+        for config in configs {
+            config.otherSingle = config.plan.single == config.number ? nil : configs[config.plan.single]
+            config.alternativeTo = config.plan.alternativeTo.map { configs[$0] }
+            if config.plan.needsRealTrials { config.onThreads = config.withoutReplay() }
         }
-        return lines
+        return configs
     }
 
-    private func withoutReplay() -> Line {
+    private func withoutReplay() -> Config {
         var realPlan = plan
         realPlan.identity["trials"] = "on threads"
         realPlan.isReplayed = false
         realPlan.needsRealTrials = false
         realPlan.width = 1
         realPlan.stepsPerPass = 1
-        let line = Line(number, realPlan, LineLosses(realPlan.identity), trials)
-        line.otherSingle = single
-        return line
+        let config = Config(number, realPlan, ConfigLosses(realPlan.identity), trials)
+        config.otherSingle = single
+        return config
     }
 
     /// The configuration that has one worker of this algorithm, and no delays.
-    var single: Line { otherSingle ?? self }
+    var single: Config { otherSingle ?? self }
     var isSingle: Bool { otherSingle == nil }
     var hasRuns: Bool { plan.runCount > 0 }
     /// Whether it is still in the race, and its first search has not ended.
@@ -97,11 +97,11 @@ final class Line: Hashable {
     var plannedRows: Double { plan.lengths[0].rows }
 
     /// What the long runs have so far.
-    var progress: LineProgress { trials.progress(of: self) }
+    var progress: ConfigProgress { trials.progress(of: self) }
 
     /// The counted work of a trial. Unlike a time, it is the same on every machine.
     func work(rows: Double) -> Double { plan.work.perTrial + rows * plan.work.perRow * (1 + passOverRows) }
 
-    static func == (a: Line, b: Line) -> Bool { a === b }
+    static func == (a: Config, b: Config) -> Bool { a === b }
     func hash(into hasher: inout Hasher) { hasher.combine(number) }
 }

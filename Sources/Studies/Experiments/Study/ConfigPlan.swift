@@ -4,7 +4,7 @@ import Measurement
 
 /// What is known about a configuration (one algorithm with N workers) before the study begins. README.md in this folder
 /// defines the study's terms.
-struct LinePlan {
+struct ConfigPlan {
     typealias Length = (shortening: ChosenDefaults.Shortening?, rows: Double)
 
     /// Configurations with the same identity share their table of losses.
@@ -17,7 +17,7 @@ struct LinePlan {
     var algorithm = ""
     var workers = 1
     /// For an alternative: the index of the configuration whose cores it uses in another way.
-    var rivalOf: Int?
+    var alternativeTo: Int?
     /// The number of long runs, one for each seed. An alternative has none, nor has a single worker outside the table.
     var runCount = 1
     /// The lowest seed of the runs. The seeds of the trials follow from it.

@@ -6,13 +6,12 @@ import Platform
 /// A configuration: one algorithm with N workers, as the records of a study show it.
 ///
 /// The names in a study's code use these terms:
-/// - line: a configuration.
 /// - single: a run with one worker.
 /// - twin: a copy of a run with fresh gradients.
-/// - price: the excess loss over one worker on equally many rows.
-/// - race: the comparison of the times to a common target loss. An arrival is one configuration's result in it.
-/// - rival: an alternative algorithm that the study has tried on the same cores.
-struct StudiedLine {
+/// - excess loss: the loss over that of one worker on equally many rows. Records call it `price`.
+/// - race: the comparison of the times to a common target loss.
+/// - alternative: another algorithm that the study has tried on the same cores. Records call it `rival`.
+struct StudiedConfig {
     /// Two ways to sum the same loss differ by less than this share.
     private static let roundingOfLoss = 1e-5
     /// With two workers, a length in steps gives twice the rows. Whole minibatches alone never give this factor.
@@ -35,7 +34,7 @@ struct StudiedLine {
     /// What the search for the rows to the target has found.
     let race: RaceResult?
     /// How the configuration compares with the baseline of the whole study. Only `all` sets it.
-    private(set) var arrival: Arrival?
+    private(set) var timeToTarget: TimeToTarget?
     /// The rows per second, over those of that baseline. Only `all` sets it.
     private(set) var speedOverBaseline: MeasuredRatio?
 
@@ -55,12 +54,12 @@ struct StudiedLine {
     }
 
     /// The configurations in order of their names' first appearance, and then of N.
-    static func all(of records: [RunRecord]) -> [StudiedLine] {
-        withArrivals(records.grouped(by: \.variantName).flatMap(byWorkers))
+    static func all(of records: [RunRecord]) -> [StudiedConfig] {
+        withTimesToTarget(records.grouped(by: \.variantName).flatMap(byWorkers))
     }
 
     /// The alternative of `other`; nil unless the study has tried one.
-    private init?(rivalOf other: StudiedLine) {
+    private init?(alternativeTo other: StudiedConfig) {
         guard let holder = other.runs.first(where: { $0.rival != nil }), let rival = holder.rival else { return nil }
         runs = []
         repeats = []
@@ -69,21 +68,21 @@ struct StudiedLine {
         race = rival.race
     }
 
-    /// The configurations followed by their alternatives, each with its arrival.
-    static func withArrivals(_ studied: [StudiedLine]) -> [StudiedLine] {
-        let lines = studied + studied.compactMap(StudiedLine.init(rivalOf:)).grouped(by: \.name).joined()
-        return zip(lines, Arrival.baselines(of: lines)).map { line, baseline in
-            guard let baseline else { return line }
-            var line = line
-            line.arrival = Arrival(line, baseline: baseline)
-            line.speedOverBaseline = Arrival.speed(of: line, over: baseline)
-            return line
+    /// The configurations followed by their alternatives, each with its time to the target.
+    static func withTimesToTarget(_ studied: [StudiedConfig]) -> [StudiedConfig] {
+        let configs = studied + studied.compactMap(StudiedConfig.init(alternativeTo:)).grouped(by: \.name).joined()
+        return zip(configs, TimeToTarget.baselines(of: configs)).map { config, baseline in
+            guard let baseline else { return config }
+            var config = config
+            config.timeToTarget = TimeToTarget(config, baseline: baseline)
+            config.speedOverBaseline = TimeToTarget.speed(of: config, over: baseline)
+            return config
         }
     }
 
     /// The configurations of one algorithm, in order of N.
-    static func byWorkers(_ runs: [RunRecord]) -> [StudiedLine] {
-        var all = runs.grouped(by: \.settings.workers).map(StudiedLine.init).sorted { $0.workers < $1.workers }
+    static func byWorkers(_ runs: [RunRecord]) -> [StudiedConfig] {
+        var all = runs.grouped(by: \.settings.workers).map(StudiedConfig.init).sorted { $0.workers < $1.workers }
         for index in all.indices {
             all[index].singles = all[0].workers == 1 ? all[0].runs : []
             all[index].repeatsOfMostWorkers = all[all.count - 1].repeats
@@ -93,26 +92,26 @@ struct StudiedLine {
     }
 
     /// Whether the study has added this configuration on its own, as another use of the same cores.
-    var isRival: Bool { runs.isEmpty }
+    var isAlternative: Bool { runs.isEmpty }
     var name: String { record.variantName(of: algorithm) }
     var workers: Int { record.settings.workers }
     /// The name for people. An alternative is called what it is, because the user has not chosen it by its name.
     var label: String {
-        guard isRival else { return nameInReport ?? name }
+        guard isAlternative else { return nameInReport ?? name }
         let kind = hasReplicas ? "Hogwild with replicas" : "synchronous SGD"
         return kind + name.dropFirst(algorithm.count)
     }
-    var hasReplicas: Bool { isRival && algorithm.contains("layout=") }
+    var hasReplicas: Bool { isAlternative && algorithm.contains("layout=") }
     /// Whether this alternative was only timed, because it was faster at other N.
     var wasOnlyTimed: Bool { race?.omission == RaceResult.notFastest }
     /// Whether the study wanted this configuration's time to the target, and has none.
-    var lacksArrival: Bool { workers > 1 && arrival?.sooner == nil && !wasOnlyTimed }
+    var lacksTimeToTarget: Bool { workers > 1 && timeToTarget?.speedUp == nil && !wasOnlyTimed }
     /// Whether each worker keeps its own state of the optimizer, while the run of one worker has a single state.
     var hasSeparateStates: Bool { runs.contains { $0.optimizerState == "own" } }
     static let meaningOfReplicas =
         "With replicas, each worker updates its own weights, and merges them often."
     /// Whether the rows needed of workers without a lock come from a replay on one thread.
-    var hasReplayedRaces: Bool { arrival?.own.isReplayed == true && writesInPlace }
+    var hasReplayedRaces: Bool { timeToTarget?.own.isReplayed == true && writesInPlace }
     static let meaningOfReplayed =
         "~: one thread replayed tau, without lost or unfinished writes. Real threads may need more rows."
     /// Configurations with equal keys race to the same target.
@@ -191,7 +190,7 @@ struct StudiedLine {
     }
 
     /// The loss over that of one worker. Without repeats that have a baseline, it compares the runs themselves.
-    var price: LossChange? {
+    var excessLoss: LossChange? {
         if runs.contains(where: \.lacksTuning) { return nil }
         if hasBaselines { return hasZeroLoss ? nil : repeats.price }
         guard workers > 1 else { return nil }
@@ -330,10 +329,10 @@ struct StudiedLine {
     }
 }
 
-extension [StudiedLine] {
+extension [StudiedConfig] {
     /// A phrase for each algorithm, such as `asgd at N = 2, 4`. It has no N if these are all its configurations among
     /// `all`.
-    func titles(among all: [StudiedLine]) -> [String] {
+    func titles(among all: [StudiedConfig]) -> [String] {
         grouped(by: \.label).map { group in
             let isWhole = group.count == all.count { $0.label == group[0].label }
             return group[0].label + (isWhole ? "" : " at N = " + group.map { "\($0.workers)" }.joined(separator: ", "))

@@ -6,7 +6,7 @@ import Measurement
 ///
 /// Idle cores make **spare trials**, which a search will probably ask for. These enter the table only when it does. So
 /// the table, which is saved, does not depend on the number of cores.
-final class LineLosses {
+final class ConfigLosses {
     typealias Place = LossTable.Place
     typealias Trial = StudyTrials.Trial
 

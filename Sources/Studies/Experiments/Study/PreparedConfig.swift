@@ -8,12 +8,12 @@ import Platform
 package import Training
 
 /// The checked runs of one configuration (an algorithm with N workers), and what the study adds to them.
-package struct PreparedLine {
+package struct PreparedConfig {
     /// `run` is a row of the study's table, and only these get long runs. `single` is a baseline with one worker, and
-    /// `rival` an alternative use of another configuration's cores. Both only have trials.
+    /// `alternative` another use of another configuration's cores. Both only have trials.
     package enum Role: Equatable {
         case run, single
-        case rival(of: Int)
+        case alternative(to: Int)
     }
 
     /// The steps of each worker in a quick study: at least on real threads, so that they overlap, and always on the
@@ -56,12 +56,12 @@ package struct PreparedLine {
     // MARK: Lengths
 
     /// The planned length, followed by the shorter ones that the budget may choose.
-    func lengths(fewestRows: Double) -> [LinePlan.Length] {
+    func lengths(fewestRows: Double) -> [ConfigPlan.Length] {
         let all = ([nil] + shortenings).map(length)
         guard isQuick else { return all }
         // A configuration without runs is only timed, at any length.
         let rows = Self.quickSteps * fewestRows
-        let quick: LinePlan.Length =
+        let quick: ConfigPlan.Length =
             role == .run ? all.first { $0.rows <= rows } ?? all[all.count - 1] : (nil, min(rows, all[0].rows))
         let clock = firstRun.options.clock.kind
         if clock.isVirtual { return [quick] }
@@ -69,7 +69,7 @@ package struct PreparedLine {
         return all.filter { $0.rows >= quick.rows || firstRun.callsHost || clock.isModel }
     }
 
-    var storedLength: LinePlan.Length? { stored.map { length(shortened == nil ? nil : $0.shortening) } }
+    var storedLength: ConfigPlan.Length? { stored.map { length(shortened == nil ? nil : $0.shortening) } }
 
     /// Lengths of 2^k epochs below the planned one. With finer steps, noise would give each configuration another
     /// length.
@@ -85,7 +85,7 @@ package struct PreparedLine {
         return all.filter { length($0).rows < Self.mostShareOfShorter * run.usualRows }
     }
 
-    private func length(_ shortening: ChosenDefaults.Shortening?) -> LinePlan.Length {
+    private func length(_ shortening: ChosenDefaults.Shortening?) -> ConfigPlan.Length {
         let epochs = shortening.map { Double($0.epochs) / Double(max(1, $0.epochParts ?? 1)) } ?? .infinity
         let epoch = Double(runs[0].problem.rowCount)
         let planned = runs[0].usualRows / epoch
