@@ -9,6 +9,7 @@ package struct ConvertedRows {
     private let count: Int
     /// Returns the names of the columns.
     private let columns: () -> [String]
+    /// Returns a row's label in two forms: `text` for CSV, which may be the name of a class, and `exact` for LIBSVM.
     private let label: (_ row: Int) -> (text: String, exact: Label)
     private let nonzeros: (_ row: Int) -> [(index: Int, value: Double)]
 

@@ -15,6 +15,7 @@ package struct DataInfo {
     /// How many different values a rating scale can have. Half stars from 0 to 10 are 21 values.
     private static let mostRatingValues = 25
 
+    /// The text consists of the `lines`, each a name and a value, and then of the `tables` that are not nil.
     private init(_ record: JSONObject, _ lines: [(String, String)], indent: Int = 20, _ tables: [String?]) {
         self.record = record
         text = ([TextTable.lines(lines, indent: indent)] + tables.compactMap(\.self)).joined(separator: "\n")
@@ -31,14 +32,14 @@ package struct DataInfo {
         let profile = try DatasetProfile(loaded.dataset)
         let rows = profile.rowCount
         let nonzeros = profile.nonzeroCount
-        let used = profile.features.count
+        let usedFeatures = profile.features.count
         let mean = Double(nonzeros) / Double(rows)
         let labels = Labels(profile.labels, rows: rows) { ($0, $0.text) }
         let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers, unit: " of text")
 
         var lines = [
             ("data", name), ("rows", Quantity.grouped(rows)),
-            ("features", "\(Quantity.grouped(profile.featureCount)), of which \(Quantity.grouped(used)) occur"),
+            ("features", "\(Quantity.grouped(profile.featureCount)), of which \(Quantity.grouped(usedFeatures)) occur"),
             ("nonzeros", "\(Quantity.grouped(nonzeros)), density \(Quantity.number(profile.density, digits: 3))"),
             (
                 "nonzeros per row",
@@ -69,7 +70,7 @@ package struct DataInfo {
         lines += sparsity.lines
 
         // 1, 10, 100, …, below the number of features that occur.
-        let topCounts = Array(sequence(first: 1) { $0 * 10 }.prefix { $0 < used })
+        let topCounts = Array(sequence(first: 1) { $0 * 10 }.prefix { $0 < usedFeatures })
         let firstIndex = dataset.countsFromZero ? 0 : 1
         let features = profile.features.prefix(top).map { feature in
             (
@@ -77,7 +78,7 @@ package struct DataInfo {
                 ofUpdates: Double(feature.rows) / Double(nonzeros)
             )
         }
-        let shares = TextTable(
+        let sharesTable = TextTable(
             topCounts,
             [
                 .number("most frequent features") { Quantity.grouped($0) },
@@ -91,8 +92,8 @@ package struct DataInfo {
                 .number("share of updates") { Quantity.percent($0.ofUpdates) },
             ])
         let record: JSONObject = [
-            "data": name, "rows": rows, "features": profile.featureCount, "usedFeatures": used, "nonzeros": nonzeros,
-            "density": profile.density,
+            "data": name, "rows": rows, "features": profile.featureCount, "usedFeatures": usedFeatures,
+            "nonzeros": nonzeros, "density": profile.density,
             "nonzerosPerRow": ["min": profile.leastNonzeros, "mean": mean, "max": profile.mostNonzeros] as JSONObject,
             "classes": classes, "csrBytes": dataset.byteCount, "fromCache": loaded.isFromCache,
             "topShares": topCounts.map {
@@ -106,7 +107,7 @@ package struct DataInfo {
         ]
         self.init(
             record.merging(labels.record).merging(reading.record), lines,
-            [labels.table, topCounts.isEmpty ? nil : shares.rendered(), features.isEmpty ? nil : table.rendered()])
+            [labels.table, topCounts.isEmpty ? nil : sharesTable.rendered(), features.isEmpty ? nil : table.rendered()])
     }
 
     // MARK: Dense rows
@@ -114,16 +115,18 @@ package struct DataInfo {
     /// Describes dense rows, with statistics of each column. The text output shows only the first `top` columns.
     package init(_ loaded: DenseReader.Loaded, name: String, format: DataFormat, workers: Int, top: Int) {
         let dataset = loaded.dataset
-        let columns = Array(zip(dataset.columns, dataset.columnStatistics()))
+        let columns = zip(dataset.columns, dataset.columnStatistics()).map { (column: $0, statistics: $1) }
         // A missing category shows up in all of its one-hot columns, which are adjacent. Count it only once.
         var missing = 0
-        var lastSource: String?
+        var previousOrigin: String?
         for (column, statistics) in columns {
-            let source: String? = if case .indicator(let name, _) = column.kind { name } else { nil }
-            if source == nil || source != lastSource { missing += statistics.missing }
-            lastSource = source
+            // The name of the categorical column from which a one-hot column was made.
+            let origin: String? = if case .indicator(let name, _) = column.kind { name } else { nil }
+            let repeatsOrigin = origin != nil && origin == previousOrigin
+            if !repeatsOrigin { missing += statistics.missing }
+            previousOrigin = origin
         }
-        let constant = columns.count { $0.1.deviation == 0 }
+        let constant = columns.count { $0.statistics.deviation == 0 }
         let labels = Labels(dataset.labelSummary(), rows: dataset.rowCount) { label in
             let text = dataset.classNames.map { $0[Int(label.value)] } ?? label.text
             return (text, text)
@@ -134,8 +137,8 @@ package struct DataInfo {
             let max = values.max() ?? 0
             return (["min": min, "max": max], "from \(Quantity.number(min)) to \(Quantity.number(max))")
         }
-        let means = range(columns.map(\.1.mean))
-        let deviations = range(columns.map(\.1.deviation))
+        let means = range(columns.map(\.statistics.mean))
+        let deviations = range(columns.map(\.statistics.deviation))
 
         var lines = [
             ("data", "\(name) (\(format.rawValue))"), ("rows", Quantity.grouped(dataset.rowCount)),
@@ -150,10 +153,12 @@ package struct DataInfo {
         let table = TextTable(
             columns.prefix(top),
             [
-                .text("column") { $0.0.name }, .text("kind") { $0.0.kind.name },
-                .number("missing") { Quantity.grouped($0.1.missing) }, .number("mean") { Quantity.number($0.1.mean) },
-                .number("std dev") { Quantity.number($0.1.deviation) }, .number("min") { Label($0.1.minimum).text },
-                .number("max") { Label($0.1.maximum).text },
+                .text("column") { $0.column.name }, .text("kind") { $0.column.kind.name },
+                .number("missing") { Quantity.grouped($0.statistics.missing) },
+                .number("mean") { Quantity.number($0.statistics.mean) },
+                .number("std dev") { Quantity.number($0.statistics.deviation) },
+                .number("min") { Label($0.statistics.minimum).text },
+                .number("max") { Label($0.statistics.maximum).text },
             ])
         let record: JSONObject = [
             "data": name, "format": format.rawValue, "rows": dataset.rowCount, "columns": columns.count,
@@ -184,19 +189,22 @@ package struct DataInfo {
         let rows = dataset.rowCount
         let counts = dataset.counts
         let mean = dataset.mean
-        var squares = 0.0
-        var values: [Float: Int] = [:]
-        var sums = [Double](repeating: 0, count: dataset.items.count)
+        var squaredDeviations = 0.0
+        var rowsByValue: [Float: Int] = [:]
+        var sumsByItem = [Double](repeating: 0, count: dataset.items.count)
         for rating in (0..<rows).lazy.map({ dataset[$0] }) {
-            squares += (Double(rating.value) - mean) * (Double(rating.value) - mean)
-            if values.count <= Self.mostRatingValues { values[rating.value, default: 0] += 1 }
-            sums[Int(rating.item)] += Double(rating.value)
+            squaredDeviations += (Double(rating.value) - mean) * (Double(rating.value) - mean)
+            if rowsByValue.count <= Self.mostRatingValues { rowsByValue[rating.value, default: 0] += 1 }
+            sumsByItem[Int(rating.item)] += Double(rating.value)
         }
-        let deviation = (squares / Double(rows)).squareRoot()
+        let deviation = (squaredDeviations / Double(rows)).squareRoot()
         let density = try dataset.density()
-        let ratingCounts = values.count > Self.mostRatingValues ? nil : values.sorted { $0.key < $1.key }
-        let topItems = counts.items.indices.sorted { (counts.items[$1], $0) < (counts.items[$0], $1) }.prefix(top).map {
-            (name: dataset.items[$0], ratings: counts.items[$0], mean: sums[$0] / Double(counts.items[$0]))
+        let isRatingScale = rowsByValue.count <= Self.mostRatingValues
+        let ratingCounts = isRatingScale ? rowsByValue.sorted { $0.key < $1.key } : nil
+        // The items with the most ratings come first. Ties keep the order of the items.
+        func sortKey(_ item: Int) -> (Int, Int) { (-counts.items[item], item) }
+        let topItems = counts.items.indices.sorted { sortKey($0) < sortKey($1) }.prefix(top).map {
+            (name: dataset.items[$0], ratings: counts.items[$0], mean: sumsByItem[$0] / Double(counts.items[$0]))
         }
         func spread(_ counts: [Int]) -> (record: JSONObject, text: String) {
             let sorted = counts.sorted()
@@ -276,16 +284,15 @@ package struct DataInfo {
         var range: String?
         var table: String?
 
-        /// `name` returns two forms of a label: one for the JSON and one for the text output.
-        init(_ summary: LabelSummary?, rows: Int, name: (Label) -> (any Encodable, String)) {
+        init(_ summary: LabelSummary?, rows: Int, name: (Label) -> (json: any Encodable, text: String)) {
             switch summary {
             case .distinct(let counts):
                 let labels = counts.map { (name: name($0.label), rows: $0.rows) }
-                record = ["labels": labels.map { ["label": $0.name.0, "rows": $0.rows] as JSONObject }]
+                record = ["labels": labels.map { ["label": $0.name.json, "rows": $0.rows] as JSONObject }]
                 let shown = TextTable(
                     labels.prefix(DataInfo.shownLabels),
                     [
-                        .number("label") { $0.name.1 }, .number("rows") { Quantity.grouped($0.rows) },
+                        .number("label") { $0.name.text }, .number("rows") { Quantity.grouped($0.rows) },
                         .number("share") { Quantity.percent(Double($0.rows) / Double(rows)) },
                     ])
                 table = shown.rendered() + DataInfo.more(labels.count - DataInfo.shownLabels, "labels")

@@ -5,7 +5,8 @@ import Glibc
 import Kernels
 import Platform
 
-/// Ratings from a random matrix factorisation: 3.5 + b_u + c_i + <p_u, q_i> + noise.
+/// Ratings from a random matrix factorisation: 3.5 + b_u + c_i + <p_u, q_i> + noise. User u and item i have
+/// the biases b_u and c_i, and the vectors of factors p_u and q_i.
 package struct FactoredRatings {
     private let users: Int
     private let items: Int
@@ -25,7 +26,7 @@ package struct FactoredRatings {
         func normals(_ count: Int, _ deviation: Double) -> [Double] {
             (0..<count).map { _ in deviation * stream.nextNormal() }
         }
-        // With this standard deviation, <p_u, q_i> has variance 1.
+        // <p_u, q_i> has the variance factors * spread^4, which this makes 1.
         let spread = pow(Double(factors), -0.25)
         let p = normals(users * factors, spread)
         let q = normals(items * factors, spread)

@@ -16,19 +16,22 @@ struct HogwildSparsity: Encodable {
     /// The number of rows from which `rho` is estimated. The estimate is too high if overlaps are rare.
     let sampledRows: Int
 
-    /// The limits of the sample for `rho`. `mostNeighbours` has one bit for each of 2,048 rows.
-    private static let mostRows = 2_048
-    private static let mostNonzeros = 1 << 18
+    /// The limits of the sample for `rho`. The `RowSet` in `mostNeighbours` has room for 2,048 rows.
+    private static let mostSampledRows = 2_048
+    private static let leastSampledRows = 64
+    private static let sampledNonzerosBudget = 1 << 18
 
     init(_ dataset: SparseDataset, _ profile: DatasetProfile) {
-        let affordable = Self.mostNonzeros / (profile.nonzeroCount / profile.rowCount + 1)
-        let count = min(profile.rowCount, Self.mostRows, max(64, affordable))
+        let nonzerosPerRow = profile.nonzeroCount / profile.rowCount + 1
+        let affordableRows = max(Self.leastSampledRows, Self.sampledNonzerosBudget / nonzerosPerRow)
+        let count = min(profile.rowCount, Self.mostSampledRows, affordableRows)
         let rows = unsafe dataset.rows
+        // The nonzeros of `count` evenly spaced rows, each as `feature << 32 | sampleRow`.
         var sample: [UInt64] = []
-        for place in 0..<count {
-            let row = place * profile.rowCount / count
+        for sampleRow in 0..<count {
+            let row = sampleRow * profile.rowCount / count
             for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-                sample.append(unsafe UInt64(rows.indices[k]) << 32 | UInt64(place))
+                sample.append(unsafe UInt64(rows.indices[k]) << 32 | UInt64(sampleRow))
             }
         }
         sample.sort()
@@ -48,12 +51,13 @@ struct HogwildSparsity: Encodable {
     init(_ dataset: RatingsDataset) {
         let counts = dataset.counts
         let rows = dataset.rowCount
-        let most = (0..<rows).reduce(0) { most, row in
+        // A rating overlaps all ratings of its user and of its item. It is among both, so 1 is subtracted.
+        let mostOverlaps = (0..<rows).reduce(0) { most, row in
             max(most, counts.users[Int(dataset[row].user)] + counts.items[Int(dataset[row].item)] - 1)
         }
         omega = 2
         delta = Double(max(counts.users.max() ?? 0, counts.items.max() ?? 0)) / Double(rows)
-        rho = min(1, Double(most) / Double(rows))
+        rho = min(1, Double(mostOverlaps) / Double(rows))
         sampledRows = rows
     }
 
@@ -66,6 +70,7 @@ struct HogwildSparsity: Encodable {
         typealias RowSet = SIMD32<UInt64>
         var overlapping = [RowSet](repeating: .zero, count: rowCount)
         var start = 0
+        // Each iteration handles the nonzeros of one feature, `start..<end`.
         while start < nonzeros.count {
             var end = start + 1
             while end < nonzeros.count && nonzeros[end] >> 32 == nonzeros[start] >> 32 { end += 1 }
@@ -77,6 +82,7 @@ struct HogwildSparsity: Encodable {
             }
             start = end
         }
+        // A row's set includes the row itself.
         return overlapping.reduce(0) { max($0, Int($1.nonzeroBitCount.wrappedSum()) - 1) }
     }
 

@@ -8,14 +8,16 @@ import Reporting
 ///
 /// Each row has one nonzero value a, at a coordinate i, so its loss is (1/2) (a x_i - y)^2. For a row of worker n:
 ///
-/// - a = sqrt(d lambda_i), where d is the number of parameters, and the eigenvalues lambda_i have the mean m.
-/// - y = sqrt(2 gap) ± u p_n ± s, where the workers' offsets p_n have mean 0 and mean square 1.
+/// - a = sqrt(d lambda_i), where d is the number of parameters. The Hessian's eigenvalues lambda_i have the mean m.
+/// - y = sqrt(2 gap) ± u p_n ± s, where the workers' offsets p_n have mean 0 and mean square 1. `gap` is the loss at
+///   x = 0 minus the least loss.
 ///
 /// The workers' gradients then have the variance varsigma^2 = m u^2.
 /// The rows' gradients have the variance sigma^2 = m (d (2 gap + u^2 + s^2) - 2 gap).
 package struct QuadraticRows {
     private let eigenvalues: [Double]
     private let workers: Int
+    /// sqrt(2 gap), the mean of y.
     private let center: Double
     /// u, the shift between workers.
     private let shift: Double
@@ -52,9 +54,11 @@ package struct QuadraticRows {
             return lipschitz * (1 - decline)
         }
         let mean = eigenvalues.reduce(0, +) / d
+        // Solves the two equations for the variances above for u^2 and s^2.
         let shiftSquared = varsigma * varsigma / mean
         let noiseSquared = (sigma * sigma / mean + 2 * gap) / d - 2 * gap - shiftSquared
         guard noiseSquared >= 0 else {
+            // The value of sigma for s = 0.
             let least = (mean * (d * (2 * gap + shiftSquared) - 2 * gap)).squareRoot()
             throw InputError(
                 at: Setting("sigma"), found: "\(sigma)",
@@ -75,9 +79,10 @@ package struct QuadraticRows {
     package func write(rows: Int, to file: inout RowWriter) throws {
         let d = eigenvalues.count
         let n = Double(workers)
-        let rounds = max(1, (rows + 2 * d * workers - 1) / (2 * d * workers))
+        let rowsPerRound = 2 * d * workers
+        let rounds = max(1, (rows + rowsPerRound - 1) / rowsPerRound)
         for worker in 0..<workers {
-            // p_n: evenly spaced, with mean 0 and mean square 1.
+            // p_n. The numbers 2 worker - n + 1 have mean 0 and mean square (n^2 - 1) / 3, which is scaled to 1.
             let offset = workers == 1 ? 0 : (2 * Double(worker) - n + 1) * (3 / (n * n - 1)).squareRoot()
             for _ in 0..<rounds {
                 for (i, eigenvalue) in eigenvalues.enumerated() {

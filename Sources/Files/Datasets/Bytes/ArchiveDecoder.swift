@@ -53,7 +53,9 @@ internal import Platform
             // damaged header of a second stream. So check that nothing is left.
             _ = unsafe try blocks.next()
             // Trailing zeros are allowed: they are the padding of a tape or device block.
-            if unsafe archive_filter_bytes(archive, -1) < blocks.byteCount - blocks.trailingZeros {
+            // Filter -1 is libarchive's name for the compressed input.
+            let consumedBytes = unsafe archive_filter_bytes(archive, -1)
+            if consumedBytes < blocks.byteCount - blocks.trailingZeros {
                 throw blocks.broken("other bytes follow the compressed data")
             }
         }

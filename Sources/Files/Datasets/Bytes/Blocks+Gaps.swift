@@ -11,11 +11,12 @@ extension Blocks {
     @discardableResult package static func closeGaps<Element: BitwiseCopyable>(
         between ranges: [Range<Int>], in start: UnsafeMutablePointer<Element>, spareBytes: Int = 4 << 20
     ) -> [Range<Int>] {
-        let places = consecutiveRanges(ranges.map(\.count))
+        let targets = consecutiveRanges(ranges.map(\.count))
+        // Pieces of the ranges that move together. A batch ends when its saved ends take `spareBytes`.
         var batch: [(from: Range<Int>, shift: Int)] = []
         var savedBytes = 0
-        for (range, place) in zip(ranges, places) where range != place {
-            let shift = range.lowerBound - place.lowerBound
+        for (range, target) in zip(ranges, targets) where range != target {
+            let shift = range.lowerBound - target.lowerBound
             for first in stride(from: range.lowerBound, to: range.upperBound, by: usualLength) {
                 let piece = first..<min(range.upperBound, first + usualLength)
                 batch.append((piece, shift))
@@ -27,7 +28,7 @@ extension Blocks {
             }
         }
         unsafe moveDown(batch, in: start)
-        return places
+        return targets
     }
 
     /// Moves each piece down by its `shift`, in parallel. The tails, which the next piece may overwrite, are copied
@@ -36,18 +37,19 @@ extension Blocks {
         _ pieces: [(from: Range<Int>, shift: Int)], in start: UnsafeMutablePointer<Element>
     ) {
         let tails = pieces.map { $0.from.suffix($0.shift) }
-        let places = consecutiveRanges(tails.map(\.count))
-        let copies = UnsafeMutablePointer<Element>.allocate(capacity: places.last?.upperBound ?? 0)
+        let copyRanges = consecutiveRanges(tails.map(\.count))
+        let copies = UnsafeMutablePointer<Element>.allocate(capacity: copyRanges.last?.upperBound ?? 0)
         defer { unsafe copies.deallocate() }
         forEach(in: tails) { k in
-            unsafe (copies + places[k].lowerBound).initialize(from: start + tails[k].lowerBound, count: tails[k].count)
+            unsafe (copies + copyRanges[k].lowerBound).initialize(
+                from: start + tails[k].lowerBound, count: tails[k].count)
         }
         forEach(in: pieces.map(\.from)) { k in
             let (piece, shift) = pieces[k]
             let headCount = piece.count - tails[k].count
             let target = unsafe start + (piece.lowerBound - shift)
             unsafe target.update(from: start + piece.lowerBound, count: headCount)
-            unsafe (target + headCount).update(from: copies + places[k].lowerBound, count: tails[k].count)
+            unsafe (target + headCount).update(from: copies + copyRanges[k].lowerBound, count: tails[k].count)
         }
     }
 }

@@ -39,6 +39,7 @@ internal import Platform
         byteCount += unreadCount
         let block = unsafe UnsafeBufferPointer(start: buffer.pointer, count: unreadCount)
         let lastNonzero = unsafe block.lastIndex { $0 != 0 }
+        // A block of only zeros extends the run of zeros before it.
         trailingZeros = lastNonzero.map { block.count - 1 - $0 } ?? trailingZeros + block.count
         return unsafe block
     }

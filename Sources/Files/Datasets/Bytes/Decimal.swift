@@ -6,6 +6,8 @@
 // rounding. The result is therefore within 3 ulp of the true value, and rounding it to Float is correct unless the
 // midpoint between two Floats is equally close. Those few cases, and results outside Float's normal range, are left to
 // the standard library.
+//
+// Two idioms for ASCII: `byte &- 48` is below 10 only for a digit, and `byte | 0x20` makes a letter lower-case.
 
 package enum Decimal {
     static let tableLimit = 60
@@ -20,7 +22,8 @@ package enum Decimal {
     /// Whether rounding this Double to Float may give the wrong result: it is within 8 ulp of the midpoint between two
     /// Floats.
     @inline(__always) static func isDoubtful(_ value: Double) -> Bool {
-        // A Float drops the low 29 bits of a Double, and the midpoint has 0x1000_0000 in them.
+        // A Float drops the low 29 bits of a Double, and the midpoint has 0x1000_0000 in them. The subtraction maps
+        // the midpoint ± 8 to 0...16, and wraps around for smaller values.
         (value.bitPattern & 0x1FFF_FFFF) &- 0x0FFF_FFF8 <= 16
     }
 
@@ -28,6 +31,7 @@ package enum Decimal {
     ///
     /// The lowest set bit of the result is the high bit of that byte. The bits above it are arbitrary.
     @inline(__always) static func nonDigits(_ text: UInt64) -> UInt64 {
+        // A digit is now 0 to 9, and adding 0x76 sets the high bit from 10 on. The OR covers bytes that overflow.
         ((text &+ 0x7676_7676_7676_7676) | text) & 0x8080_8080_8080_8080
     }
 
@@ -35,9 +39,11 @@ package enum Decimal {
     /// combined within the word: into pairs, then fours, then all eight.
     @inline(__always) static func eightDigits(_ digits: UInt64) -> UInt64 {
         let pairs = digits &* 10 &+ digits &>> 8
-        let low = (pairs & 0x0000_00FF_0000_00FF) &* 0x000F_4240_0000_0064
-        let high = (pairs &>> 16 & 0x0000_00FF_0000_00FF) &* 0x0000_2710_0000_0001
-        return (low &+ high) &>> 32
+        // Bytes 0, 2, 4 and 6 now hold the pairs a, b, c and d. The upper halves of the two products are
+        // a * 1,000,000 (0xF4240) + c * 100 (0x64), and b * 10,000 (0x2710) + d.
+        let fromAAndC = (pairs & 0x0000_00FF_0000_00FF) &* 0x000F_4240_0000_0064
+        let fromBAndD = (pairs &>> 16 & 0x0000_00FF_0000_00FF) &* 0x0000_2710_0000_0001
+        return (fromAAndC &+ fromBAndD) &>> 32
     }
 
     /// Eight bytes of text xor "00000000", the first in the lowest byte.
@@ -72,14 +78,14 @@ package enum Decimal {
         if unsafe number.isNegative || p[0] == UInt8(ascii: "+") { unsafe p += 1 }
         var leftOut = 0
         let integerStart = unsafe p
-        unsafe digits(&p, &number.mantissa, leftOut: &leftOut)
+        unsafe appendDigits(&p, &number.mantissa, leftOut: &leftOut)
         number.exponent = leftOut
         var digitCount = unsafe p - integerStart
         if unsafe p[0] == point {
             unsafe p += 1
             let fractionStart = unsafe p
             var leftOutOfFraction = 0
-            unsafe digits(&p, &number.mantissa, leftOut: &leftOutOfFraction)
+            unsafe appendDigits(&p, &number.mantissa, leftOut: &leftOutOfFraction)
             let count = unsafe p - fractionStart
             digitCount += count
             number.exponent -= count - leftOutOfFraction
@@ -91,14 +97,15 @@ package enum Decimal {
             var q = unsafe p + 1
             let isMinus = unsafe q[0] == UInt8(ascii: "-")
             if unsafe isMinus || q[0] == UInt8(ascii: "+") { unsafe q += 1 }
-            var written = 0
-            let first = unsafe q
+            var writtenExponent = 0
+            let exponentStart = unsafe q
             while unsafe q[0] &- 48 < 10 {
-                written = unsafe min(written * 10 + Int(q[0] &- 48), 1_000_000_000)
+                // The limit prevents an overflow.
+                writtenExponent = unsafe min(writtenExponent * 10 + Int(q[0] &- 48), 1_000_000_000)
                 unsafe q += 1
             }
-            if unsafe q == first { return nil }
-            number.exponent += isMinus ? -written : written
+            if unsafe q == exponentStart { return nil }
+            number.exponent += isMinus ? -writtenExponent : writtenExponent
             unsafe p = unsafe q
         }
         return number
@@ -115,7 +122,8 @@ package enum Decimal {
         if abs(number.exponent) <= tableLimit {
             let power = unsafe powers[abs(number.exponent)]
             let magnitude = number.exponent < 0 ? Double(number.mantissa) / power : Double(number.mantissa) * power
-            if magnitude >= 0x1p-125 && magnitude < 0x1p128 && !isDoubtful(magnitude) {
+            let isInNormalRange = magnitude >= 0x1p-125 && magnitude < 0x1p128
+            if isInNormalRange && !isDoubtful(magnitude) {
                 return Float(number.isNegative ? -magnitude : magnitude)
             }
         }
@@ -150,6 +158,7 @@ package enum Decimal {
             let power = unsafe powers[abs(exponent)]
             return exponent < 0 ? Double(mantissa) / power : Double(mantissa) * power
         }
+        // 5^27 is the largest power of five that fits into 64 bits.
         if exponent > 0 || exponent < -27 { return nil }
         // 10^-n is 5^-n * 2^-n, so divide by 5^n and adjust the binary exponent. The quotient has at least 63 bits. Its
         // last bit is set if there is a remainder, so that the conversion to Double rounds correctly.
@@ -161,26 +170,30 @@ package enum Decimal {
             square &*= square
             remainingExponent &>>= 1
         }
-        let a = mantissa.leadingZeroBitCount
-        let b = powerOfFive.leadingZeroBitCount
-        let numerator = UInt64(mantissa) &<< UInt64(a)
-        let (quotient, remainder) = (powerOfFive &<< UInt64(b)).dividingFullWidth((numerator &>> 1, numerator &<< 63))
-        return Double(sign: .plus, exponent: exponent - 63 - a + b, significand: 1)
+        // Both numbers are shifted until their top bit is set. The 128-bit dividend is `numerator` * 2^63.
+        let mantissaShift = mantissa.leadingZeroBitCount
+        let divisorShift = powerOfFive.leadingZeroBitCount
+        let numerator = UInt64(mantissa) &<< UInt64(mantissaShift)
+        let divisor = powerOfFive &<< UInt64(divisorShift)
+        let (quotient, remainder) = divisor.dividingFullWidth((numerator &>> 1, numerator &<< 63))
+        return Double(sign: .plus, exponent: exponent - 63 - mantissaShift + divisorShift, significand: 1)
             * Double(quotient | (remainder == 0 ? 0 : 1))
     }
 
     /// Returns the error of rounding the integer in `text` to `value`, its nearest Double.
     ///
     /// Only integers beyond 2^53 have such an error; any other number gives 0. The result is nil if the text is a plain
-    /// run of digits, and so long that the error does not fit into 16 bits.
+    /// run of digits, and so long that the error does not fit into 16 bits. An integer of more than 64 bits that has a
+    /// decimal mark or an exponent counts as a real number, and gives 0.
     static func remainder(of text: UnsafeBufferPointer<UInt8>, from value: Double) -> Int16? {
         if value.magnitude < 0x1p53 { return 0 }
+        // Larger numbers are not followed further, so that `whole` cannot overflow.
         let limit = Int128(1) << 70
         // `whole` has the digits so far without their trailing zeros, `zeros` is the number of these zeros, and
-        // `places` is the number of digits after the decimal mark.
+        // `fractionDigits` is the number of digits after the decimal mark.
         var whole = Int128(0)
         var zeros = 0
-        var places = 0
+        var fractionDigits = 0
         var exponent = 0
         var hasOnlyDigits = true
         let isSigned = unsafe text[0] == UInt8(ascii: "-") || text[0] == UInt8(ascii: "+")
@@ -197,24 +210,26 @@ package enum Decimal {
                 hasOnlyDigits = false
                 continue
             }
-            if !hasOnlyDigits { places += 1 }
+            if !hasOnlyDigits { fractionDigits += 1 }
             zeros += 1
             if digit == 0 { continue }
-            guard let longer = raised(whole, zeros, limit: limit) else { return hasOnlyDigits ? nil : 0 }
+            guard let longer = timesPowerOfTen(whole, zeros, limit: limit) else { return hasOnlyDigits ? nil : 0 }
             whole = longer + Int128(digit)
             zeros = 0
         }
-        let scale = zeros + exponent - places
+        let scale = zeros + exponent - fractionDigits
         // Returns here if the number is not an integer, or is too large for a label.
-        guard scale >= 0, let number = raised(whole, scale, limit: limit), hasOnlyDigits || number >> 64 == 0 else {
+        guard scale >= 0, let number = timesPowerOfTen(whole, scale, limit: limit), hasOnlyDigits || number >> 64 == 0
+        else {
             return hasOnlyDigits ? nil : 0
         }
         return Int16(exactly: (value < 0 ? -number : number) - Int128(value))
     }
 
     /// Returns `number` * 10^`zeros`, or nil if the result exceeds `limit`.
-    private static func raised(_ number: Int128, _ zeros: Int, limit: Int128) -> Int128? {
+    private static func timesPowerOfTen(_ number: Int128, _ zeros: Int, limit: Int128) -> Int128? {
         var number = number
+        // Only 0 stays within the limit for 40 steps, and further steps would not change it.
         for _ in 0..<min(zeros, 40) {
             number *= 10
             if number > limit { return nil }
@@ -224,7 +239,7 @@ package enum Decimal {
 
     /// Appends digits to the mantissa, up to 18 significant ones, and counts the others.
     @inline(__always)
-    private static func digits(_ p: inout UnsafePointer<UInt8>, _ mantissa: inout Int64, leftOut: inout Int) {
+    private static func appendDigits(_ p: inout UnsafePointer<UInt8>, _ mantissa: inout Int64, leftOut: inout Int) {
         while true {
             let digit = unsafe p[0] &- 48
             if digit > 9 { return }

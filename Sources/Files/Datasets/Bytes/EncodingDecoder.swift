@@ -16,7 +16,8 @@ internal import Platform
     private var unread = 0..<0
     private var line = 1
     private var isAtEnd = false
-    /// Whether text in UTF-8 must be refused, because the encoding comes from a model and not from the user.
+    /// Whether text in UTF-8 must be refused, because the encoding comes from a saved model and not from the user. It
+    /// becomes false as soon as the bytes cannot be UTF-8.
     private var refusesUTF8: Bool
 
     /// `encoding` is a name that `iconv -l` lists. `name` is the file's name for errors. `isRemembered` means that the
@@ -80,12 +81,14 @@ internal import Platform
     private func refuseUTF8(in range: Range<Int>) throws(InputError) {
         let bytes = unsafe Array(UnsafeBufferPointer(start: input.pointer + range.lowerBound, count: range.count))
         let newline = UInt8(ascii: "\n")
-        // The first and the last character may be cut.
-        let pieces = String(decoding: bytes, as: UTF8.self).unicodeScalars.split(separator: "\u{FFFD}")
-        refusesUTF8 = pieces.count <= 1 && !bytes.contains(0)
+        // Invalid bytes decode as U+FFFD. They are allowed only at the ends, where a character may be cut.
+        let validRuns = String(decoding: bytes, as: UTF8.self).unicodeScalars.split(separator: "\u{FFFD}")
+        refusesUTF8 = validRuns.count <= 1 && !bytes.contains(0)
+        // Even plain ASCII is garbled by an encoding such as UTF-16, and then loses its newlines.
         let hasLostLines = bytes.contains(newline) && !unread.contains { unsafe output.pointer[$0] == newline }
         let isChanged = unsafe !bytes.elementsEqual(UnsafeBufferPointer(start: output.pointer, count: unread.count))
-        guard refusesUTF8, isChanged, hasLostLines || pieces.joined().contains(where: { !$0.isASCII }) else { return }
+        guard refusesUTF8, isChanged else { return }
+        guard hasLostLines || validRuns.joined().contains(where: { !$0.isASCII }) else { return }
         throw InputError(
             at: name, found: "text that looks like UTF-8, but the model's data were in \(encoding)",
             expected: "\(Setting.encoding) utf-8 or \(Setting.encoding) \(encoding)")

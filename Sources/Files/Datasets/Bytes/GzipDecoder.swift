@@ -5,14 +5,14 @@
 internal import CZlib
 internal import Platform
 
-/// The decompressed text of all members of a gzip file.
+/// The decompressed text of a gzip file, which may consist of several compressed streams, called members.
 @safe final class GzipDecoder: Decoder {
     private let blocks: ByteBlocks
     /// The stream must stay at one address, because zlib's own state points back to it.
     private let stream: UnsafeMutablePointer<z_stream>
     private var isInputAtEnd = false
     private var isMemberAtEnd = false
-    private var members = 0
+    private var earlierMembers = 0
 
     /// The largest window; adding 16 selects the gzip format.
     private static let windowBits = MAX_WBITS + 16
@@ -43,7 +43,7 @@ internal import Platform
                 if isInputAtEnd { return 0 }
                 unsafe inflateReset(stream)
                 isMemberAtEnd = false
-                members += 1
+                earlierMembers += 1
             }
             switch unsafe inflate(stream, Z_NO_FLUSH) {
             case Z_OK: break
@@ -79,7 +79,7 @@ internal import Platform
     private func damaged() -> InputError {
         let reason = unsafe stream.pointee.msg.map { unsafe String(cString: $0) } ?? "no reason given"
         // After a member, zlib expects the header of another.
-        if members > 0 && reason == "incorrect header check" {
+        if earlierMembers > 0 && reason == "incorrect header check" {
             return blocks.broken("other bytes follow the gzip data")
         }
         return blocks.broken("damaged gzip data: \(reason)")

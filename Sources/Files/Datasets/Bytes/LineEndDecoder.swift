@@ -7,7 +7,8 @@ internal import Platform
 @safe final class LineEndDecoder: Decoder {
     private let decoder: any Decoder
 
-    /// Returns nil unless the first bytes of the text (`head`) have carriage returns and no newline.
+    /// Returns nil unless the first bytes of the text (`head`) have carriage returns, no newline and no zero byte.
+    /// A carriage return in the last byte does not count, because a newline may follow it.
     init?(_ decoder: any Decoder, head: [UInt8]) {
         guard head.contains(UInt8(ascii: "\r")), !head.contains(UInt8(ascii: "\n")), !head.contains(0),
             head.firstIndex(of: UInt8(ascii: "\r"))! < head.count - 1

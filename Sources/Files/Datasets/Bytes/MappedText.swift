@@ -14,15 +14,15 @@ internal import Platform
     private let truncationGuard: MappingGuard
     private var round = 0..<0
     private var releasedBytes = 0
-    private static let page = sysconf(Int32(_SC_PAGESIZE))
+    private static let pageBytes = sysconf(Int32(_SC_PAGESIZE))
 
     /// Maps the open file. The caller may close it afterwards.
     init(descriptor: Int32, byteCount: Int, roundBytes: Int, name: String) throws(InputError) {
-        let page = Self.page
+        let pageBytes = Self.pageBytes
         self.byteCount = byteCount
         self.roundBytes = roundBytes
         // Map an extra page of zeros, because the parser reads a few bytes ahead.
-        let mappedBytes = (byteCount + page - 1) / page * page + page
+        let mappedBytes = (byteCount + pageBytes - 1) / pageBytes * pageBytes + pageBytes
         self.mappedBytes = mappedBytes
         let reserved = unsafe mmap(nil, mappedBytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
         guard let reserved = unsafe reserved, unsafe reserved != MAP_FAILED else {
@@ -43,7 +43,7 @@ internal import Platform
         let begin = round.upperBound
         if begin == byteCount { return nil }
         Stage.advance(to: Double(begin) / Double(byteCount))
-        round = begin..<wholeLines(from: begin, to: min(begin + roundBytes, byteCount))
+        round = begin..<endOfWholeLines(from: begin, to: min(begin + roundBytes, byteCount))
         return unsafe UnsafeBufferPointer(start: base + begin, count: round.count)
     }
 
@@ -58,7 +58,7 @@ internal import Platform
 
     /// Returns the end of the last whole line in `begin..<limit`. If no line ends in that range, returns the end of the
     /// line that continues past `limit`.
-    private func wholeLines(from begin: Int, to limit: Int) -> Int {
+    private func endOfWholeLines(from begin: Int, to limit: Int) -> Int {
         if limit == byteCount { return limit }
         let text = unsafe UnsafeBufferPointer(start: base, count: byteCount)
         return unsafe endOfLastLine(in: text, begin..<limit) ?? endOfLine(in: text, from: limit)
@@ -66,9 +66,9 @@ internal import Platform
 
     /// Advises the kernel on all pages that a range touches. If a released page is needed again, the kernel reloads it.
     private func advise(_ range: Range<Int>, _ advice: Int32) {
-        let page = Self.page
-        let begin = range.lowerBound / page * page
-        let end = (range.upperBound + page - 1) / page * page
+        let pageBytes = Self.pageBytes
+        let begin = range.lowerBound / pageBytes * pageBytes
+        let end = (range.upperBound + pageBytes - 1) / pageBytes * pageBytes
         if begin < end { unsafe madvise(base + begin, end - begin, advice) }
     }
 }

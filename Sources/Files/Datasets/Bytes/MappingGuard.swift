@@ -23,7 +23,7 @@ package struct MappingGuard: ~Copyable {
     package init(_ mapping: UnsafeRawBufferPointer, name: String) {
         let found = "a file that was truncated while it was read"
         let error = InputError(at: name, found: found, expected: TextFile.untouched)
-        slot = unsafe Guards.all.enter(mapping, line: Array("error: \(error)\n".utf8))
+        slot = unsafe Guards.all.enter(mapping, message: Array("error: \(error)\n".utf8))
     }
 
     deinit {
@@ -40,8 +40,9 @@ package struct MappingGuard: ~Copyable {
     @safe struct Slot: ~Copyable {
         let begin = Atomic<UInt>(0)
         let end = Atomic<UInt>(0)
-        let line = Atomic<UInt>(0)
-        let lineBytes = Atomic<Int>(0)
+        /// The address of the error message.
+        let message = Atomic<UInt>(0)
+        let messageBytes = Atomic<Int>(0)
     }
 
     static let slotCount = 64
@@ -61,18 +62,19 @@ package struct MappingGuard: ~Copyable {
         unsafe previous.initialize(to: sigaction())
     }
 
-    func enter(_ mapping: UnsafeRawBufferPointer, line: [UInt8]) -> Int? {
+    /// Guards a mapping, and returns its slot; nil if it has no address or all slots are taken.
+    func enter(_ mapping: UnsafeRawBufferPointer, message: [UInt8]) -> Int? {
         guard let base = mapping.baseAddress else { return nil }
         return inUse.withLock { inUse in
             // Relaxed, here and below: the lock orders all accesses except those of the handler.
             guard let k = (0..<Self.slotCount).first(where: { unsafe slots[$0].begin.load(ordering: .relaxed) == 0 })
             else { return nil }
-            let text = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: line.count)
-            _ = unsafe text.initialize(from: line)
-            unsafe slots[k].line.store(UInt(bitPattern: text.baseAddress), ordering: .relaxed)
-            unsafe slots[k].lineBytes.store(line.count, ordering: .relaxed)
+            let text = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: message.count)
+            _ = unsafe text.initialize(from: message)
+            unsafe slots[k].message.store(UInt(bitPattern: text.baseAddress), ordering: .relaxed)
+            unsafe slots[k].messageBytes.store(message.count, ordering: .relaxed)
             unsafe slots[k].end.store(UInt(bitPattern: base) + UInt(mapping.count), ordering: .relaxed)
-            // Publishes the rest of the slot: pairs with the acquiring load in `end(at:)`.
+            // Publishes the rest of the slot: pairs with the acquiring load in `handleFault`.
             unsafe slots[k].begin.store(UInt(bitPattern: base), ordering: .releasing)
             if inUse == 0 { install() }
             inUse += 1
@@ -84,7 +86,7 @@ package struct MappingGuard: ~Copyable {
         inUse.withLock { inUse in
             // Relaxed ordering suffices: no thread reads the mapping any more, so no handler looks for it.
             unsafe slots[k].begin.store(0, ordering: .relaxed)
-            unsafe UnsafeMutablePointer<UInt8>(bitPattern: slots[k].line.load(ordering: .relaxed))?.deallocate()
+            unsafe UnsafeMutablePointer<UInt8>(bitPattern: slots[k].message.load(ordering: .relaxed))?.deallocate()
             inUse -= 1
             if inUse == 0 { unsafe sigaction(SIGBUS, previous, nil) }
         }
@@ -93,7 +95,7 @@ package struct MappingGuard: ~Copyable {
     private func install() {
         var action = sigaction()
         unsafe action.__sigaction_handler.sa_sigaction = { _, info, _ in
-            unsafe Guards.all.end(at: UInt(bitPattern: info!.pointee._sifields._sigfault.si_addr))
+            unsafe Guards.all.handleFault(at: UInt(bitPattern: info!.pointee._sifields._sigfault.si_addr))
         }
         action.sa_flags = Int32(SA_SIGINFO)
         unsafe sigaction(SIGBUS, &action, previous)
@@ -101,14 +103,14 @@ package struct MappingGuard: ~Copyable {
 
     /// Called by the handler. If the address is in a guarded mapping, ends the process. Otherwise restores the previous
     /// action, and the access faults again.
-    private func end(at address: UInt) {
+    private func handleFault(at address: UInt) {
         for k in 0..<Self.slotCount {
             // The acquire pairs with the releasing store in `enter`, and makes the slot's other fields visible.
             let begin = unsafe slots[k].begin.load(ordering: .acquiring)
             // Relaxed ordering suffices: the acquiring load of `begin` has already ordered this load.
             if unsafe begin == 0 || address < begin || address >= slots[k].end.load(ordering: .relaxed) { continue }
-            let line = unsafe UnsafeRawPointer(bitPattern: slots[k].line.load(ordering: .relaxed))
-            _ = unsafe write(STDERR_FILENO, line, slots[k].lineBytes.load(ordering: .relaxed))
+            let message = unsafe UnsafeRawPointer(bitPattern: slots[k].message.load(ordering: .relaxed))
+            _ = unsafe write(STDERR_FILENO, message, slots[k].messageBytes.load(ordering: .relaxed))
             _exit(2)
         }
         unsafe sigaction(SIGBUS, previous, nil)

@@ -3,8 +3,8 @@
 /// The text in quotes, cut off after about 40 characters. Bytes that do not print become `\x00`.
 func quoted(_ token: [UInt8]) -> String {
     var text = ""
-    for (k, byte) in token.enumerated() {
-        if text.utf8.count >= 40 && k < token.count {
+    for byte in token {
+        if text.utf8.count >= 40 {
             text += "…"
             break
         }

@@ -9,10 +9,11 @@ package struct Spellings {
 
     /// An exact match takes priority, so a model that distinguishes two spellings keeps doing so.
     init(_ texts: [String]) {
-        for (place, text) in texts.enumerated().reversed() { indices[Self.key(text)] = place }
-        for (place, text) in texts.enumerated().reversed() { indices[text] = place }
+        // The loops run backwards, so that the first of several matching strings wins.
+        for (index, text) in texts.enumerated().reversed() { indices[Self.key(text)] = index }
+        for (index, text) in texts.enumerated().reversed() { indices[text] = index }
         guard Self.areTruthValues(texts) else { return }
-        for (place, value) in texts.compactMap(Self.truthValue).enumerated().reversed() { truthIndices[value] = place }
+        for (index, value) in texts.compactMap(Self.truthValue).enumerated().reversed() { truthIndices[value] = index }
     }
 
     subscript(text: String) -> Int? {
@@ -51,14 +52,16 @@ package struct Spellings {
     /// none.
     static func mayVary(_ bytes: some Collection<UInt8>) -> Bool {
         // The two pairs are the last bytes of the no-break spaces U+00A0 and U+202F in UTF-8.
-        zip(bytes, bytes.dropFirst()).contains { $0 == (0xC2, 0xA0) || $0 == (0x80, 0xAF) }
-            || bytes.count < 6 && ["true", "false"].contains { $0.utf8.elementsEqual(bytes) { $0 == $1 | 0x20 } }
+        if zip(bytes, bytes.dropFirst()).contains(where: { $0 == (0xC2, 0xA0) || $0 == (0x80, 0xAF) }) { return true }
+        let lowerCaseBit: UInt8 = 0x20
+        return bytes.count < 6
+            && ["true", "false"].contains { word in word.utf8.elementsEqual(bytes) { $0 == $1 | lowerCaseBit } }
     }
 
     /// Whether a text is a whole number as programs write it: `7` or `-7`, but not `007`.
     static func isWholeNumber(_ text: some Collection<UInt8>) -> Bool {
         let digits = text.dropFirst(text.first == UInt8(ascii: "-") ? 1 : 0)
-        guard let first = digits.first, digits.allSatisfy({ $0 &- 48 < 10 }) else { return false }
+        guard let first = digits.first, digits.allSatisfy({ $0 &- UInt8(ascii: "0") < 10 }) else { return false }
         return first != UInt8(ascii: "0") || text.count == 1
     }
 
@@ -67,17 +70,19 @@ package struct Spellings {
     /// Programs write `1005.0`, `1005.00` or `1005,0` if the column has a missing value, and spreadsheets may write
     /// `1,005` or `1 005`. `007.0` is not normalised. Nor is `1.005`, which is more likely a version number than 1005.
     package static func wholeNumber(_ text: some BidirectionalCollection<UInt8>) -> [UInt8]? {
-        let isMark = { (byte: UInt8) in byte == UInt8(ascii: ".") || byte == UInt8(ascii: ",") }
-        let isGap = { (byte: UInt8) in byte == UInt8(ascii: ",") || byte == UInt8(ascii: " ") }
-        // This check rejects most strings without allocating memory.
-        guard text.reversed().prefix(4).contains(where: { isMark($0) || isGap($0) }) else { return nil }
+        let isDecimalMark = { (byte: UInt8) in byte == UInt8(ascii: ".") || byte == UInt8(ascii: ",") }
+        let isThousandsMark = { (byte: UInt8) in byte == UInt8(ascii: ",") || byte == UInt8(ascii: " ") }
+        // Such a spelling has a mark in its last four bytes. This rejects most strings without allocating memory.
+        let lastBytes = text.reversed().prefix(4)
+        guard lastBytes.contains(where: { isDecimalMark($0) || isThousandsMark($0) }) else { return nil }
         var whole = Array(text)
         let zeros = whole.reversed().prefix { $0 == UInt8(ascii: "0") }.count
-        if (1...2).contains(zeros), whole.dropLast(zeros).last.map(isMark) == true { whole.removeLast(zeros + 1) }
-        let groups = whole.split(omittingEmptySubsequences: false, whereSeparator: isGap)
+        let hasZeroFraction = (1...2).contains(zeros) && whole.dropLast(zeros).suffix(1).contains(where: isDecimalMark)
+        if hasZeroFraction { whole.removeLast(zeros + 1) }
+        let groups = whole.split(omittingEmptySubsequences: false, whereSeparator: isThousandsMark)
         let firstDigits = groups[0].count { $0 != UInt8(ascii: "-") }
-        guard groups.count == 1 || (1...3).contains(firstDigits) && groups.dropFirst().allSatisfy({ $0.count == 3 })
-        else { return nil }
+        let isInThousands = (1...3).contains(firstDigits) && groups.dropFirst().allSatisfy { $0.count == 3 }
+        guard groups.count == 1 || isInThousands else { return nil }
         let digits = Array(groups.joined())
         return isWholeNumber(digits) ? digits : nil
     }

@@ -16,6 +16,7 @@ internal import Platform
     private var currentBytes = 0
     private var nextLineBytes = 0
     private var nextBytes = 0
+    /// Whether `next` has been filled for the coming round.
     private var isPrepared = false
     private var isAtEnd = false
     private var failure: InputError?

@@ -13,6 +13,7 @@ package struct TextFile: ~Copyable {
     let descriptor: Int32
     private let status: stat
     private let isStandardInput: Bool
+    /// What the file should hold, for errors.
     private let expected: String
 
     /// Opens `path`, or standard input for `-`; throws if the file does not exist or is a directory.
@@ -75,18 +76,19 @@ package struct TextFile: ~Copyable {
             return whole
         }
         bytes.reserveCapacity(Int(status.st_size) + 1)
-        let most = availableMemoryBytes().map { max($0 / 2, Int(status.st_size)) } ?? .max
+        let mostBytes = availableMemoryBytes().map { max($0 / 2, Int(status.st_size)) } ?? .max
         while true {
             let block = unsafe try blocks.next()
             if block.isEmpty { break }
-            if case let total = bytes.count + block.count, total >= bytes.capacity {
+            let total = bytes.count + block.count
+            if total >= bytes.capacity {
                 try MemoryEstimate(2 * total).requireFit(at: name, "a file")
                 bytes.reserveCapacity(2 * total)
             }
             unsafe bytes.append(contentsOf: block)
-            if bytes.count > most {
+            if bytes.count > mostBytes {
                 throw InputError(
-                    at: name, found: "more than \(most >> 20) MiB", expected: "a file that fits into memory")
+                    at: name, found: "more than \(mostBytes >> 20) MiB", expected: "a file that fits into memory")
             }
         }
         try checkUnchanged()
@@ -122,11 +124,11 @@ package struct TextFile: ~Copyable {
     /// The bytes of a large regular file and a zero byte, read by all cores. Nil if the file is small or a read fails.
     private func readInBlocks() -> [UInt8]? {
         let size = Int(status.st_size)
-        let length = 2 << 20
+        let blockBytes = 2 << 20
         let descriptor = descriptor
-        guard size > length else { return nil }
+        guard size > blockBytes else { return nil }
         let hasFailed = Locked(false)
-        let bytes: [UInt8] = unsafe Blocks.array(of: size + 1, length: length) { block, bytes in
+        let bytes: [UInt8] = unsafe Blocks.array(of: size + 1, length: blockBytes) { block, bytes in
             let begin = block.lowerBound
             let end = min(size, block.upperBound)
             if unsafe pread(descriptor, bytes + begin, end - begin, begin) != end - begin {
@@ -147,7 +149,8 @@ package struct TextFile: ~Copyable {
         if isRegular && status.st_size == 0 { throw InputError(at: name, found: "an empty file", expected: expected) }
     }
 
-    /// Maps an uncompressed regular file as text. The text stays valid after the file is closed.
+    /// Maps an uncompressed regular file as text, which is delivered in portions of about `roundBytes`. Default: one
+    /// portion. The text stays valid after the file is closed.
     func mapped(roundBytes: Int? = nil) throws(InputError) -> MappedText {
         let byteCount = Int(status.st_size)
         return try MappedText(
@@ -158,13 +161,13 @@ package struct TextFile: ~Copyable {
     /// the bytes if they start with the signature of a compression format.
     func decoder() throws(InputError) -> (decoder: any Decoder, canBeMapped: Bool) {
         let blocks = try ByteBlocks(descriptor: descriptor, name: name)
-        let skipped = try FileCompression.skipFrames(of: blocks)
+        let hasSkippedZstdFrames = try FileCompression.skipFrames(of: blocks)
         let head = try blocks.head(FileCompression.headBytes)
         if let compression = FileCompression(head: head) {
             return (compression == .gzip ? try GzipDecoder(blocks) : try ArchiveDecoder(blocks), false)
         }
-        if skipped && !head.isEmpty { throw blocks.broken("other data follow a skippable zstd frame") }
-        if skipped { return (PlainDecoder(blocks), false) }
+        if hasSkippedZstdFrames && !head.isEmpty { throw blocks.broken("other data follow a skippable zstd frame") }
+        if hasSkippedZstdFrames { return (PlainDecoder(blocks), false) }
         if let named = FileCompression(name: name), isRegular {
             throw InputError(at: name, found: "bytes that are not \(named) data", expected: "a complete \(named) file")
         }

@@ -27,6 +27,7 @@ func endOfLastLine(in text: UnsafeBufferPointer<UInt8>, _ range: Range<Int>) -> 
 /// The position after the first newline at or after `position`; the end of the text if there is none.
 func endOfLine(in text: UnsafeBufferPointer<UInt8>, from position: Int) -> Int {
     guard position < text.count, let base = text.baseAddress else { return text.count }
-    guard let newline = unsafe memchr(base + position, 10, text.count - position) else { return text.count }
+    let lineFeed: Int32 = 10
+    guard let newline = unsafe memchr(base + position, lineFeed, text.count - position) else { return text.count }
     return unsafe UnsafeRawPointer(newline) - UnsafeRawPointer(base) + 1
 }

@@ -11,6 +11,7 @@ extension WorkerTeam {
     func share<Column>(
         columns: inout [Column], sizes: [Int], _ body: @Sendable (_ number: Int, _ column: inout Column) -> Void
     ) {
+        // A column is large if `Blocks` would cut its strings into more than four blocks.
         let areLarge = sizes.map { $0 > 4 * Blocks.shortLength }
         share(&columns) { k, column in
             if !areLarge[k] { body(k, &column) }
@@ -19,12 +20,12 @@ extension WorkerTeam {
     }
 
     /// Runs `body` on all chunks, which the workers claim one by one. Before that, the first worker to arrive prepares
-    /// the next round of `source`.
+    /// the next portion of text in `source`.
     func share<Chunk>(
         _ chunks: inout [Chunk], meanwhile source: (any TextSource)? = nil,
         _ body: @Sendable (_ number: Int, _ chunk: inout Chunk) -> Void
     ) {
-        // The index -1 stands for preparing the next round.
+        // The index -1 stands for preparing the next portion.
         let claimed = Atomic<Int>(source == nil ? 0 : -1)
         // Only one worker uses the source until the run ends.
         nonisolated(unsafe) let source = source

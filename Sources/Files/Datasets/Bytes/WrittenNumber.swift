@@ -1,4 +1,5 @@
 // Parses numbers as people and spreadsheets write them: 1,036 · 1.036,5 · $215.00 · 12.5% · (3.2) · −3.2 · 1.2D+01.
+// The code works on UTF-8 bytes. 32 is a space, 48 is the digit 0, and characters beyond ASCII begin with 0xC2 or more.
 
 /// The character before the fraction of a number.
 public enum DecimalMark: String, Sendable, CaseIterable {
@@ -23,12 +24,13 @@ struct WrittenNumber {
     /// The value, infinite beyond the range of Double.
     let value: Double
     let unit: Unit
-    /// The number's `Label.remainder`, which is needed if it is used as a label; nil if it has too many digits for a
-    /// label.
+    /// For an integer beyond 2^53, its difference from `value`, with which a label stays exact; otherwise 0. Nil if the
+    /// number has too many digits for a label.
     let remainder: Int16?
 
     /// The number as plain digits, signs and an exponent, followed by zeros for parsers that read ahead.
     private typealias Plain = InlineArray<128, UInt8>
+    /// Longer fields are rejected, so that every number fits into `Plain`.
     private static let mostBytes = 80
 
     /// Parses a whole field, without quotes and blanks around it; nil if it is not a number.
@@ -43,6 +45,7 @@ struct WrittenNumber {
         unsafe rest.skipBlanks()
         var isNegative = false
         var isSigned = false
+        // Accountants write a negative number in brackets.
         let isInBrackets = unsafe rest.take("(")
         var unit = Unit.none
         // A sign may stand before or after a currency.
@@ -123,6 +126,7 @@ struct WrittenNumber {
 
     /// Takes a sign and returns whether it is a minus; nil if there is none.
     mutating func takeSign() -> Bool? {
+        // Also accepts the minus sign, the en dash and the full-width hyphen.
         if unsafe take("-") || take("\u{2212}") || take("\u{2013}") || take("\u{FF0D}") { return true }
         return unsafe take("+") ? false : nil
     }
@@ -181,8 +185,9 @@ struct WrittenNumber {
     ) -> Bool {
         // A number that begins with 0, such as `0,125`, cannot have a thousands separator.
         let beginsWithZero = unsafe text.first == 48
-        var mark = 0
-        var groups = 0
+        // The kind of the thousands separators so far (see `takeGroupMark`), and their number.
+        var separatorKind = 0
+        var separatorCount = 0
         var groupLength = 0
         var digits = 0
         // Whether the inner groups of digits have two digits, as in the Indian `1,23,456`, or the usual three.
@@ -197,27 +202,30 @@ struct WrittenNumber {
             }
             digits += groupLength
             let before = unsafe self
-            let nextMark = unsafe takeGroupMark(decimal)
-            if nextMark == 0 { break }
+            let nextKind = unsafe takeGroupMark(decimal)
+            if nextKind == 0 { break }
             // The character is a thousands separator only if a digit follows. In `12 USD`, for example, the space
             // precedes a unit.
             let isDigitNext = unsafe text.first.map { $0 &- 48 < 10 } ?? false
-            let changesMark = mark > 0 && mark != nextMark
-            if !isDigitNext || beginsWithZero || changesMark || groupLength == 0 || groupLength > 3 {
+            let changesKind = separatorKind > 0 && separatorKind != nextKind
+            if !isDigitNext || beginsWithZero || changesKind || groupLength == 0 || groupLength > 3 {
                 unsafe self = unsafe before
                 break
             }
-            if groups > 0 {
+            if separatorCount > 0 {
                 if groupLength == 2 { hasPairs = true } else { hasTriples = true }
                 if groupLength == 1 { return false }
             }
-            mark = nextMark
-            groups += 1
+            separatorKind = nextKind
+            separatorCount += 1
         }
-        if groups > 0 {
-            let hasMisplacedPairs = hasPairs && (hasTriples || mark != 3 || decimal == .comma)
+        if separatorCount > 0 {
+            // Pairs must be separated by commas, and not mixed with inner triples. The last group has three digits.
+            let isSeparatedByCommas = separatorKind == 3 && decimal == .point
+            let hasMisplacedPairs = hasPairs && (hasTriples || !isSeparatedByCommas)
             if groupLength != 3 || hasMisplacedPairs { return false }
         }
+        // U+FF0E and U+FF0C are the full-width point and comma.
         if unsafe take(decimal == .point ? "." : ",") || take(decimal == .point ? "\u{FF0E}" : "\u{FF0C}") {
             plain[count] = UInt8(ascii: ".")
             count += 1

@@ -99,7 +99,7 @@ internal import Platform
 
     deinit { unsafe archive_read_free(archive) }
 
-    /// The name of the next file; nil at the end.
+    /// The name of the next file; nil at the end. An unreadable name becomes `?`, or `?/` for a directory.
     func nextFile() throws(InputError) -> String? {
         // libarchive converts file names to the thread's locale, and drops names that it cannot convert. So switch from
         // the default, ASCII, to UTF-8.

@@ -33,15 +33,16 @@ package enum CPUDistance: String, Sendable, CaseIterable {
                 expected: "a distance between the usable CPUs: "
                     + (present.isEmpty ? "there is none" : present.joined(separator: ", ")))
         }
-        return self == .smtSiblings ? cores.flatMap(\.cpus) : Self.evenly(cores)
+        return self == .smtSiblings ? cores.flatMap(\.cpus) : Self.interleavedCPUs(of: cores)
     }
 
-    /// Takes the sockets in turn, within them the nodes, and within those the caches. So each part gets equally many
-    /// workers as long as it has room, even if another has more caches.
-    private static func evenly(_ cores: [UsableCore]) -> [Int] {
-        cores.grouped(by: \.package).map { socket in
-            socket.grouped(by: \.node).map { $0.grouped(by: \.cache).inTurn() }.inTurn()
-        }.inTurn().map(\.cpus).inTurn()
+    /// Goes round robin over the sockets, within them over the nodes, and within those over the caches. So each part
+    /// gets equally many workers as long as it has room, even if another has more caches. SMT siblings come last.
+    private static func interleavedCPUs(of cores: [UsableCore]) -> [Int] {
+        func overCaches(_ node: [UsableCore]) -> [UsableCore] { node.grouped(by: \.cache).inTurn() }
+        func overNodes(_ socket: [UsableCore]) -> [UsableCore] { socket.grouped(by: \.node).map(overCaches).inTurn() }
+        let overSockets = cores.grouped(by: \.package).map(overNodes).inTurn()
+        return overSockets.map(\.cpus).inTurn()
     }
 
     /// The cores on which workers are placed at this distance. They are the usable cores of one cache, node or socket
@@ -49,19 +50,21 @@ package enum CPUDistance: String, Sendable, CaseIterable {
     /// the least busy one.
     private func cores(on topology: Topology) -> [UsableCore] {
         func cost(_ part: [UsableCore]) -> (Int, Int) {
-            (-part.count, part.flatMap(\.cpus).reduce(0) { $0 + topology.busyCPUs[$1, default: 0] })
+            let otherThreads = part.flatMap(\.cpus).reduce(0) { $0 + topology.busyCPUs[$1, default: 0] }
+            return (-part.count, otherThreads)
         }
-        return parts(of: UsableCore.all(on: topology)).min { cost($0) < cost($1) } ?? []
+        return candidates(among: UsableCore.all(on: topology)).min { cost($0) < cost($1) } ?? []
     }
 
-    private func parts(of cores: [UsableCore]) -> [[UsableCore]] {
+    /// The cores of each cache, node, socket or machine in which this distance occurs.
+    private func candidates(among cores: [UsableCore]) -> [[UsableCore]] {
         // Low-power cores outside every L3 form no L3 of their own.
         let cores = cores.contains { $0.cache != nil } ? cores.filter { $0.cache != nil } : cores
         let sockets = cores.grouped(by: \.package)
         let nodes = sockets.flatMap { $0.grouped(by: \.node) }
         let caches = nodes.flatMap { $0.grouped(by: \.cache) }
         return switch self {
-        case .smtSiblings: caches.map { $0.filter { $0.cpus.count > 1 } }.filter { !$0.isEmpty }
+        case .smtSiblings: caches.map { cache in cache.filter { $0.cpus.count > 1 } }.filter { !$0.isEmpty }
         case .oneL3: caches.filter { $0.count > 1 }
         case .acrossL3s: nodes.filter { $0.grouped(by: \.cache).count > 1 }
         case .acrossNodes: sockets.filter { $0.grouped(by: \.node).count > 1 }

@@ -12,9 +12,11 @@ struct FreeCores {
     init(on topology: Topology, taken: Set<Int>, usesSiblings: Bool) {
         let usable = UsableCore.all(on: topology)
         func hasUsableCore(_ cpus: Set<Int>) -> Bool { usable.contains { cpus.contains($0.cpus[0]) } }
-        let fastest = topology.cpusBySpeed?.map(Set.init).first(where: hasUsableCore)
+        // Nil if all cores are equally fast.
+        let fastestCPUs = topology.cpusBySpeed?.map(Set.init).first(where: hasUsableCore)
+        func isFast(_ core: UsableCore) -> Bool { fastestCPUs?.contains(core.cpus[0]) ?? true }
         let cacheOf = topology.lastCacheOfCPU
-        let cores = usable.filter { !taken.contains($0.cpus[0]) && fastest?.contains($0.cpus[0]) != false }
+        let cores = usable.filter { !taken.contains($0.cpus[0]) && isFast($0) }
         local = cores.filter { !topology.hasRemoteMemory(on: $0.node) }
         remote = cores.filter { topology.hasRemoteMemory(on: $0.node) }
         busyCaches = Set(taken.map { cacheOf[$0] })
@@ -38,17 +40,18 @@ struct FreeCores {
     /// The number of workers that fit on these cores.
     private func room(on cores: [UsableCore]) -> Int { cores.reduce(0) { $0 + (usesSiblings ? $1.cpus.count : 1) } }
 
-    /// Narrows `cores` down, level by level. It tries each part that has room for all workers. If there is no such
-    /// part, it keeps the largest parts that together have room.
+    /// Narrows `cores` down, level by level. A level returns the part that a core belongs to: its socket, node or
+    /// cache. Each part with room for all workers is tried. If there is none, the largest parts are kept together.
     private func closest(
         among cores: [UsableCore], for workers: Int, levels: ArraySlice<(UsableCore) -> Int?>
     ) -> [UsableCore] {
-        guard let part = levels.first else { return Array(fewest(of: cores.map { [$0] }, for: workers).joined()) }
-        let parts = cores.grouped(by: part)
+        guard let partOf = levels.first else { return Array(fewest(of: cores.map { [$0] }, for: workers).joined()) }
+        let parts = cores.grouped(by: partOf)
         var candidates = parts.filter { room(on: $0) >= workers }
         if candidates.isEmpty {
-            let kept = Set(fewest(of: parts.sorted { room(on: $0) > room(on: $1) }, for: workers).map { part($0[0]) })
-            candidates = [cores.filter { kept.contains(part($0)) }]
+            let largestFirst = parts.sorted { room(on: $0) > room(on: $1) }
+            let keptParts = Set(fewest(of: largestFirst, for: workers).map { partOf($0[0]) })
+            candidates = [cores.filter { keptParts.contains(partOf($0)) }]
         }
         return candidates.map { closest(among: $0, for: workers, levels: levels.dropFirst()) }
             .min { cost(of: $0) < cost(of: $1) } ?? cores
@@ -63,6 +66,7 @@ struct FreeCores {
         }
     }
 
+    /// How far the cores are spread, and then how many caches they share with other programs.
     private func cost(of cores: [UsableCore]) -> (CPUSpan, Int) {
         (CPUSpan(of: cores), busyCaches.intersection(cores.map(\.cache)).count)
     }

@@ -83,8 +83,8 @@ public struct Placement: Sendable, Equatable, Encodable {
     package func startingAtFreeCPU(on topology: Topology) throws(InputError) -> Placement {
         guard claim == nil else { return self }
         let single = try Placement(rule, workers: 1, on: topology)
-        let first = workers.firstIndex { $0.cpu == single.workers[0].cpu } ?? 0
-        var moved = first == 0 ? self : try Placement(rule, workers: workers.count, after: first, on: topology)
+        let freeRank = workers.firstIndex { $0.cpu == single.workers[0].cpu } ?? 0
+        var moved = freeRank == 0 ? self : try Placement(rule, workers: workers.count, after: freeRank, on: topology)
         moved.claim = single.claim
         return moved
     }
@@ -93,10 +93,10 @@ public struct Placement: Sendable, Equatable, Encodable {
     /// processes before this one. The CPUs of those workers are skipped.
     ///
     /// Busy CPUs are avoided only if `earlier` is nil, because the processes might disagree on which CPUs are busy.
-    package init(_ rule: PlacementRule, workers: Int? = nil, after earlier: Int? = nil, on topology: Topology)
-        throws(InputError)
-    {
-        let count = workers ?? rule.defaultWorkerCount(on: topology)
+    package init(
+        _ rule: PlacementRule, workers requestedCount: Int? = nil, after earlier: Int? = nil, on topology: Topology
+    ) throws(InputError) {
+        let count = requestedCount ?? rule.defaultWorkerCount(on: topology)
         guard count >= 1 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at least 1")
         }
@@ -104,6 +104,7 @@ public struct Placement: Sendable, Equatable, Encodable {
         guard count <= 65_536 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at most 65536")
         }
+        // The CPUs in the order in which workers get them; empty if workers are not pinned.
         var order: [Int]
         (order, claim) =
             try earlier == nil ? rule.order(on: topology, workers: count) : (rule.order(on: topology), nil)
@@ -111,79 +112,50 @@ public struct Placement: Sendable, Equatable, Encodable {
             let first = earlier % order.count
             order = Array(order[first...] + order[..<first])
         }
+        let cpus: [Int?] = (0..<count).map { rank in order.isEmpty ? nil : order[rank % order.count] }
         var coreOf: [Int: Topology.Core] = [:]
         for core in topology.cores { for cpu in core.cpus { coreOf[cpu] = core } }
-        let cores = (0..<count).map { rank in order.isEmpty ? nil : coreOf[order[rank % order.count]] }
-        var nearest: [Int: Int] = [:]
-        for node in Set(cores.compactMap { $0?.node }) { nearest[node] = topology.memoryNode(nearestTo: node) }
-        let memoryNodes = cores.map { core in core.flatMap { nearest[$0.node] } }
+        let cores: [Topology.Core?] = cpus.map { cpu in cpu.flatMap { coreOf[$0] } }
+        var memoryNodeOf: [Int: Int] = [:]
+        for node in Set(cores.compactMap { $0?.node }) { memoryNodeOf[node] = topology.memoryNode(nearestTo: node) }
+        let memoryNodes = cores.map { core in core.flatMap { memoryNodeOf[$0.node] } }
 
         let replicaNodes = Set(memoryNodes.compactMap { $0 }).sorted()
         let cacheOf = topology.lastCacheOfCPU
-        let usableCPUs = Set(topology.usableCPUs)
-        let lastLevel = topology.caches.map(\.level).max()
-        lastCacheBytes = topology.caches.filter {
-            $0.level == lastLevel && $0.type != "Instruction" && !usableCPUs.isDisjoint(with: $0.cpus)
-        }.map(\.bytes)
+        lastCacheBytes = Self.usableLastCacheBytes(on: topology)
         self.rule = rule
         self.policy = if case .policy(let policy) = rule { policy } else { .explicit(order) }
         self.replicaNodes = replicaNodes
         self.workers = (0..<count).map { rank in
-            let cpu = order.isEmpty ? nil : order[rank % order.count]
-            return Worker(
-                rank: rank, cpu: cpu, core: cores[rank]?.core,
+            Worker(
+                rank: rank, cpu: cpus[rank], core: cores[rank]?.core,
                 package: cores[rank]?.package, node: cores[rank]?.node, memoryNode: memoryNodes[rank],
                 replica: memoryNodes[rank].flatMap { replicaNodes.firstIndex(of: $0) } ?? 0,
-                cache: cpu.flatMap { cacheOf[$0] })
+                cache: cpus[rank].flatMap { cacheOf[$0] })
         }
 
         // The kernel spreads unpinned threads over all usable CPUs.
-        let pinned = self.workers.compactMap(\.cpu)
-        let usedCPUs = order.isEmpty ? topology.usableCPUs.count : Set(pinned).count
-        let perCPU = Dictionary(grouping: pinned) { $0 }.values.map(\.count).max()
-        let oversubscription = perCPU ?? (count + usedCPUs - 1) / usedCPUs
+        let pinnedCPUs = cpus.compactMap { $0 }
+        let usedCPUs = order.isEmpty ? topology.usableCPUs.count : Set(pinnedCPUs).count
+        let mostPinnedPerCPU = Dictionary(grouping: pinnedCPUs) { $0 }.values.map(\.count).max()
+        let oversubscription = mostPinnedPerCPU ?? (count + usedCPUs - 1) / usedCPUs
         self.oversubscription = oversubscription
-        var notices: [String] = []
-        if oversubscription > 1 {
-            notices.append(
-                "\(count) workers on \(usedCPUs) CPU\(usedCPUs == 1 ? "" : "s"): up to \(oversubscription) workers take turns on one CPU"
-            )
-        } else if !pinned.isEmpty, rule != .distance(.smtSiblings) {
-            let sharing = cores.grouped { $0?.cpus.first }.filter { $0.count > 1 }.joined().count
-            if sharing > 0 { notices.append("\(sharing) of \(count) workers share a core with another worker (SMT)") }
-        }
-        // `usual` has the CPUs that the workers would get on an idle machine.
-        if rule.gathersWorkers, earlier == nil, case let usual = try rule.order(on: topology).prefix(count),
-            !usual.elementsEqual(order.prefix(count)),
-            let excess = CPUSpan(of: pinned, on: topology).excess(over: CPUSpan(of: usual, on: topology))
-        {
-            notices.append("other programs keep some CPUs busy, so the \(count) workers span \(excess)")
-        }
-        if case let remote = self.workers.filter({ $0.node.map(topology.hasRemoteMemory) == true }), !remote.isEmpty {
-            notices.append(
-                "the memory of \(remote.count) of \(count) worker\(count == 1 ? "" : "s") is remote, because this process "
-                    + "has memory only on node\(topology.memoryNodes.count == 1 ? "" : "s") "
-                    + CPUList.format(topology.memoryNodes))
-        }
-        let usable = topology.usableCoreCount
-        let isDefaultCapped = workers == nil && !rule.hasOwnCPUs && count < usable
-        if isDefaultCapped, count == topology.grantedCPUs {
-            notices.append("SLURM_CPUS_PER_TASK sets the default number of workers to \(count)")
-        } else if isDefaultCapped, let quota = topology.cpuQuota {
-            notices.append(
-                "the control group limits CPU time to \(quota) CPUs: \(count) worker\(count == 1 ? "" : "s") by default, "
-                    + "although \(usable) cores are usable")
-        } else if let quota = topology.cpuQuota, quota < Double(min(count, usedCPUs)) {
-            notices.append("the control group limits CPU time to \(quota) CPUs, which \(count) workers share")
-        }
-        let speedClasses = (topology.cpusBySpeed ?? []).map(Set.init)
-        let workersBySpeed = speedClasses.map { cpus in pinned.count(where: cpus.contains) }.filter { $0 > 0 }
-        if workersBySpeed.count > 1 {
-            notices.append(
-                "the cores differ in speed: \(workersBySpeed[0]) of \(count) workers have fast ones, and the others will lag"
-            )
-        }
-        self.notices = notices
+
+        let notice = Notices(topology: topology, rule: rule, count: count, pinnedCPUs: pinnedCPUs, usedCPUs: usedCPUs)
+        var notices: [String?] = [notice.sharing(of: cores, oversubscription: oversubscription)]
+        if rule.gathersWorkers, earlier == nil { notices.append(try notice.widerSpan(of: order)) }
+        notices.append(notice.remoteMemory(of: self.workers))
+        notices.append(notice.cpuLimit(isDefaultCount: requestedCount == nil))
+        notices.append(notice.unequalSpeeds())
+        self.notices = notices.compactMap { $0 }
+    }
+
+    private static func usableLastCacheBytes(on topology: Topology) -> [Int] {
+        let usableCPUs = Set(topology.usableCPUs)
+        let lastLevel = topology.caches.map(\.level).max()
+        return topology.caches.filter {
+            $0.level == lastLevel && $0.type != "Instruction" && !usableCPUs.isDisjoint(with: $0.cpus)
+        }.map(\.bytes)
     }
 
     /// A placement of `workers` threads that are not pinned: the kernel may run them on any CPU.
@@ -202,5 +174,67 @@ public struct Placement: Sendable, Equatable, Encodable {
         lastCacheBytes = []
         oversubscription = max(1, (count + Affinity.processCPUCount - 1) / Affinity.processCPUCount)
         notices = []
+    }
+}
+
+/// The warnings about a placement of `count` workers on `usedCPUs` CPUs. A method returns nil if its warning does not
+/// apply.
+private struct Notices {
+    let topology: Topology
+    let rule: PlacementRule
+    let count: Int
+    let pinnedCPUs: [Int]
+    let usedCPUs: Int
+
+    /// Workers share a CPU or a core. `cores` has the core of each worker.
+    func sharing(of cores: [Topology.Core?], oversubscription: Int) -> String? {
+        if oversubscription > 1 {
+            return "\(count) workers on \(usedCPUs) CPU\(usedCPUs == 1 ? "" : "s"): "
+                + "up to \(oversubscription) workers take turns on one CPU"
+        }
+        guard !pinnedCPUs.isEmpty, rule != .distance(.smtSiblings) else { return nil }
+        let workersByCore = cores.grouped { $0?.cpus.first }
+        let sharingCount = workersByCore.filter { $0.count > 1 }.joined().count
+        return sharingCount > 0 ? "\(sharingCount) of \(count) workers share a core with another worker (SMT)" : nil
+    }
+
+    /// The workers, which got the CPUs in `order`, are farther apart than they would be on an idle machine.
+    func widerSpan(of order: [Int]) throws(InputError) -> String? {
+        let cpusIfIdle = try rule.order(on: topology).prefix(count)
+        if cpusIfIdle.elementsEqual(order.prefix(count)) { return nil }
+        let excess = CPUSpan(of: pinnedCPUs, on: topology).excess(over: CPUSpan(of: cpusIfIdle, on: topology))
+        return excess.map { "other programs keep some CPUs busy, so the \(count) workers span \($0)" }
+    }
+
+    func remoteMemory(of workers: [Placement.Worker]) -> String? {
+        let remoteCount = workers.compactMap(\.node).count(where: topology.hasRemoteMemory)
+        if remoteCount == 0 { return nil }
+        return
+            "the memory of \(remoteCount) of \(count) worker\(count == 1 ? "" : "s") is remote, because this process "
+            + "has memory only on node\(topology.memoryNodes.count == 1 ? "" : "s") "
+            + CPUList.format(topology.memoryNodes)
+    }
+
+    /// Slurm or the control group lowers the default number of workers, or the workers share a quota of CPU time.
+    func cpuLimit(isDefaultCount: Bool) -> String? {
+        let usable = topology.usableCoreCount
+        let isDefaultCapped = isDefaultCount && !rule.hasOwnCPUs && count < usable
+        if isDefaultCapped, count == topology.grantedCPUs {
+            return "SLURM_CPUS_PER_TASK sets the default number of workers to \(count)"
+        }
+        guard let quota = topology.cpuQuota else { return nil }
+        let limit = "the control group limits CPU time to \(quota) CPUs"
+        if isDefaultCapped {
+            return "\(limit): \(count) worker\(count == 1 ? "" : "s") by default, although \(usable) cores are usable"
+        }
+        return quota < Double(min(count, usedCPUs)) ? "\(limit), which \(count) workers share" : nil
+    }
+
+    func unequalSpeeds() -> String? {
+        let speedClasses = (topology.cpusBySpeed ?? []).map(Set.init)
+        let workersBySpeed = speedClasses.map { cpus in pinnedCPUs.count(where: cpus.contains) }.filter { $0 > 0 }
+        guard workersBySpeed.count > 1 else { return nil }
+        return "the cores differ in speed: \(workersBySpeed[0]) of \(count) workers have fast ones, "
+            + "and the others will lag"
     }
 }

@@ -51,40 +51,43 @@ extension PlacementPolicy {
     package func order(on topology: Topology) throws(InputError) -> [Int] {
         let usable = Set(topology.usableCPUs)
         func usableCPUs(of core: Topology.Core) -> [Int] { core.cpus.filter { usable.contains($0) } }
-        let kinds = topology.coresBySpeed
-        let localFirst = [false, true].flatMap { isRemote in
-            kinds.joined().filter { topology.hasRemoteMemory(on: $0.node) == isRemote }
-        }
+        let speedClasses = topology.coresBySpeed
+        let local = speedClasses.joined().filter { !topology.hasRemoteMemory(on: $0.node) }
+        let remote = speedClasses.joined().filter { topology.hasRemoteMemory(on: $0.node) }
+        let localFirst: [Topology.Core] = local + remote
         switch self {
         case .none: return []
         case .compact: return localFirst.flatMap(usableCPUs)
         case .physicalFirst: return localFirst.map(usableCPUs).inTurn()
         case .scatter:
-            // Round 0 has the first CPU of every core, round 1 the second CPU of every core that has one, and so on.
-            var rounds: [[[(core: Topology.Core, cpu: Int)]]] = []
-            for (kind, cores) in kinds.enumerated() {
+            // `groups[k][speed]` has the k-th usable CPU of every core in that speed class.
+            var groups: [[[CoreCPU]]] = []
+            for (speed, cores) in speedClasses.enumerated() {
                 for core in cores {
                     for (sibling, cpu) in usableCPUs(of: core).enumerated() {
-                        if sibling == rounds.count { rounds.append(kinds.map { _ in [] }) }
-                        rounds[sibling][kind].append((core, cpu))
+                        if sibling == groups.count { groups.append(speedClasses.map { _ in [] }) }
+                        groups[sibling][speed].append((core, cpu))
                     }
                 }
             }
-            // Within a round, cores of the same speed are taken round robin over the nodes, and within a node round
-            // robin over its packages.
-            return rounds.joined().flatMap { round -> [Int] in
-                let nodes = Dictionary(grouping: round) { $0.core.node }.sorted { $0.key < $1.key }
-                return nodes.map { node -> [Int] in
-                    let packages = Dictionary(grouping: node.value) { $0.core.package }.sorted { $0.key < $1.key }
-                    return packages.map { $0.value.map(\.cpu) }.inTurn()
-                }.inTurn()
-            }
+            return groups.joined().flatMap { group -> [Int] in Self.scattered(group) }
         case .explicit(let cpus):
             for cpu in cpus where !usable.contains(cpu) {
                 throw Self.refusal(of: cpu, among: cpus, on: topology)
             }
             return cpus
         }
+    }
+
+    private typealias CoreCPU = (core: Topology.Core, cpu: Int)
+
+    /// Orders CPUs round robin over the nodes, and within a node round robin over its packages.
+    private static func scattered(_ cpus: [CoreCPU]) -> [Int] {
+        let nodes = Dictionary(grouping: cpus) { $0.core.node }.sorted { $0.key < $1.key }
+        return nodes.map { node -> [Int] in
+            let packages = Dictionary(grouping: node.value) { $0.core.package }.sorted { $0.key < $1.key }
+            return packages.map { $0.value.map(\.cpu) }.inTurn()
+        }.inTurn()
     }
 
     /// The error for a `cpu` of an explicit list that the process may not use, with the cause and a way out.

@@ -72,8 +72,10 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
     /// programs.
     func order(on topology: Topology, workers: Int) throws(InputError) -> (cpus: [Int], claim: CPUClaims.Claim?) {
         var order = try order(on: topology)
-        if order.isEmpty || Set(order.prefix(workers)).count == topology.usableCPUs.count { return (order, nil) }
-        func choose(claimed: [Int: Int]) -> Set<Int> {
+        let needsAllCPUs = Set(order.prefix(workers)).count == topology.usableCPUs.count
+        if order.isEmpty || needsAllCPUs { return (order, nil) }
+        // Changes `order`, and returns the CPUs to claim. `claimed` counts the other processes that claim each CPU.
+        func reorder(claimed: [Int: Int]) -> Set<Int> {
             if hasOwnCPUs { return Set(order.prefix(workers)) }
             let claimLoads = Self.loads(of: claimed, on: topology)
             let threadLoads = Self.loads(of: topology.busyCPUs, on: topology)
@@ -85,14 +87,15 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
                     return Set(closest)
                 }
             }
-            let claims = Self.sums(of: claimLoads, in: order, window: workers)
-            let threads = Self.sums(of: threadLoads, in: order, window: workers)
+            let claims = Self.windowSums(of: claimLoads, in: order, window: workers)
+            let threads = Self.windowSums(of: threadLoads, in: order, window: workers)
             let start = claims.indices.min { (claims[$0], threads[$0]) < (claims[$1], threads[$1]) } ?? 0
             order = Array(order[start...] + order[..<start])
             return Set(order.prefix(workers))
         }
-        let claim = topology.claims?.claim(choose)
-        if claim == nil { _ = choose(claimed: [:]) }
+        let claim = topology.claims?.claim(reorder)
+        // The topology of another machine has no registry of claims.
+        if claim == nil { _ = reorder(claimed: [:]) }
         return (order, claim)
     }
 
@@ -110,7 +113,7 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Returns the total load of every `window` consecutive CPUs in `order`.
-    private static func sums(of load: [Int: Int], in order: [Int], window: Int) -> [Int] {
+    private static func windowSums(of load: [Int: Int], in order: [Int], window: Int) -> [Int] {
         var prefixSums = [0]
         for cpu in order { prefixSums.append(prefixSums[prefixSums.count - 1] + load[cpu, default: 0]) }
         return zip(prefixSums, prefixSums.dropFirst(window)).map { $1 - $0 }

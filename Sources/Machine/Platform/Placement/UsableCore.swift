@@ -2,6 +2,7 @@
 
 /// A core of which this process may use at least one CPU, and the parts of the machine that it belongs to.
 struct UsableCore {
+    /// The number of the socket.
     let package: Int
     let node: Int
     /// The index in `Topology.lastCaches`; nil if the kernel lists no caches, or if the core lies outside all of them.
@@ -22,13 +23,15 @@ struct UsableCore {
     /// The CPUs of `cores`, round robin over the last-level caches. The caches alternate between sockets, and within a
     /// socket between nodes. Cores without such a cache follow, and SMT siblings come last.
     static func spread(_ cores: [UsableCore]) -> [Int] {
-        func spread(_ cores: [UsableCore]) -> [UsableCore] {
+        func overCaches(_ cores: [UsableCore]) -> [UsableCore] {
             let cachesBySocket = cores.grouped(by: \.package).map { socket in
-                socket.grouped(by: \.node).map { $0.grouped(by: \.cache) }.inTurn()
+                socket.grouped(by: \.node).map { node in node.grouped(by: \.cache) }.inTurn()
             }
-            return cachesBySocket.inTurn().inTurn()
+            // `inTurn` interleaves lists: first the sockets' lists of caches, then the caches' lists of cores.
+            let caches = cachesBySocket.inTurn()
+            return caches.inTurn()
         }
-        let ordered = spread(cores.filter { $0.cache != nil }) + spread(cores.filter { $0.cache == nil })
+        let ordered = overCaches(cores.filter { $0.cache != nil }) + overCaches(cores.filter { $0.cache == nil })
         return ordered.map(\.cpus).inTurn()
     }
 }

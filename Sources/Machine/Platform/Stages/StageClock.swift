@@ -23,13 +23,13 @@ package final class StageClock: @unchecked Sendable {
     /// Called with the progress of the current stage, and with nil when that stage ends or another one begins.
     package var observer: (Progress?) -> Void = { _ in }
 
-    private static let bound = TaskLocal<StageClock?>(wrappedValue: nil)
+    private static let ofThisThread = TaskLocal<StageClock?>(wrappedValue: nil)
     private let now: () -> UInt64
     /// The stages that have begun and not ended, with their starting times. The last one is the current one.
-    private var open: [(stage: Stage, start: UInt64)]
+    private var openStages: [(stage: Stage, start: UInt64)]
     /// The depth of nested stages inside a stage that makes trial runs. These stages are not timed separately, and are
-    /// not in `open`.
-    private var hidden = 0
+    /// not in `openStages`.
+    private var untimedDepth = 0
     private var lastChange: UInt64
     private var nanoseconds: [Stage: UInt64] = [:]
 
@@ -37,14 +37,14 @@ package final class StageClock: @unchecked Sendable {
     package init(now: @escaping () -> UInt64 = monotonicNanoseconds) {
         self.now = now
         lastChange = now()
-        open = [(.other, lastChange)]
+        openStages = [(.other, lastChange)]
     }
 
     /// The clock of the command that this thread runs.
-    package static var current: StageClock? { bound.get() }
+    package static var current: StageClock? { ofThisThread.get() }
 
     /// Runs `body`, and times the stages that it enters on this thread with this clock.
-    package func serve<Value>(_ body: () -> Value) -> Value { Self.bound.withValue(self, operation: body) }
+    package func serve<Value>(_ body: () -> Value) -> Value { Self.ofThisThread.withValue(self, operation: body) }
 
     /// The seconds so far of each stage that has begun, in the order of `Stage.allCases`.
     package var seconds: [(stage: Stage, seconds: Double)] {
@@ -52,26 +52,26 @@ package final class StageClock: @unchecked Sendable {
         return Stage.allCases.compactMap { stage in nanoseconds[stage].map { (stage, Double($0) / 1e9) } }
     }
 
-    private var innermost: (stage: Stage, start: UInt64) { open[open.count - 1] }
+    private var innermost: (stage: Stage, start: UInt64) { openStages[openStages.count - 1] }
 
     func begin(_ stage: Stage) {
         if innermost.stage.makesTrials {
-            hidden += 1
+            untimedDepth += 1
             return
         }
         charge()
         observer(nil)
-        open.append((stage, lastChange))
+        openStages.append((stage, lastChange))
     }
 
     func end() {
-        if hidden > 0 {
-            hidden -= 1
+        if untimedDepth > 0 {
+            untimedDepth -= 1
             return
         }
         charge()
         observer(nil)
-        open.removeLast()
+        openStages.removeLast()
     }
 
     func advance(to share: Double?) {
@@ -79,7 +79,7 @@ package final class StageClock: @unchecked Sendable {
         // Shows no progress outside a stage. Other output may come at any time there, and would land on the progress
         // line.
         guard stage != .other else { return }
-        observer(Progress(stage: stage, share: hidden > 0 ? nil : share, seconds: Double(now() - start) / 1e9))
+        observer(Progress(stage: stage, share: untimedDepth > 0 ? nil : share, seconds: Double(now() - start) / 1e9))
     }
 
     /// Adds the time since the last change to the current stage.

@@ -25,7 +25,7 @@ internal import Glibc
 @usableFromInline @unsafe package struct CSVField {
     @usableFromInline package let text: UnsafeBufferPointer<UInt8>
     @usableFromInline package let isQuoted: Bool
-    /// Whether it contains doubled quotes.
+    /// Whether `text` contains doubled quotes, each of which stands for one quote.
     @usableFromInline package let hasQuotes: Bool
 
     @inlinable package init(text: UnsafeBufferPointer<UInt8>, isQuoted: Bool = false, hasQuotes: Bool = false) {
@@ -47,12 +47,14 @@ internal import Glibc
 @usableFromInline @unsafe package struct CSVCursor {
     /// The start of the whole text, from which the positions of faults count.
     @usableFromInline package let base: UnsafePointer<UInt8>
-    /// The end of a record or of the text. The byte here must be readable. The parsers of numbers need 32 such bytes,
-    /// and no digit may follow the end of their text.
+    /// The end of a record or of the text. The byte here must be readable. If numbers are parsed, 32 bytes from here
+    /// must be readable, and no digit may follow the text.
     @usableFromInline package let end: UnsafePointer<UInt8>
     @usableFromInline package let separator: UInt8
+    /// The next byte to read.
     @usableFromInline package var p: UnsafePointer<UInt8>
-    /// The number of bytes in the record at `p` if it is an empty row; otherwise 0.
+    /// The length of the record at `p` if it has only blanks and separators, but counts as a row; otherwise 0. The
+    /// readers of tables set it in `startRecord`.
     @usableFromInline package var emptyRowBytes: Int
 
     @inlinable package init(
@@ -93,8 +95,9 @@ internal import Glibc
         let start = unsafe p
         unsafe skipBlanks()
         if unsafe p < end && p[0] == UInt8(ascii: "\"") { return unsafe try quotedField(start) }
-        let first = unsafe p
+        let textStart = unsafe p
         var q = unsafe p
+        // The last carriage return that no newline follows. If there is none, this points to another byte.
         var bareReturn = unsafe p
         while unsafe !Self.endsField(&q, end, separator) {
             if unsafe q[0] == UInt8(ascii: "\"") {
@@ -105,22 +108,23 @@ internal import Glibc
         }
         unsafe p = unsafe q
         // Leave out blanks and a carriage return at the end.
-        while unsafe q > first && (isSpace(q[-1])) { unsafe q -= 1 }
+        while unsafe q > textStart && (isSpace(q[-1])) { unsafe q -= 1 }
         if unsafe bareReturn < q && bareReturn[0] == UInt8(ascii: "\r") {
             throw unsafe CSVFault(
                 position: start - base, found: "a carriage return without a newline",
                 expected: "lines that end with a newline, or with a carriage return and a newline")
         }
-        return unsafe CSVField(text: UnsafeBufferPointer(start: first, count: q - first))
+        return unsafe CSVField(text: UnsafeBufferPointer(start: textStart, count: q - textStart))
     }
 
     /// Reads the field whose opening quote is at `p`. Errors point to `start`.
     @usableFromInline mutating func quotedField(_ start: UnsafePointer<UInt8>) throws(CSVFault) -> CSVField {
-        let first = unsafe p + 1
-        var q = unsafe first
+        let textStart = unsafe p + 1
+        var q = unsafe textStart
         var hasQuotes = false
+        let quoteInASCII: Int32 = 0x22
         while true {
-            guard let quote = unsafe memchr(q, 0x22, end - q) else {
+            guard let quote = unsafe memchr(q, quoteInASCII, end - q) else {
                 throw unsafe fault(start, "a quoted field without a closing quote")
             }
             let quoteAt = unsafe UnsafePointer(quote.assumingMemoryBound(to: UInt8.self))
@@ -135,7 +139,8 @@ internal import Glibc
                 throw unsafe fault(start, "text after the closing quote of a field")
             }
             return unsafe CSVField(
-                text: UnsafeBufferPointer(start: first, count: quoteAt - first), isQuoted: true, hasQuotes: hasQuotes)
+                text: UnsafeBufferPointer(start: textStart, count: quoteAt - textStart), isQuoted: true,
+                hasQuotes: hasQuotes)
         }
     }
 

@@ -30,10 +30,11 @@ package struct CSVCell: CSVValue {
     /// A text that is always in quotes.
     package init(quoting text: String) { csvField = text.withoutFormula.inQuotes }
 
-    /// The name of a class, a column or a user. Numbers such as `-1` and single signs get no apostrophe, because they
-    /// are common names and no spreadsheet evaluates them.
+    /// The name of a class, a column or a user. A text that looks like a formula normally gets a leading apostrophe.
+    /// Numbers such as `-1` and single signs get none: they are common names, and no spreadsheet evaluates them.
     package init(name: String) {
-        let isHarmless = name.utf8.count == 1 && name != "=" || Double(name)?.isFinite == true
+        let isHarmlessCharacter = name.utf8.count == 1 && name != "="
+        let isHarmless = isHarmlessCharacter || Double(name)?.isFinite == true
         csvField = isHarmless ? name.inQuotesIfNeeded : name.csvField
     }
 }

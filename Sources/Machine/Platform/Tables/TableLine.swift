@@ -6,6 +6,8 @@ package struct TableLine {
     package static let comma = UInt8(ascii: ",")
     private static let quote = UInt8(ascii: "\"")
     private static let hash = UInt8(ascii: "#")
+    private static let lineFeed = UInt8(ascii: "\n")
+    private static let carriageReturn = UInt8(ascii: "\r")
     /// An upper limit on the fields of a line. It bounds the memory for a file without line breaks.
     private static let mostFields = 1 << 17
 
@@ -18,11 +20,11 @@ package struct TableLine {
         self.number = number
     }
 
-    /// The lines of a text. A line ends with a line feed (10), a carriage return (13), or both.
+    /// The lines of a text. A line ends with a line feed, a carriage return, or both.
     package static func all(in text: ArraySlice<UInt8>) -> some Sequence<TableLine> {
         sequence(state: (rest: text, count: 0)) { state -> TableLine? in
             if state.rest.isEmpty { return nil }
-            let line = state.rest.prefix { $0 != 10 && $0 != 13 }
+            let line = state.rest.prefix { $0 != Self.lineFeed && $0 != Self.carriageReturn }
             let rest = state.rest[line.endIndex...]
             state = (rest.dropFirst(rest.starts(with: "\r\n".utf8) ? 2 : 1), state.count + 1)
             return TableLine(bytes: line, number: state.count)
@@ -48,7 +50,8 @@ package struct TableLine {
     /// separator. A field with stray quotes, such as `3.5" disk`, is returned as it is written.
     package func fields(separator: UInt8) -> [String] {
         var text = Array(bytes.dropFirst(isComment ? 1 : 0))
-        text.append(10)
+        // The cursor needs a readable byte at its `end`.
+        text.append(Self.lineFeed)
         return unsafe text.withUnsafeBufferPointer { text in
             let base = text.baseAddress!
             var cursor = unsafe CSVCursor(base: base, end: base + text.count - 1, separator: separator, p: base)
@@ -57,6 +60,7 @@ package struct TableLine {
                 let start = unsafe cursor.p
                 var field = unsafe try? cursor.field()
                 if unsafe field == nil {
+                    // The field is malformed, so take it as it is written.
                     unsafe cursor.p = unsafe start
                     while unsafe !CSVCursor.endsField(&cursor.p, cursor.end, separator) { unsafe cursor.p += 1 }
                     unsafe field = unsafe CSVField(text: UnsafeBufferPointer(start: start, count: cursor.p - start))
@@ -69,15 +73,17 @@ package struct TableLine {
         }
     }
 
-    /// Removes the blanks inside quotes, and the no-break spaces that come with text from a web page.
+    /// Removes white space at both ends: blanks that were inside quotes, and no-break spaces from a web page.
     private static func trimmed(_ field: String) -> String {
-        guard field.utf8.contains(where: { $0 == blank || $0 == 0xA0 }) else { return field }
+        let lastByteOfNoBreakSpace: UInt8 = 0xA0
+        guard field.utf8.contains(where: { $0 == blank || $0 == lastByteOfNoBreakSpace }) else { return field }
         return String(field.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
     }
 
     /// A `#` begins a comment, except in a spreadsheet's error value such as `#N/A`.
     private func beginsComment(_ index: Int) -> Bool {
         guard bytes[index] == Self.hash else { return false }
+        // 16 bytes are more than the longest error value.
         let word = bytes[index...].prefix(16).prefix { !"\t;, ".utf8.contains($0) }
         return !TextLines.isMissingNumber(String(decoding: word, as: UTF8.self))
     }

@@ -3,7 +3,7 @@
 extension TextLines {
     /// A line of a table and its fields.
     public struct Row: Sendable, Equatable {
-        /// The index of the line, counted from 0. `place` takes it to name the line in errors.
+        /// The index of the line, counted from 0. `TextLines.place` turns it into a location for errors.
         package let line: Int
         /// The fields without surrounding quotes and blanks. A decimal comma is replaced by a point.
         package let fields: [String]
@@ -20,10 +20,10 @@ extension TextLines {
                 let index = state.index
                 state.index += 1
                 let fields = self.fields(of: lines[index])
-                let isTitle =
-                    !state.hasRow && !fields.contains { Self.beginsWithNumber($0) || Self.isMissingNumber($0) }
-                    && isFollowedByNumbers(index)
-                if fields.allSatisfy({ $0.isEmpty || !state.hasRow && $0 == "-" }) || isTitle { continue }
+                let isAboveFirstRow = !state.hasRow
+                // A line such as `-,-,-` under the header counts as empty.
+                let isEmpty = fields.allSatisfy { $0.isEmpty || (isAboveFirstRow && $0 == "-") }
+                if isEmpty || (isAboveFirstRow && isTitle(fields, at: index)) { continue }
                 state.hasRow = true
                 return Row(line: index, fields: fields)
             }
@@ -44,30 +44,31 @@ extension TextLines {
     /// The fields of a line, split as in `rows`.
     package func fields(of line: Substring) -> [String] {
         let line = TableLine(bytes: ArraySlice(line.utf8)).withoutComment
-        func withPoints(separator: UInt8) -> [String] {
+        func withDecimalPoints(separator: UInt8) -> [String] {
             line.fields(separator: separator).map {
                 $0.utf8.contains(TableLine.comma) ? $0.replacing(",", with: ".") : $0
             }
         }
+        // The fields of a line such as `1,5 2`, whose comma is a decimal comma. Nil for `1, 5`, which has two fields.
+        func numbersBetweenBlanks() -> [String]? {
+            guard line.bytes.contains(TableLine.blank) else { return nil }
+            let words = withDecimalPoints(separator: TableLine.blank)
+            return words.count > 1 && words.allSatisfy({ Double($0) != nil && $0.last != "." }) ? words : nil
+        }
         var fields: [String]
         if line.separator != TableLine.comma {
-            fields = withPoints(separator: line.separator)
-        } else if line.bytes.contains(TableLine.blank), case let words = withPoints(separator: TableLine.blank),
-            words.count > 1, words.allSatisfy({ Double($0) != nil && $0.last != "." })
-        {
-            // `1,5 2` has a decimal comma, and `1, 5` has two fields.
-            fields = words
+            fields = withDecimalPoints(separator: line.separator)
         } else {
-            fields = line.fields(separator: TableLine.comma)
+            fields = numbersBetweenBlanks() ?? line.fields(separator: TableLine.comma)
         }
         while fields.last?.isEmpty == true { fields.removeLast() }
         return fields
     }
 
-    /// Whether one of the ten lines after `index` begins with a number. If so, a line without numbers at `index` is a
-    /// title.
-    private func isFollowedByNumbers(_ index: Int) -> Bool {
-        lines[(index + 1)...].prefix(10).contains { line in
+    /// Whether the line at `index` has no number in its `fields`, while one of the next ten lines begins with a number.
+    private func isTitle(_ fields: [String], at index: Int) -> Bool {
+        if fields.contains(where: { Self.beginsWithNumber($0) || Self.isMissingNumber($0) }) { return false }
+        return lines[(index + 1)...].prefix(10).contains { line in
             Self.beginsWithNumber(line.drop { " \"\t".contains($0) })
         }
     }

@@ -28,6 +28,7 @@ package enum Spinning: UInt8, Sendable, BitwiseCopyable {
 package struct Backoff: Sendable {
     /// The number of processor pauses of a brief spin. Together they take a few microseconds.
     package static let spinRounds = 128
+    /// The number of yields between spinning and sleeping.
     private static let yieldRounds = 8
     /// A long spin yields the CPU once in this many nanoseconds, in case another program needs it.
     private static let nanosecondsPerYield: UInt64 = 100_000
@@ -76,6 +77,7 @@ package struct Backoff: Sendable {
             }
             nextYield = now + Self.nanosecondsPerYield
         }
+        // Spinning continues up to `spinRounds`, so the clock is read again after about 4 * `spinRounds` pauses.
         round = -3 * Self.spinRounds
     }
 
@@ -84,8 +86,11 @@ package struct Backoff: Sendable {
     package mutating func pause() {
         if pauseBriefly() { return }
         let sleeps = round - (Self.spinRounds + Self.yieldRounds)
-        if sleeps < 20 { round += 1 }
-        var time = timespec(tv_sec: 0, tv_nsec: 50_000 * Int(sleeps + 1))
+        // Each sleep is one step longer than the one before, until it has grown by `mostSteps`.
+        let stepNanoseconds = 50_000
+        let mostSteps = 20
+        if sleeps < mostSteps { round += 1 }
+        var time = timespec(tv_sec: 0, tv_nsec: stepNanoseconds * Int(sleeps + 1))
         unsafe nanosleep(&time, nil)
     }
 }

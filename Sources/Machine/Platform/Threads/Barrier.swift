@@ -46,14 +46,16 @@ internal import Synchronization
         self.groupSize = groupSize
         self.spinning = spinning
         var layout: [(size: Int, parent: Int?)] = []
+        // The members of the lowest level are the threads. Each higher level has one member for each group below it.
         var members = count
         repeat {
-            let groups = (members + groupSize - 1) / groupSize
-            let nextLevelStart = layout.count + groups
-            layout += (0..<groups).map {
-                (min(groupSize, members - $0 * groupSize), groups > 1 ? nextLevelStart + $0 / groupSize : nil)
+            let groupsInLevel = (members + groupSize - 1) / groupSize
+            let nextLevelStart = layout.count + groupsInLevel
+            for index in 0..<groupsInLevel {
+                let parent = groupsInLevel > 1 ? nextLevelStart + index / groupSize : nil
+                layout.append((size: min(groupSize, members - index * groupSize), parent: parent))
             }
-            members = groups
+            members = groupsInLevel
         } while members > 1
         groupCount = layout.count
         unsafe groups = .allocate(capacity: layout.count)
@@ -82,13 +84,13 @@ internal import Synchronization
         let arrival = unsafe group.pointee.arrived.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue
         let (round, position) = unsafe arrival.quotientAndRemainder(dividingBy: group.pointee.size)
         let completed = unsafe group.pointee.completed.word
-        let end = UInt32(truncatingIfNeeded: round &+ 1)
+        let completedAfterRound = UInt32(truncatingIfNeeded: round &+ 1)
         if unsafe position + 1 == group.pointee.size {
             if let parent = unsafe group.pointee.parent { unsafe arrive(at: groups + parent) }
             // Releases all threads' writes: pairs with the acquiring load below. Sequentially consistent, like the
             // count of sleepers: either this thread sees a sleeper, or the kernel sees the new round and does not let
             // that thread sleep.
-            unsafe completed.pointee.store(end, ordering: .sequentiallyConsistent)
+            unsafe completed.pointee.store(completedAfterRound, ordering: .sequentiallyConsistent)
             if unsafe group.pointee.sleepers.value.load(ordering: .sequentiallyConsistent) > 0 {
                 unsafe group.pointee.completed.wakeAll()
             }
@@ -97,8 +99,9 @@ internal import Synchronization
         var backoff = Backoff(spinning)
         // Acquires all threads' writes: pairs with the store of the last thread to arrive. The loop waits for this
         // thread's own round, because the previous round may not have been marked as complete in this group yet.
+        // The signed difference means `latest < completedAfterRound`, even if the count has wrapped around.
         while case let latest = unsafe completed.pointee.load(ordering: .acquiring),
-            Int32(bitPattern: latest &- end) < 0
+            Int32(bitPattern: latest &- completedAfterRound) < 0
         {
             if backoff.pauseBriefly() { continue }
             unsafe group.pointee.sleepers.value.add(1, ordering: .sequentiallyConsistent)

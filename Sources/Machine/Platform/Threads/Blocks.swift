@@ -59,7 +59,8 @@ internal import Synchronization
         // Relaxed: the end of the loop orders the stores before the last load.
         let holds = Atomic(true)
         forEach(of: count, length: length) { block in
-            guard block.lowerBound > 0, holds.load(ordering: .relaxed) else { return }
+            let isChecked = block.lowerBound == 0
+            guard !isChecked, holds.load(ordering: .relaxed) else { return }
             if !predicate(block) { holds.store(false, ordering: .relaxed) }
         }
         return holds.load(ordering: .relaxed)

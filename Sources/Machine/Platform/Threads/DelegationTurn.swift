@@ -11,7 +11,7 @@
 
     // The rest is used only under the lock.
 
-    /// The thread that has last taken over the service.
+    /// The rank of the thread that has most recently become the server (see `DelegationTurn`).
     var server: Int { get set }
     /// Whether a thread has an open request. It may wait for a moment.
     mutating func awaitRequest(of rank: Int) -> Bool
@@ -62,11 +62,13 @@
         case .waiting:
             phase = memory.awaitAnswer() ? .posting : .locking
         case .locking where memory.tryLock():
-            // A waiting thread takes over. A server that was replaced makes this sweep its last.
-            isServer = !isServer || memory.server == rank
+            // A thread whose wait has timed out takes over. A server that was replaced makes this sweep its last.
+            let takesOver = !isServer
+            isServer = takesOver || memory.server == rank
             if isServer { memory.server = rank }
             phase = .sweeping
         case .locking:
+            // Another thread holds the lock. This thread waits for an answer, and tries again if none comes.
             isServer = false
             phase = .waiting
         case .sweeping:

@@ -21,7 +21,8 @@ public import Synchronization
     // Sendable: the pointers never change. Only the holder of the lock accesses `held`, and all other memory behind the
     // pointers is accessed atomically.
 
-    /// Three padded counters: `nowServing` (followed by `lateRequest` and `held`), `nextTicket` and `sleeperCount`.
+    /// Three padded counters: `nowServing`, `nextTicket` and `sleeperCount`. The padding of the first holds
+    /// `lateRequest` at byte 8, and `held` from byte 16 to the end of the cache line.
     private let counters: UnsafeMutablePointer<PaddedCounter>
     /// One slot for each drawn ticket, at index `ticket % slotCount`. Its first cache line holds `ticket << 2 | state`,
     /// and its second holds the ticket's bell. A lock with tickets has at least twice as many slots as threads.
@@ -32,6 +33,7 @@ public import Synchronization
     @usableFromInline let usesTickets: Bool
     private let threads: Int
     private let spinning: Spinning
+    /// The number of processor pauses after which a waiting thread skips a ticket that is not taken.
     private let patience: Int
 
     /// The time limit of a sleep. The limit prevents a hang.
@@ -63,10 +65,10 @@ public import Synchronization
         spinning = ticketSpinning ?? .never
         self.patience = patience
         // Each thread needs at most two slots: one for the ticket that it waits with, and one for an earlier ticket
-        // that was skipped.
-        slotCount = ticketSpinning == nil ? 1 : 1 << (Int.bitWidth - (2 * (threads + 1) - 1).leadingZeroBitCount)
-        unsafe counters = Self.counters(3)
-        unsafe slots = Self.counters(slotCount)
+        // that was skipped. The extra thread is the occasional one.
+        slotCount = ticketSpinning == nil ? 1 : Self.powerOfTwo(atLeast: 2 * (threads + 1))
+        unsafe counters = Self.allocateCounters(3)
+        unsafe slots = Self.allocateCounters(slotCount)
         // Starts at `slotCount`, so that the zeros in the slots belong to earlier tickets. Relaxed: no other thread can
         // use the lock yet.
         let first = ticketsBefore + UInt64(slotCount)
@@ -75,7 +77,9 @@ public import Synchronization
         if usesTickets { ring(first) }
     }
 
-    private static func counters(_ count: Int) -> UnsafeMutablePointer<PaddedCounter> {
+    private static func powerOfTwo(atLeast count: Int) -> Int { 1 << (Int.bitWidth - (count - 1).leadingZeroBitCount) }
+
+    private static func allocateCounters(_ count: Int) -> UnsafeMutablePointer<PaddedCounter> {
         let memory = UnsafeMutableRawPointer.allocate(
             byteCount: count * MemoryLayout<PaddedCounter>.stride, alignment: 128)
         let counters = unsafe memory.bindMemory(to: PaddedCounter.self, capacity: count)
@@ -109,7 +113,8 @@ public import Synchronization
     package var waiting: UInt64 {
         // Relaxed: only tests read it.
         let next = unsafe nextTicket.pointee.value.load(ordering: .relaxed)
-        return max(1, next &- (unsafe nowServing.pointee.value.load(ordering: .relaxed))) &- 1
+        let holderAndWaiting = next &- (unsafe nowServing.pointee.value.load(ordering: .relaxed))
+        return max(1, holderAndWaiting) &- 1
     }
 
     /// The number of threads that sleep. Relaxed: only tests read it.
@@ -160,7 +165,7 @@ public import Synchronization
         if usesTickets { lockWithTicket() } else { unfairLock.lock() }
     }
 
-    /// Like `lock`, but uses and clears the ticket in `reserved`, unless that is 0.
+    /// Like `lock`, but uses and clears the ticket from `drawTicketsForAll` in `reserved`. 0 means that there is none.
     @inlinable @inline(__always) package func lock(reserved: UnsafeMutablePointer<Atomic<UInt64>>) {
         if usesTickets { unsafe lockWithTicket(reserved) } else { unfairLock.lock() }
     }
@@ -216,7 +221,9 @@ public import Synchronization
         // Relaxed: the compare-and-swap alone decides whether the ticket is taken or skipped. `nowServing` orders
         // everything else.
         var current = unsafe slot.pointee.value.load(ordering: .relaxed)
-        while current <= ticket &<< 2 | Self.pending {
+        // Smaller values belong to earlier tickets.
+        let thisTicketPending = ticket &<< 2 | Self.pending
+        while current <= thisTicketPending {
             let marked = unsafe slot.pointee.value.compareExchange(
                 expected: current, desired: ticket &<< 2 | state, ordering: .relaxed)
             if marked.exchanged { return true }
@@ -242,9 +249,12 @@ public import Synchronization
             // If the served ticket is not taken within `patience` pauses, the next thread in line skips it. That thread
             // may be descheduled too, so the threads behind it also check. They wait longer: about until their own
             // ticket would normally have been served.
-            let pauses = patience + 64 * Int(min(ticket - served - 1, UInt64(threads - 1)))
+            let ticketsBetween = Int(min(ticket - served - 1, UInt64(threads - 1)))
+            let pausesPerTicket = 64
+            let pauses = patience + pausesPerTicket * ticketsBetween
             let maySpin = spin(pauses, &backoff) { unsafe polledWord.pointee.load(ordering: .relaxed) != lastPolled }
             lastPolled = unsafe polledWord.pointee.load(ordering: .acquiring)
+            // Only the bells of the served ticket and the next one ring, so the lock may have moved without a ring.
             let latest = unsafe lastPolled > served ? lastPolled : nowServing.pointee.value.load(ordering: .acquiring)
             if latest != served {
                 served = latest
@@ -300,6 +310,7 @@ public import Synchronization
             let hasRequested = unsafe lateRequest.pointee.compareExchange(
                 expected: Self.noRequest, desired: Self.requested, ordering: .relaxed
             ).exchanged
+            // If another late thread has the request word, this thread waits until the word is free.
             let awaited = hasRequested ? Self.granted : Self.noRequest
             let maySpin = spin(patience, &backoff) { unsafe lateRequest.pointee.load(ordering: .relaxed) == awaited }
             // Ends the request. Acquires what the last holder wrote: pairs with the release in `handToLate`.
@@ -349,6 +360,8 @@ public import Synchronization
     /// Rings the bells of `ticket` and of the next ticket. Releases the holder's writes: pairs with the acquiring loads
     /// of a bell.
     @inline(__always) package func ring(_ ticket: UInt64) {
+        // Normally the first bell has just rung for the previous ticket. The second has last rung for the ticket that
+        // had its slot before.
         raiseBell(of: ticket, to: ticket, from: ticket &- 1)
         raiseBell(of: ticket &+ 1, to: ticket, from: ticket &+ 1 &- UInt64(slotCount))
     }

@@ -35,7 +35,7 @@ public import Synchronization
         unsafe Futex.wake(Int(Int32.max), on: word)
     }
 
-    /// Sleeps while `word` holds `value`, for at most `nanoseconds`. Returns false after a timeout and true otherwise.
+    /// Sleeps while `word` holds `value`, for at most `nanoseconds`; nil sets no limit. Returns false after a timeout.
     @unsafe @discardableResult
     package static func wait(
         on word: UnsafeMutablePointer<Atomic<UInt32>>, while value: UInt32, nanoseconds: Int64? = nil

@@ -8,32 +8,33 @@ public import Synchronization
     /// Takes the lock of the protected data, if it is free.
     func tryLock() -> Bool
     func unlock()
-    /// Applies the request of a thread, and writes the answer. Returns its bytes, which must be more than 0.
+    /// Applies the request of a thread, and writes the answer. Returns the answer's size in bytes, at least 1.
     mutating func apply(_ request: UnsafeRawPointer, of rank: Int, answer: UnsafeMutableRawPointer) -> Int
 }
 
-/// Room for one request and one answer of each thread. See `DelegationTurn`.
+/// Memory for one request and one answer of each thread. The thread that holds the lock, the server, answers all
+/// requests in one sweep (see `DelegationTurn`).
 ///
-/// Each of them has cache lines of its own, and begins with its sequence number. So a waiting thread polls a line that
-/// only its answer changes, and the cost of a request does not grow with the number of threads.
+/// Each request and answer has cache lines of its own, and begins with an 8-byte sequence number. So a waiting thread
+/// polls a line that only its answer changes, and the cost of a request does not grow with the number of threads.
 ///
 /// The server takes the threads in groups. It fetches all requests of a group, applies them, and then publishes all their
 /// answers, so that the transfers of these cache lines overlap.
 package final class RequestBoard: Sendable {
-    /// `group` is the number of threads in a group.
-    private let threads, group, requestBytes, answerBytes: Int
+    private let threads, groupSize, requestStride, answerStride: Int
     private let memory: PageBuffer<UInt8>
 
     package init(threads: Int, requestBytes: Int, answerBytes: Int) throws(InputError) {
         self.threads = threads
         // Each has 8 bytes for its number, and is rounded up to a pair of cache lines.
-        self.requestBytes = (8 + requestBytes + 127) & ~127
-        self.answerBytes = (8 + answerBytes + 127) & ~127
-        // While the server works on one group, the others need time for their next requests.
-        group = max(1, min(8, threads / 4))
-        // Only the holder of the lock uses the rest: the drafts of a group's answers, and the state of the server,
-        // which is its rank (8 bytes) and a `Client` for each thread (24 bytes).
-        let bytes = threads.multiplied(by: self.requestBytes + self.answerBytes + 24) + group * self.answerBytes + 8
+        requestStride = (8 + requestBytes + 127) & ~127
+        answerStride = (8 + answerBytes + 127) & ~127
+        // A group has at most a quarter of the threads. While the server works on it, the others prepare requests.
+        groupSize = max(1, min(8, threads / 4))
+        // After the requests and answers comes what only the holder of the lock uses: the drafts of a group's answers,
+        // the rank of the server (8 bytes), and a `Client` for each thread.
+        let clientBytes = 24
+        let bytes = threads.multiplied(by: requestStride + answerStride + clientBytes) + groupSize * answerStride + 8
         memory = try PageBuffer(count: bytes)
     }
 
@@ -42,12 +43,11 @@ package final class RequestBoard: Sendable {
     /// `pauses` is how long it waits for an answer before it takes over. It should exceed the time of a sweep.
     package func desk<Work>(of rank: Int, pauses: Int, _ work: Work) -> RequestDesk<Work> {
         let start = unsafe UnsafeMutableRawPointer(memory.pointer)
-        let drafts = unsafe start + threads * (requestBytes + answerBytes)
-        let state = unsafe drafts + group * answerBytes
+        let drafts = unsafe start + threads * (requestStride + answerStride)
+        let state = unsafe drafts + groupSize * answerStride
         return unsafe RequestDesk(
-            work: work, rank: rank, threads: threads, group: group, pauses: pauses, start: start, drafts: drafts,
-            requestBytes: requestBytes,
-            answerBytes: answerBytes, serverRank: state.assumingMemoryBound(to: Int.self),
+            work: work, rank: rank, threads: threads, group: groupSize, pauses: pauses, start: start, drafts: drafts,
+            requestBytes: requestStride, answerBytes: answerStride, serverRank: state.assumingMemoryBound(to: Int.self),
             clients: (state + 8).assumingMemoryBound(to: RequestDesk<Work>.Client.self))
     }
 }
@@ -67,13 +67,16 @@ package final class RequestBoard: Sendable {
     @inlinable static var pausesForTurn: Int { 128 }
 
     @usableFromInline package var work: Work
+    /// `group` is the size of a group, and `pauses` limits the wait for an answer.
     @usableFromInline let rank, threads, group, pauses: Int
+    /// The start of the board, and the memory in which a group's answers are written before they are published.
     @usableFromInline let start, drafts: UnsafeMutableRawPointer
+    /// These sizes include the sequence number and the padding.
     @usableFromInline let requestBytes, answerBytes: Int
     @usableFromInline let serverRank: UnsafeMutablePointer<Int>
     @usableFromInline let clients: UnsafeMutablePointer<Client>
     @usableFromInline var postedCount: UInt64 = 0
-    /// The threads that the sweep is serving.
+    /// The ranks of the group that this thread is serving.
     @usableFromInline var members = 0..<0
 
     /// Write the request here before it is posted. It is aligned to 8 bytes, like the answer.
@@ -123,7 +126,8 @@ package final class RequestBoard: Sendable {
     }
 
     @inlinable @inline(__always) package mutating func awaitRequest(of other: Int) -> Bool {
-        if other == members.upperBound {
+        let beginsNextGroup = other == members.upperBound
+        if beginsNextGroup {
             publishAnswers()
             members = other..<min(threads, other &+ group)
             fetchRequests()
@@ -153,7 +157,7 @@ package final class RequestBoard: Sendable {
         unsafe drafts + (member &- members.lowerBound) &* answerBytes
     }
 
-    /// Loads the first three cache lines of the group's open requests.
+    /// Loads the first three cache lines of the group's open requests. A line has 8 words.
     @inlinable @inline(__always) func fetchRequests() {
         for member in members {
             let words = unsafe requestNumber(member)

@@ -26,6 +26,7 @@ internal import Synchronization
     private let liveThreadCount = Atomic(0)
     /// The process that started the threads. The child of a `fork` has none of them.
     private var owningProcess = getpid()
+    /// The body of the current loop, which takes the number of a task.
     private var task: UnsafePointer<(Int) -> Void>? = nil
     private var taskCount = 0
     /// The number of unclaimed tasks, as the bits of an Int64. It becomes negative when threads try to claim a task and
@@ -63,7 +64,7 @@ internal import Synchronization
                 // Releases the task: pairs with the acquire in `claim`.
                 unclaimed.value.store(UInt64(tasks), ordering: .releasing)
                 wakeOrStart(helpers: min(tasks, limit) - 1)
-                work()
+                runAndReportTasks()
                 awaitEnd()
             }
         }
@@ -90,7 +91,7 @@ internal import Synchronization
     private func awaitEnd() {
         var backoff = Backoff(threads: limit)
         while true {
-            // Acquires the writes of the tasks: pairs with the release in `work`.
+            // Acquires the writes of the tasks: pairs with the release in `runAndReportTasks`.
             let left = unsafe unfinished.word.pointee.load(ordering: .acquiring)
             if left == 0 { return }
             if !backoff.pauseBriefly() { unfinished.wait(while: left) }
@@ -107,7 +108,7 @@ internal import Synchronization
         while true {
             // Acquires `unclaimed`: pairs with the release in `wakeOrStart`.
             let seen = unsafe generation.word.pointee.load(ordering: .acquiring)
-            work()
+            runAndReportTasks()
             // The thread does not spin, because a team may need its core next.
             if unsafe !Futex.wait(on: generation.word, while: seen, nanoseconds: Self.idleNanoseconds) { break }
         }
@@ -115,7 +116,7 @@ internal import Synchronization
     }
 
     /// Runs tasks until none is left to claim.
-    private func work() {
+    private func runAndReportTasks() {
         guard let first = claim() else { return }
         let finished = runTasks(from: first)
         // Releases the writes of the tasks: pairs with the acquiring load in `awaitEnd`.

@@ -29,6 +29,7 @@ public final class WorkerTeam: Sendable {
     /// refuses to start more threads; the error names the number of threads that were started.
     public init(placement: Placement) throws(InputError) {
         precondition(!placement.workers.isEmpty, "a team of no workers")
+        // The kernel's limits are read from files, and only for large teams.
         if placement.workers.count > 1_000, placement.workers.count > Self.threadLimit {
             throw InputError(
                 at: "the number of workers", found: "\(placement.workers.count)",
@@ -103,7 +104,7 @@ public final class WorkerTeam: Sendable {
     }
 
     /// Runs `body(rank)` once on every worker and returns the duration in seconds when all have finished. Until then,
-    /// calls `whileWaiting` on the calling thread about every `seconds` seconds.
+    /// calls `whileWaiting` on the calling thread about every `seconds` seconds. Default: about 12 days.
     ///
     /// The duration begins when the last worker has arrived at the start, so it excludes waking the threads, and ends
     /// when the last worker has finished. Must not be called by two threads at once, nor from a body.
@@ -142,10 +143,14 @@ public final class WorkerTeam: Sendable {
     /// one of them has called `callBack`. Calls `whileWaiting` about every `seconds` seconds.
     package func awaitEnd(whileWaiting: () -> Void = {}, every seconds: Double = 1e6) -> Bool {
         precondition(seconds > 0, "whileWaiting every \(seconds) seconds")
-        return state.waitUntilDone(calling: whileWaiting, everyNanoseconds: UInt64(min(seconds, 1e6) * 1e9) + 1)
+        // The limit of about 12 days prevents an overflow, and adding 1 prevents a period of 0.
+        let mostSeconds = 1e6
+        let nanosecondsPerSecond = 1e9
+        let period = UInt64(min(seconds, mostSeconds) * nanosecondsPerSecond) + 1
+        return state.waitUntilDone(calling: whileWaiting, everyNanoseconds: period)
     }
 
-    /// Makes the current or next call of `awaitEnd` return. A worker calls this from a body.
+    /// Makes the current or next call of `awaitEnd` return false while the body still runs. A worker calls this.
     package func callBack() { state.callBack() }
 }
 
@@ -256,7 +261,7 @@ private final class TeamState: @unchecked Sendable {
         unsafe relaxed_name_thread("relaxed-\(rank)")
         var seen: UInt32 = 0
         while true {
-            // An idle worker spins only briefly, because another team may need its core.
+            // An idle worker spins only briefly, because another team may need its core. The + 1 is the caller.
             var backoff = Backoff(threads: count + 1)
             // Acquires the body and the counters: pairs with the release in `wakeWorkers`.
             while unsafe generation.word.pointee.load(ordering: .acquiring) == seen {

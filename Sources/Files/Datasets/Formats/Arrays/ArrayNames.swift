@@ -14,7 +14,7 @@ struct ArrayNames: Decodable {
     /// The classes that the labels index; nil if the labels are numbers.
     let classes: [String]?
 
-    /// Returns `rows` with the names in `json`, and the spelling of the table that they stand for.
+    /// Returns `rows` with the names in `json`, and the format of the CSV table that they stand for.
     static func naming(_ rows: DenseDataset, json: NumberArray) throws(InputError) -> (DenseDataset, TableSpelling) {
         guard let names = try? JSONDecoder().decode(Self.self, from: json.bytes), names.fit(rows) else {
             throw InputError(at: json.name, found: "unusable names", expected: "a distinct name for each column")
@@ -42,12 +42,15 @@ extension LabelSummary {
     /// Whether each label is the index of one of the classes.
     package func areIndices(of classes: [String]) -> Bool {
         guard case .distinct(let counts) = self else { return false }
-        return counts.allSatisfy { Int(exactly: $0.label.value).map(classes.indices.contains) == true }
+        return counts.allSatisfy {
+            guard let index = Int(exactly: $0.label.value) else { return false }
+            return classes.indices.contains(index)
+        }
     }
 }
 
 extension DeclaredLabels {
-    /// Reads the declaration among a program's arrays. Nil if they have none.
+    /// Reads the type of a program's labels, which is JSON in the array named `key`. Nil if there is no such array.
     static func read(_ arrays: LentArrays) throws(InputError) -> DeclaredLabels? {
         var json: Data?
         try arrays.forEachArray { array throws(InputError) in

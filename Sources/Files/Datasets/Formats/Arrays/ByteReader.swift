@@ -54,6 +54,7 @@ internal import Platform
     func numbers<Value: ArrayElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {
+        // The loop reads what the parallel reads leave: all of a stream, or the rest from the first failed block on.
         var done = unsafe numbersOnAllCores(wanted, type, into: target)
         while done < wanted {
             let bytes = min(buffer.count, (wanted - done) * type.byteCount)

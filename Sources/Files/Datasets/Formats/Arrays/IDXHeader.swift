@@ -23,14 +23,15 @@ struct IDXHeader {
                 at: name, found: magic.isEmpty ? "an empty file" : "first bytes \(hexadecimal(magic))",
                 expected: "an IDX file: 00 00, a type of 08, 09, 0b, 0c, 0d or 0e, and the number of dimensions")
         }
-        let wanted = Int(magic[3]) * 4
+        let dimensions = Int(magic[3])
+        let wanted = dimensions * 4
         let extents = try bytes.header(wanted)
         guard extents.count == wanted else {
             throw InputError(
                 at: name, found: "a file of \(4 + extents.count) bytes",
-                expected: "at least \(4 + wanted), for a header with \(magic[3]) dimensions")
+                expected: "at least \(4 + wanted), for a header with \(dimensions) dimensions")
         }
-        shape = (0..<Int(magic[3])).map { k in extents[4 * k..<4 * k + 4].reduce(0) { $0 << 8 | Int($1) } }
+        shape = (0..<dimensions).map { k in extents[4 * k..<4 * k + 4].reduce(0) { $0 << 8 | Int($1) } }
         self.type = type
     }
 

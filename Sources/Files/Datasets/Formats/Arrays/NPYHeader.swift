@@ -16,29 +16,14 @@ struct NPYHeader {
 
     /// `aliases` lists additional types to accept. It maps their NumPy codes, such as `<V2`, to their sizes in bytes.
     init(name: String, _ bytes: ByteReader, aliases: [String: Int] = [:]) throws(InputError) {
-        let start = try bytes.header(8)
-        guard start.starts(with: Self.magic), start.count == 8 else {
-            throw InputError(
-                at: name, found: start.isEmpty ? "an empty file" : "first bytes \(hexadecimal(start))",
-                expected: "a NumPy array: 93 4e 55 4d 50 59")
-        }
-        guard (1...3).contains(start[6]) else {
-            throw InputError(at: name, found: "version \(start[6]) of the NPY format", expected: "version 1, 2 or 3")
-        }
-        let lengthBytes = try bytes.header(start[6] == 1 ? 2 : 4)
-        let length = lengthBytes.reversed().reduce(0) { $0 << 8 | Int($1) }
-        let text = try bytes.header(min(length, 1 << 20))
-        guard lengthBytes.count == (start[6] == 1 ? 2 : 4), text.count == length else {
-            throw InputError(
-                at: name, found: "a header of \(text.count) bytes", expected: "a NumPy header of \(length) bytes")
-        }
-        let header = String(decoding: text, as: UTF8.self)
+        let header = try Self.readDictionary(from: bytes, name: name)
         func malformed(_ key: String) -> InputError {
             InputError(
                 at: name, found: "a header without a usable '\(key)'",
                 expected: "{'descr': '<f4', 'fortran_order': False, 'shape': (ROWS, COLUMNS)} or the like")
         }
         guard let description = Self.value(of: "descr", in: header) else { throw malformed("descr") }
+        // The description begins with the type code in quotes.
         let code = String(description.dropFirst().prefix { $0 != description.first })
         alias = aliases[code] == nil ? nil : code
         type =
@@ -65,6 +50,30 @@ struct NPYHeader {
         self.shape = shape
     }
 
+    /// Reads the magic bytes, the version and the length, and returns the text of the dictionary that follows.
+    private static func readDictionary(from bytes: ByteReader, name: String) throws(InputError) -> String {
+        let start = try bytes.header(8)
+        guard start.starts(with: magic), start.count == 8 else {
+            throw InputError(
+                at: name, found: start.isEmpty ? "an empty file" : "first bytes \(hexadecimal(start))",
+                expected: "a NumPy array: 93 4e 55 4d 50 59")
+        }
+        let version = start[6]
+        guard (1...3).contains(version) else {
+            throw InputError(at: name, found: "version \(version) of the NPY format", expected: "version 1, 2 or 3")
+        }
+        // The length is little-endian. A dictionary of more than 1 MiB is refused.
+        let lengthSize = version == 1 ? 2 : 4
+        let lengthBytes = try bytes.header(lengthSize)
+        let length = lengthBytes.reversed().reduce(0) { $0 << 8 | Int($1) }
+        let text = try bytes.header(min(length, 1 << 20))
+        guard lengthBytes.count == lengthSize, text.count == length else {
+            throw InputError(
+                at: name, found: "a header of \(text.count) bytes", expected: "a NumPy header of \(length) bytes")
+        }
+        return String(decoding: text, as: UTF8.self)
+    }
+
     /// The header of an array in memory. `code` is NumPy's, such as `<f8`.
     init(name: String, code: String, shape: [Int], isColumnMajor: Bool) throws(InputError) {
         type = try Self.type("'\(code)'", name: name)
@@ -75,10 +84,10 @@ struct NPYHeader {
 
     /// The size of all numbers in bytes. Throws if an extent is negative or the size overflows.
     func byteCount(name: String) throws(InputError) -> Int {
-        if shape.allSatisfy({ $0 >= 0 }), case let bytes = shape.reduce(type.byteCount, { $0.multiplied(by: $1) }),
-            bytes < .max
-        {
-            return bytes
+        if shape.allSatisfy({ $0 >= 0 }) {
+            // `multiplied` returns `Int.max` after an overflow.
+            let bytes = shape.reduce(type.byteCount) { $0.multiplied(by: $1) }
+            if bytes < .max { return bytes }
         }
         throw InputError(
             at: name, found: "an array of \(NumberArray.text(shape))", expected: "an array that fits into memory")
@@ -103,6 +112,7 @@ struct NPYHeader {
         "f": "floats of another precision", "V": "raw bytes or a type such as bfloat16",
     ]
 
+    /// Parses a quoted code such as `'<f4'`: an optional byte order, a letter for the kind, and the size in bytes.
     private static func type(_ description: Substring, name: String) throws(InputError) -> NumberType {
         let accepted = "numbers: f2, f4, f8, i1 to i8, u1 to u8 or bool"
         guard let quote = description.first, quote == "'" || quote == "\"",

@@ -48,6 +48,7 @@ struct NamedArray {
         }
     }
 
+    /// The numbers in the type and order in which they are stored.
     func raw() throws(InputError) -> RawArray {
         switch content {
         case .file(let decoder): try RawArray(name, reading: ByteReader(decoder))

@@ -25,11 +25,11 @@ struct NumberArray {
     ) throws(InputError) -> NumberArray {
         let count = try count(of: shape, name: name)
         bytes.keepsRemainders = asLabels
-        let content = Content(name: name, shape: shape, type: type, count: count, isColumnMajor: isColumnMajor)
+        let reader = NumberReader(name: name, shape: shape, type: type, count: count, isColumnMajor: isColumnMajor)
         let values: DenseValues =
-            if asLabels || type.needsDouble { .doubles(ValuePages(try content.values(bytes))) } else if type.isByte {
-                .bytes(ValuePages(try content.values(bytes)), divisor: 1)
-            } else { .floats(ValuePages(try content.values(bytes))) }
+            if asLabels || type.needsDouble { .doubles(ValuePages(try reader.values(bytes))) } else if type.isByte {
+                .bytes(ValuePages(try reader.values(bytes)), divisor: 1)
+            } else { .floats(ValuePages(try reader.values(bytes))) }
         return NumberArray(name: name, shape: shape, type: type, values: values, remainders: bytes.remainders)
     }
 
@@ -44,6 +44,7 @@ struct NumberArray {
         var count = 1
         for extent in shape {
             let (product, overflow) = count.multipliedReportingOverflow(by: extent)
+            // The size in bytes must not overflow either, and a number takes up to 8 bytes.
             if overflow || product > Int.max / 8 { throw refusal("an array that fits into memory") }
             count = product
         }
@@ -51,17 +52,17 @@ struct NumberArray {
         return count
     }
 
-    /// Converts the numbers to labels for the `rowCount` rows of the file named `rows`. Throws unless there is exactly
+    /// Converts the numbers to labels for the `rowCount` rows of the file `rowsName`. Throws unless there is exactly
     /// one number per row.
-    func labels(ofRows rowCount: Int, in rows: String) throws(InputError) -> LabelPages {
+    func labels(ofRows rowCount: Int, in rowsName: String) throws(InputError) -> LabelPages {
         if columnCount != 1 {
             throw InputError(
                 at: name, found: "an array of \(Self.text(shape))",
-                expected: "one label for each of the \(rowCount) rows of \(rows), in a single column")
+                expected: "one label for each of the \(rowCount) rows of \(rowsName), in a single column")
         }
         if self.rowCount != rowCount {
             throw InputError(
-                at: name, found: "\(self.rowCount) labels", expected: "\(rowCount), one for each row of \(rows)")
+                at: name, found: "\(self.rowCount) labels", expected: "\(rowCount), one for each row of \(rowsName)")
         }
         defer { withExtendedLifetime(values) {} }
         let numbers = unsafe values.numbers
@@ -86,7 +87,7 @@ struct NumberArray {
 }
 
 /// Reads the numbers after a header.
-private struct Content {
+private struct NumberReader {
     let name: String
     let shape: [Int]
     let type: NumberType
@@ -99,12 +100,12 @@ private struct Content {
     func values<Value: ArrayElement>(_ bytes: ByteReader) throws(InputError) -> PageBuffer<Value> {
         let values = try PageBuffer<Value>(count: count, hugePages: true)
         let isTransposed = isColumnMajor && columns > 1 && rows > 1
-        let read =
+        let numbersRead =
             isTransposed
             ? unsafe try readColumns(bytes, into: values.pointer)
             : unsafe try bytes.numbers(count, type, into: values.pointer)
-        let excess = read < count ? 0 : try bytes.skipRest()
-        if read < count || excess > 0 {
+        let excess = numbersRead < count ? 0 : try bytes.skipRest()
+        if numbersRead < count || excess > 0 {
             throw InputError(
                 at: name, found: "\(bytes.count - bytes.headerBytes) bytes of numbers",
                 expected: "\(count * type.byteCount), for \(NumberArray.text(shape)) numbers of "
@@ -125,36 +126,37 @@ private struct Content {
     ) throws(InputError) -> Int {
         let rows = rows
         let columns = columns
-        let width = 16
-        let panel = try PageBuffer<Value>(count: rows * min(width, columns))
-        var read = 0
-        for first in stride(from: 0, to: columns, by: width) {
-            let taken = min(width, columns - first)
-            read += unsafe try bytes.numbers(rows * taken, type, into: panel.pointer)
-            let places = (first..<first + taken).map(place)
+        // A panel holds adjacent columns in the order of the file. 16 floats fill a cache line.
+        let panelWidth = 16
+        let panel = try PageBuffer<Value>(count: rows * min(panelWidth, columns))
+        var numbersRead = 0
+        for first in stride(from: 0, to: columns, by: panelWidth) {
+            let width = min(panelWidth, columns - first)
+            numbersRead += unsafe try bytes.numbers(rows * width, type, into: panel.pointer)
+            let targetColumns = (first..<first + width).map(rowMajorColumn)
             let source = unsafe panel.pointer
             Blocks.forEach(of: rows, length: Blocks.shortLength) { block in
                 for row in block {
                     let target = unsafe values + row * columns
-                    for k in 0..<taken { unsafe target[places[k]] = source[k * rows + row] }
+                    for k in 0..<width { unsafe target[targetColumns[k]] = source[k * rows + row] }
                 }
             }
         }
-        return read
+        return numbersRead
     }
 
     /// Converts a column index from column-major to row-major order. The two differ only if the array has more than two
-    /// dimensions.
-    private func place(_ k: Int) -> Int {
-        var rest = k
-        var place = 0
-        var step = columns
+    /// dimensions. In `column`, the first of them varies fastest, and in the result the last one does.
+    private func rowMajorColumn(_ column: Int) -> Int {
+        var rest = column
+        var result = 0
+        var rowMajorStride = columns
         for extent in shape.dropFirst() {
-            step /= extent
-            place += rest % extent * step
+            rowMajorStride /= extent
+            result += rest % extent * rowMajorStride
             rest /= extent
         }
-        return place
+        return result
     }
 
     private func firstInfinite<Value: ArrayElement>(_ values: UnsafePointer<Value>) -> Int? {

@@ -37,30 +37,30 @@ package import Platform
     }
 
     /// One number, for messages.
-    subscript(place: Int) -> Double {
+    subscript(index: Int) -> Double {
         var number = 0.0
-        unsafe copy(place..<place + 1, into: &number)
+        unsafe copy(index..<index + 1, into: &number)
         return number
     }
 
-    func copy<Value: BinaryFloatingPoint>(_ places: Range<Int>, into target: UnsafeMutablePointer<Value>) {
-        guard let start = unsafe address(of: places) else { return }
-        unsafe header.type.convert(places.count, at: start, into: target)
+    func copy<Value: BinaryFloatingPoint>(_ range: Range<Int>, into target: UnsafeMutablePointer<Value>) {
+        guard let start = unsafe address(of: range) else { return }
+        unsafe header.type.convert(range.count, at: start, into: target)
     }
 
-    /// Returns whether the numbers are integers from 0 to `limit`. Otherwise the copy is useless.
+    /// Copies integers. Returns whether all of them are from 0 to `limit`. Otherwise the copy is useless.
     func copy<Value: FixedWidthInteger>(
-        _ places: Range<Int>, into target: UnsafeMutablePointer<Value>, atMost limit: Int
+        _ range: Range<Int>, into target: UnsafeMutablePointer<Value>, atMost limit: Int
     )
         -> Bool
     {
-        guard let start = unsafe address(of: places) else { return true }
-        return unsafe header.type.convert(places.count, at: start, into: target, atMost: limit)
+        guard let start = unsafe address(of: range) else { return true }
+        return unsafe header.type.convert(range.count, at: start, into: target, atMost: limit)
     }
 
     /// Nil if the range is empty.
-    private func address(of places: Range<Int>) -> UnsafeRawPointer? {
-        precondition(places.lowerBound >= 0 && places.upperBound <= count, "numbers beyond an array")
-        return unsafe places.isEmpty ? nil : bytes.baseAddress! + places.lowerBound * header.type.byteCount
+    private func address(of range: Range<Int>) -> UnsafeRawPointer? {
+        precondition(range.lowerBound >= 0 && range.upperBound <= count, "numbers beyond an array")
+        return unsafe range.isEmpty ? nil : bytes.baseAddress! + range.lowerBound * header.type.byteCount
     }
 }

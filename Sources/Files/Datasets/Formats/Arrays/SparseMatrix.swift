@@ -5,8 +5,8 @@ package import Platform
 
 /// A matrix in compressed sparse rows. Its arrays have any type, and are checked when they are converted.
 package struct SparseMatrix {
-    /// What a conversion has found, from good to bad.
-    private enum Finding: Comparable { case sorted, unsorted, unusable }
+    /// The state of some rows, from good to bad. A row is sorted if its columns strictly increase.
+    private enum RowState: Comparable { case sorted, unsorted, unusable }
 
     private static let keys = ["indices", "indptr", "data", "shape"]
     private static let expected = "the arrays of a scipy.sparse.csr_matrix"
@@ -17,6 +17,7 @@ package struct SparseMatrix {
     private let name: String
     private let columnCount: Int
     private let offsets, indices, values: RawArray
+    /// The array `y`, if the program that passes the matrix has declared its labels.
     private let declaredLabels: NumberArray?
 
     /// Whether these arrays are a sparse matrix, in any format of SciPy.
@@ -46,8 +47,8 @@ package struct SparseMatrix {
         self.name = name
         declaredLabels = labels
         guard offsets.count == rowCount + 1, indices.count == values.count, columnCount > 0 || values.count == 0
-        else { throw misfit }
-        guard offsets[0] == 0, offsets[rowCount] == Double(values.count) else { throw refusal }
+        else { throw mismatchError }
+        guard offsets[0] == 0, offsets[rowCount] == Double(values.count) else { throw conversionError }
     }
 
     private static func requireRows(_ format: NamedArray, of name: String) throws(InputError) {
@@ -93,77 +94,80 @@ package struct SparseMatrix {
 
     /// Converts the rows block by block, and calls `body` with each, on all cores. The blocks have no labels.
     ///
-    /// Returns false if it has left out a block, because a row is unsorted or has an unusable number. Only a data set
-    /// can mend or report that.
+    /// Returns false if it has left out a block, because a row is unsorted or has an unusable number. Only conversion
+    /// to a `SparseDataset` sorts such a row or reports such a number.
     package func forEachBlock(_ body: (_ rows: Range<Int>, _ block: CSRRows) -> Void) -> Bool {
         Blocks.allSatisfy(of: rowCount, length: rows(with: Self.blockNonzeros)) { rows in
-            let ends = UnsafeMutablePointer<Int>.allocate(capacity: rows.count + 1)
-            defer { unsafe ends.deallocate() }
-            guard unsafe copyOffsets(of: rows, into: ends) else { return false }
-            let places = unsafe ends[0]..<ends[rows.count]
-            let features = UnsafeMutablePointer<UInt32>.allocate(capacity: places.count)
+            let rowOffsets = UnsafeMutablePointer<Int>.allocate(capacity: rows.count + 1)
+            defer { unsafe rowOffsets.deallocate() }
+            guard unsafe copyOffsets(of: rows, into: rowOffsets) else { return false }
+            let range = unsafe rowOffsets[0]..<rowOffsets[rows.count]
+            let features = UnsafeMutablePointer<UInt32>.allocate(capacity: range.count)
             defer { unsafe features.deallocate() }
-            let numbers = UnsafeMutablePointer<Float>.allocate(capacity: places.count)
+            let numbers = UnsafeMutablePointer<Float>.allocate(capacity: range.count)
             defer { unsafe numbers.deallocate() }
-            guard unsafe copyNonzeros(ends, rows: rows.count, features, numbers) == .sorted else { return false }
-            for row in 0...rows.count { unsafe ends[row] -= places.lowerBound }
+            guard unsafe copyNonzeros(rowOffsets, rows: rows.count, features, numbers) == .sorted else { return false }
+            for row in 0...rows.count { unsafe rowOffsets[row] -= range.lowerBound }
+            // `CSRRows` requires a pointer to labels, so `numbers` stands in for them.
             unsafe body(
                 rows,
-                CSRRows(rowOffsets: ends, indices: features, values: numbers, labels: numbers, rowCount: rows.count))
+                CSRRows(
+                    rowOffsets: rowOffsets, indices: features, values: numbers, labels: numbers, rowCount: rows.count))
             return true
         }
     }
 
-    /// The number of rows that have this many nonzeros on average.
+    /// About how many average rows hold this many nonzeros; at least 1.
     private func rows(with nonzeros: Int) -> Int { 1 + nonzeros / (1 + values.count / rowCount) }
 
     private func dataset(ofFirst count: Int, labels: LabelPages?, fromZero: Bool, team: WorkerTeam) throws(InputError)
         -> SparseDataset
     {
-        let rowOffsets = try PageBuffer<Int>(count: count + 1, hugePages: true)
-        let ends = unsafe rowOffsets.pointer
-        guard unsafe copyOffsets(of: 0..<count, into: ends) else { throw refusal }
-        unsafe try MemoryEstimate.requireRoomForCopy(of: ends[count], bytes: 8, at: name)
-        let features = unsafe try PageBuffer<UInt32>(count: ends[count], hugePages: true)
-        let numbers = unsafe try PageBuffer<Float>(count: ends[count], hugePages: true)
+        let offsetPages = try PageBuffer<Int>(count: count + 1, hugePages: true)
+        let rowOffsets = unsafe offsetPages.pointer
+        guard unsafe copyOffsets(of: 0..<count, into: rowOffsets) else { throw conversionError }
+        // A nonzero takes 4 bytes for its feature and 4 for its value.
+        unsafe try MemoryEstimate.requireRoomForCopy(of: rowOffsets[count], bytes: 8, at: name)
+        let features = unsafe try PageBuffer<UInt32>(count: rowOffsets[count], hugePages: true)
+        let numbers = unsafe try PageBuffer<Float>(count: rowOffsets[count], hugePages: true)
         let (firstFeature, firstNumber) = unsafe (features.pointer, numbers.pointer)
-        let findings = Blocks.map(of: count, length: rows(with: Blocks.copyLength(of: Float.self))) { rows in
-            let blockOffsets = unsafe ends + rows.lowerBound
+        let states = Blocks.map(of: count, length: rows(with: Blocks.copyLength(of: Float.self))) { rows in
+            let blockOffsets = unsafe rowOffsets + rows.lowerBound
             return unsafe copyNonzeros(
                 blockOffsets, rows: rows.count, firstFeature + blockOffsets[0], firstNumber + blockOffsets[0])
         }
         let nonzeros: NonzeroPages
-        switch findings.max() ?? .sorted {
-        case .sorted: nonzeros = NonzeroPages(rowOffsets: rowOffsets, indices: features, values: numbers)
+        switch states.max() ?? .sorted {
+        case .sorted: nonzeros = NonzeroPages(rowOffsets: offsetPages, indices: features, values: numbers)
         // SciPy allows the columns of a row in any order. If a column occurs several times, its value is the sum.
-        case .unsorted: nonzeros = try .sorting(rowOffsets: rowOffsets, indices: features, values: numbers, team: team)
-        case .unusable: throw refusal
+        case .unsorted: nonzeros = try .sorting(rowOffsets: offsetPages, indices: features, values: numbers, team: team)
+        case .unusable: throw conversionError
         }
         let pages = if let labels { labels } else { LabelPages(try PageBuffer<Float>(count: count)) }
         return SparseDataset(
             name: name, featureCount: columnCount, countsFromZero: fromZero, nonzeros: nonzeros, labels: pages)
     }
 
-    /// Copies where these rows begin, and where the last one ends. Returns whether the places are usable.
-    private func copyOffsets(of rows: Range<Int>, into ends: UnsafeMutablePointer<Int>) -> Bool {
-        unsafe offsets.copy(rows.lowerBound..<rows.upperBound + 1, into: ends, atMost: values.count)
-            && (0..<rows.count).allSatisfy { unsafe ends[$0] <= ends[$0 + 1] }
+    /// Copies where these rows begin, and where the last one ends. Returns whether these offsets are valid.
+    private func copyOffsets(of rows: Range<Int>, into rowOffsets: UnsafeMutablePointer<Int>) -> Bool {
+        unsafe offsets.copy(rows.lowerBound..<rows.upperBound + 1, into: rowOffsets, atMost: values.count)
+            && (0..<rows.count).allSatisfy { unsafe rowOffsets[$0] <= rowOffsets[$0 + 1] }
     }
 
-    /// Copies the nonzeros from `ends[0]` to `ends[rows]`.
+    /// Copies the nonzeros from `rowOffsets[0]` to `rowOffsets[rows]`.
     private func copyNonzeros(
-        _ ends: UnsafePointer<Int>, rows: Int, _ features: UnsafeMutablePointer<UInt32>,
+        _ rowOffsets: UnsafePointer<Int>, rows: Int, _ features: UnsafeMutablePointer<UInt32>,
         _ numbers: UnsafeMutablePointer<Float>
-    ) -> Finding {
-        let places = unsafe ends[0]..<ends[rows]
-        if places.isEmpty { return .sorted }
-        guard unsafe indices.copy(places, into: features, atMost: columnCount - 1) else { return .unusable }
-        unsafe values.copy(places, into: numbers)
-        if unsafe firstNonFinite(numbers, count: places.count) < places.count { return .unusable }
-        var descents = unsafe Self.descents(features, count: places.count)
-        // A descent at the start of a row does not count.
-        for row in 0..<rows where unsafe ends[row] > ends[0] && ends[row] < ends[row + 1] {
-            let k = unsafe ends[row] - ends[0]
+    ) -> RowState {
+        let range = unsafe rowOffsets[0]..<rowOffsets[rows]
+        if range.isEmpty { return .sorted }
+        guard unsafe indices.copy(range, into: features, atMost: columnCount - 1) else { return .unusable }
+        unsafe values.copy(range, into: numbers)
+        if unsafe firstNonFinite(numbers, count: range.count) < range.count { return .unusable }
+        var descents = unsafe Self.descents(features, count: range.count)
+        // A descent at the start of a row does not count. The loop visits the nonempty rows after the first such row.
+        for row in 0..<rows where unsafe rowOffsets[row] > rowOffsets[0] && rowOffsets[row] < rowOffsets[row + 1] {
+            let k = unsafe rowOffsets[row] - rowOffsets[0]
             unsafe descents &-= features[k] <= features[k - 1] ? 1 : 0
         }
         return descents == 0 ? .sorted : .unsorted
@@ -179,22 +183,22 @@ package struct SparseMatrix {
 
     // MARK: Errors
 
-    private var misfit: InputError {
+    private var mismatchError: InputError {
         InputError(at: name, found: "arrays that do not fit each other", expected: Self.expected)
     }
 
     /// Searches the arrays for the reason why a conversion has failed.
-    private var refusal: InputError {
+    private var conversionError: InputError {
         let invalidInteger =
             Self.firstInvalidInteger(in: offsets, named: "\(name): indptr", atMost: values.count)
             ?? Self.firstInvalidInteger(in: indices, named: "\(name): indices", atMost: columnCount - 1)
         if let invalidInteger { return invalidInteger }
-        guard let place = Blocks.firstIndex(of: values.count, where: { !Float(values[$0]).isFinite }) else {
-            return misfit
+        guard let position = Blocks.firstIndex(of: values.count, where: { !Float(values[$0]).isFinite }) else {
+            return mismatchError
         }
-        let row = (0..<rowCount).last { Int(offsets[$0]) <= place } ?? 0
+        let row = (0..<rowCount).last { Int(offsets[$0]) <= position } ?? 0
         return InputError(
-            at: name, found: "\(values[place]) in row \(row + 1), column \(Int(indices[place]) + 1)",
+            at: name, found: "\(values[position]) in row \(row + 1), column \(Int(indices[position]) + 1)",
             expected: "finite 32-bit floats")
     }
 
@@ -202,7 +206,7 @@ package struct SparseMatrix {
     private static func firstInvalidInteger(in array: RawArray, named name: String, atMost limit: Int) -> InputError? {
         let expected = "whole numbers from 0 to \(limit)"
         if array.header.type.kind == .real { return InputError(at: name, found: "floats", expected: expected) }
-        let place = Blocks.firstIndex(of: array.count) { array[$0] < 0 || array[$0] > Double(limit) }
-        return place.map { InputError(at: name, found: "\(array[$0])", expected: expected) }
+        let position = Blocks.firstIndex(of: array.count) { array[$0] < 0 || array[$0] > Double(limit) }
+        return position.map { InputError(at: name, found: "\(array[$0])", expected: expected) }
     }
 }
