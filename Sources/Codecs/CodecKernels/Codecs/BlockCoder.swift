@@ -9,22 +9,23 @@ package import Platform
     internal import KernelsAVX512
 #endif
 
-/// Rounds floats to a `BlockFormat`. Each bucket is encoded as its scale and a string of codes, padded with zeros to a
-/// whole byte.
+/// Rounds floats to a `BlockFormat`, such as MXFP4. The vector is cut into buckets. Each is encoded as its scale and
+/// one code per float, padded with zeros to a whole byte. A code decodes to its level in the format times the scale.
 @safe package struct BlockCoder: ~Copyable {
     package var count: Int
     package let format: BlockFormat
     /// The number of floats in a full bucket, a multiple of `group`.
     package let bucket: Int
-    /// For Microscaling, whether the scale is the smallest that clips nothing, instead of that of the specification.
+    /// For MXFP4 and MXFP8, whether to round the scale up, so that nothing is clipped. The specification rounds down.
     package let roundsScaleUp: Bool
     package let isStochastic: Bool
     /// The kernels convert this many floats at a time.
     package static let group = 32
 
     private let instructions: InstructionSet
+    /// The format's constants (see `BlockTable`), and the kernels' workspace for the scales of a batch of buckets.
     private let table, work: UnsafeMutablePointer<Float>
-    private let draw: UnsafeMutablePointer<UInt64>
+    private let randomState: UnsafeMutablePointer<UInt64>
     /// Workspace for an incomplete bucket.
     private let floats: UnsafeMutablePointer<Float>
     private let bytes: UnsafeMutablePointer<UInt8>
@@ -43,7 +44,7 @@ package import Platform
         unsafe table = .allocate(capacity: BlockTable.count)
         unsafe table.initialize(from: format.table(stochastic: isStochastic), count: BlockTable.count)
         unsafe work = .allocate(capacity: 2 * bucketsPerBatch)
-        unsafe draw = .allocate(capacity: 4)
+        unsafe randomState = .allocate(capacity: 4)
         unsafe floats = .allocate(capacity: bucket)
         unsafe bytes = .allocate(capacity: format.scaleBytes + bucket)
     }
@@ -51,7 +52,7 @@ package import Platform
     deinit {
         unsafe table.deallocate()
         unsafe work.deallocate()
-        unsafe draw.deallocate()
+        unsafe randomState.deallocate()
         unsafe floats.deallocate()
         unsafe bytes.deallocate()
     }
@@ -75,13 +76,15 @@ package import Platform
     /// - `draws`: random bits; nil if and only if the coder rounds to nearest.
     package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Bool {
         precondition((draws != nil) == isStochastic, "random bits that do not suit the rounding")
-        unsafe draws?.store(to: draw)
+        unsafe draws?.store(to: randomState)
         let (buckets, rest) = count.quotientAndRemainder(dividingBy: bucket)
-        guard unsafe encode(x, buckets: buckets, size: bucket, start: 0, into: out) else { return false }
+        guard unsafe encodeBuckets(x, buckets: buckets, size: bucket, start: 0, into: out) else { return false }
         guard rest > 0 else { return true }
         let start = count - rest
         for i in 0..<padded(rest) { unsafe floats[i] = i < rest ? x[start + i] : 0 }
-        guard unsafe encode(floats, buckets: 1, size: padded(rest), start: start, into: bytes) else { return false }
+        guard unsafe encodeBuckets(floats, buckets: 1, size: padded(rest), start: start, into: bytes) else {
+            return false
+        }
         if endsInHalfByte { unsafe bytes[encodedBytes(of: rest) - 1] &= 0x0F }
         unsafe (out + encodedBytes(of: start)).copyMemory(from: bytes, byteCount: encodedBytes(of: rest))
         return true
@@ -90,26 +93,29 @@ package import Platform
     /// The scale of a bucket whose largest magnitude is the finite `magnitude`. Too slow for hot loops.
     package func scale(forMagnitude magnitude: Float) -> Float {
         unsafe floats.update(repeating: magnitude, count: Self.group)
-        _ = unsafe encode(floats, buckets: 1, size: Self.group, start: nil, into: bytes)
+        _ = unsafe encodeBuckets(floats, buckets: 1, size: Self.group, start: nil, into: bytes)
         return unsafe Float(bitPattern: format.scalePattern(at: bytes))
     }
 
     /// `start` is the index of the first float in the whole vector, which selects the random bits; nil to draw none.
-    private func encode(
+    private func encodeBuckets(
         _ x: UnsafePointer<Float>, buckets: Int, size: Int, start: Int?, into out: UnsafeMutableRawPointer
     ) -> Bool {
-        let draw = unsafe isStochastic && start != nil ? UnsafePointer(draw) : nil
-        let block = UInt64((start ?? 0) / 8)
+        let roundsAtRandom = isStochastic && start != nil
+        let draw = unsafe roundsAtRandom ? UnsafePointer(randomState) : nil
+        // A block of 128 random bits serves 8 floats.
+        let randomBlock = UInt64((start ?? 0) / 8)
         #if arch(x86_64)
             if instructions == .avx512 {
+                // KernelsAVX512 has its own copy of `BlockFormat`, with the same raw values.
                 return unsafe KernelsAVX512.wideEncodeBlocks(
                     .init(rawValue: format.rawValue)!, x, buckets: buckets, size: size, table: table,
-                    roundsScaleUp: roundsScaleUp, draw: draw, block: block, work: work, into: out)
+                    roundsScaleUp: roundsScaleUp, draw: draw, block: randomBlock, work: work, into: out)
             }
         #endif
         return unsafe wideEncodeBlocks(
             format, x, buckets: buckets, size: size, table: table, roundsScaleUp: roundsScaleUp, draw: draw,
-            block: block, work: work, into: out)
+            block: randomBlock, work: work, into: out)
     }
 
     // MARK: Decoding
@@ -121,17 +127,17 @@ package import Platform
         case padding(at: Int)
     }
 
-    /// Decodes `count` floats into y, or adds them times `scale`. Returns the first invalid part of the message, if
-    /// any.
+    /// Decodes `count` floats into y, or adds them times `multiplier`. Returns the first invalid part of the message,
+    /// if any.
     ///
     /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
-    package func decode(_ from: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
-        -> Damage?
-    {
+    package func decode(
+        _ from: UnsafeRawPointer, adding: Bool, scale multiplier: Float, into y: UnsafeMutablePointer<Float>
+    ) -> Damage? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         defer { if streaming { relaxed_store_fence() } }
         let (buckets, rest) = count.quotientAndRemainder(dividingBy: bucket)
-        guard unsafe decode(from, buckets, bucket, streaming: streaming, adding: adding, scale, y) else {
+        guard unsafe decodeBuckets(from, buckets, bucket, streaming: streaming, adding: adding, multiplier, y) else {
             return unsafe firstDamage(in: from)
         }
         guard rest > 0 else { return nil }
@@ -139,12 +145,13 @@ package import Platform
         let length = encodedBytes(of: rest)
         unsafe bytes.update(repeating: 0, count: encodedBytes(of: padded(rest)))
         unsafe UnsafeMutableRawPointer(bytes).copyMemory(from: from + encodedBytes(of: start), byteCount: length)
-        guard unsafe decode(bytes, 1, padded(rest), streaming: false, adding: false, 1, floats) else {
+        guard unsafe decodeBuckets(bytes, 1, padded(rest), streaming: false, adding: false, 1, floats) else {
             return unsafe firstDamage(in: from)
         }
-        let end = unsafe y + start
-        for i in 0..<rest { unsafe end[i] = adding ? end[i].addingProduct(floats[i], scale) : floats[i] }
-        return unsafe endsInHalfByte && bytes[length - 1] > 0x0F ? .padding(at: encodedBytes - 1) : nil
+        let tail = unsafe y + start
+        for i in 0..<rest { unsafe tail[i] = adding ? tail[i].addingProduct(floats[i], multiplier) : floats[i] }
+        let hasNonzeroPadding = unsafe endsInHalfByte && bytes[length - 1] > 0x0F
+        return hasNonzeroPadding ? .padding(at: encodedBytes - 1) : nil
     }
 
     /// Finds the scale or the code that a kernel has refused.
@@ -154,8 +161,9 @@ package import Platform
         for start in stride(from: 0, to: count, by: bucket) {
             let offset = encodedBytes(of: start)
             if unsafe format.scalePattern(at: message + offset) > largestScale { return .scale(at: offset) }
-            // All codes of 4 bits are valid.
-            for i in offset + format.scaleBytes..<encodedBytes(of: min(count, start + bucket)) where format.bits == 8 {
+            // All codes of 4 bits are valid. An invalid code of 8 bits has the level NaN.
+            guard format.bits == 8 else { continue }
+            for i in (offset + format.scaleBytes)..<encodedBytes(of: min(count, start + bucket)) {
                 if unsafe levels[Int(message.load(fromByteOffset: i, as: UInt8.self))].isNaN { return .code(at: i) }
             }
         }
@@ -163,19 +171,20 @@ package import Platform
         return .code(at: 0)
     }
 
-    private func decode(
-        _ from: UnsafeRawPointer, _ buckets: Int, _ size: Int, streaming: Bool, adding: Bool, _ scale: Float,
+    /// Decodes `buckets` buckets of `size` floats. Returns false if a scale or a code is invalid.
+    private func decodeBuckets(
+        _ from: UnsafeRawPointer, _ buckets: Int, _ size: Int, streaming: Bool, adding: Bool, _ multiplier: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> Bool {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideDecodeBlocks(
                     .init(rawValue: format.rawValue)!, from, buckets: buckets, size: size, table: table,
-                    streaming: streaming, adding: adding, scale: scale, into: y)
+                    streaming: streaming, adding: adding, scale: multiplier, into: y)
             }
         #endif
         return unsafe wideDecodeBlocks(
             format, from, buckets: buckets, size: size, table: table, streaming: streaming, adding: adding,
-            scale: scale, into: y)
+            scale: multiplier, into: y)
     }
 }

@@ -1,7 +1,7 @@
 // Lists the levels of each block format, and what follows from them.
 
 extension BlockFormat {
-    /// The level of each code. A code that no encoder writes has a NaN.
+    /// The level of each code: the value that it stands for before scaling. A code that no encoder writes has a NaN.
     package var levels: [Float] {
         switch self {
         case .e2m1: Self.floats(bits: 4, fractionBits: 1, smallest: 0.5, largest: 6)
@@ -24,8 +24,10 @@ extension BlockFormat {
     /// The numbers of a format with a sign, an exponent and a fraction, from the highest bit down.
     private static func floats(bits: Int, fractionBits: Int, smallest: Float, largest: Float) -> [Float] {
         let magnitudes = (0..<1 << (bits - 1)).map { code in
-            let doublings = max(0, code >> fractionBits - 1)
-            let magnitude = Float((code - doublings << fractionBits) << doublings) * smallest
+            // The exponents 0 (subnormal) and 1 have steps of `smallest`. Each further exponent doubles the step.
+            let doublings = max(0, (code >> fractionBits) - 1)
+            let significand = code - (doublings << fractionBits)
+            let magnitude = Float(significand << doublings) * smallest
             return magnitude <= largest ? magnitude : .nan
         }
         return magnitudes + magnitudes.map { -$0 }
@@ -43,6 +45,7 @@ extension BlockFormat {
 
     /// The largest scale whose product with the largest level is finite.
     var largestScale: Float {
+        // A Microscaling scale is a power of two, and 2^127 is the largest finite one.
         if isMicroscaling { return 0x1p127 / largestLevel.binade }
         let scale = Float.greatestFiniteMagnitude / largestLevel
         return (scale * largestLevel).isFinite ? scale : scale.nextDown
@@ -56,24 +59,31 @@ extension BlockFormat {
         guard bits == 4 else { return table }
         let levels = levels
         for code in levels.indices { table[BlockTable.levels + code] = levels[code] }
-        guard self == .nf4 else { return table }
+        if self == .nf4 { Self.addNF4Pairs(to: &table, levels: levels, stochastic: stochastic) }
+        return table
+    }
+
+    /// Adds the entries with which `nf4` is rounded: first to one of eight pairs of codes, and then within the pair.
+    private static func addNF4Pairs(to table: inout [Float], levels: [Float], stochastic: Bool) {
         // A float is above the exact midpoint if and only if it is above the midpoint rounded down.
         func midpoint(above code: Int) -> Float {
             let exact = (Double(levels[code]) + Double(levels[code + 1])) / 2
             return Double(Float(exact)) > exact ? Float(exact).nextDown : Float(exact)
         }
+        // How fast the code, in fixed point with 16 fraction bits, grows between two levels.
         func slope(above code: Int) -> Float { 0x1p16 / (levels[code + 1] - levels[code]) }
-        // `nf4` is rounded in two steps: first to one of eight pairs of codes, and then within the pair.
         table[BlockTable.ends + 7] = .infinity
         for pair in 0..<8 {
             let odd = 2 * pair + 1
             if pair < 7 { table[BlockTable.ends + pair] = stochastic ? levels[odd + 1] : midpoint(above: odd) }
             table[BlockTable.pivots + pair] = stochastic ? levels[odd] : midpoint(above: odd - 1)
-            let (below, above) = (slope(above: odd - 1), slope(above: min(odd, 14)))
+            let below = slope(above: odd - 1)
+            // No level follows code 15, so it has the same slope on both sides.
+            let above = slope(above: min(odd, 14))
             table[BlockTable.codes + pair] = Float(odd << 16)
+            // slopes * t + bends * |t| is above * t for a distance t > 0, and below * t for t < 0.
             table[BlockTable.slopes + pair] = (above + below) / 2
             table[BlockTable.bends + pair] = (above - below) / 2
         }
-        return table
     }
 }

@@ -16,12 +16,12 @@ enum ByteCodes {
     /// Packs `count` codes, a multiple of 32, in place.
     static func pack(_ codes: UnsafeMutableRawPointer, count: Int, bits: Int) {
         guard bits < 8 else { return }
-        let gap = UInt64(8 - bits)
+        let unusedBits = UInt64(8 - bits)
         for i in stride(from: 0, to: count, by: 32) {
             var v = unsafe codes.loadUnaligned(fromByteOffset: i, as: Lanes.self)
-            v = v & 0x00FF_00FF_00FF_00FF | relaxed_shift_right4(v & 0xFF00_FF00_FF00_FF00, gap)
-            v = v & 0x0000_FFFF_0000_FFFF | relaxed_shift_right4(v & 0xFFFF_0000_FFFF_0000, 2 &* gap)
-            v = v & 0x0000_0000_FFFF_FFFF | relaxed_shift_right4(v & 0xFFFF_FFFF_0000_0000, 4 &* gap)
+            v = v & 0x00FF_00FF_00FF_00FF | relaxed_shift_right4(v & 0xFF00_FF00_FF00_FF00, unusedBits)
+            v = v & 0x0000_FFFF_0000_FFFF | relaxed_shift_right4(v & 0xFFFF_0000_FFFF_0000, 2 &* unusedBits)
+            v = v & 0x0000_0000_FFFF_FFFF | relaxed_shift_right4(v & 0xFFFF_FFFF_0000_0000, 4 &* unusedBits)
             unsafe codes.storeBytes(of: v, toByteOffset: i, as: Lanes.self)
         }
         // Close the gaps between the groups of eight codes. Doing this in a second pass over memory is faster than
@@ -34,11 +34,11 @@ enum ByteCodes {
 
     /// Unpacks `count` codes, a multiple of 32.
     static func unpack(_ string: UnsafeRawPointer, count: Int, bits: Int, into codes: UnsafeMutableRawPointer) {
-        let gap = UInt64(8 - bits)
+        let unusedBits = UInt64(8 - bits)
         // Masks for the lower part of each group, as eight codes are split into fours, pairs and single codes.
-        let fours: UInt64 = 1 << (4 * bits) - 1
-        let pairs: UInt64 = (1 << (2 * bits) - 1) * 0x0000_0001_0000_0001
-        let singles: UInt64 = (1 << bits - 1) * 0x0001_0001_0001_0001
+        let fourCodesMask: UInt64 = 1 << (4 * bits) - 1
+        let twoCodesMask: UInt64 = (1 << (2 * bits) - 1) * 0x0000_0001_0000_0001
+        let oneCodeMask: UInt64 = (1 << bits - 1) * 0x0001_0001_0001_0001
         var from = unsafe string
         for i in stride(from: 0, to: count, by: 32) {
             var v = Lanes()
@@ -46,9 +46,9 @@ enum ByteCodes {
                 v[lane] = unsafe from.loadUnaligned(as: UInt64.self)
                 unsafe from += bits
             }
-            v = v & fours | relaxed_shift_left4(v, 4 &* gap) & (fours &<< 32)
-            v = v & pairs | relaxed_shift_left4(v, 2 &* gap) & (pairs &<< 16)
-            v = v & singles | relaxed_shift_left4(v, gap) & (singles &<< 8)
+            v = v & fourCodesMask | relaxed_shift_left4(v, 4 &* unusedBits) & (fourCodesMask &<< 32)
+            v = v & twoCodesMask | relaxed_shift_left4(v, 2 &* unusedBits) & (twoCodesMask &<< 16)
+            v = v & oneCodeMask | relaxed_shift_left4(v, unusedBits) & (oneCodeMask &<< 8)
             unsafe codes.storeBytes(of: v, toByteOffset: i, as: Lanes.self)
         }
     }

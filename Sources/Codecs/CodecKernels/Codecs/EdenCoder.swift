@@ -12,9 +12,11 @@ package import Platform
 /// Rotates blocks of floats at random, and rounds the results to `NormalLevels`.
 ///
 /// The vector is padded with zeros to a multiple of 64 floats. Each block is the largest power of two that is at most
-/// `bucket` and fits into the rest. A block x of m floats becomes y = H D x (see `wideRotate`), and q_i is the level
-/// nearest to y_i / |x|. It decodes to s D H q / sqrt(m). The scale s = sqrt(m) |x|^2 / <y, q> makes the error
-/// orthogonal to x.
+/// `bucket` and fits into the rest.
+///
+/// A block x of m floats becomes y = H D x, where D flips signs at random and H is the Hadamard matrix of +1 and -1.
+/// Each y_i / |x| is then roughly standard normal, and q_i is the level nearest to it. The block decodes to
+/// s D H q / sqrt(m). The scale s = sqrt(m) |x|^2 / <y, q> makes the error orthogonal to x.
 ///
 /// A block is encoded as s, a float32, and then m codes of `bits` bits (see `wideRoundToLevels` and `ByteCodes`).
 @safe package struct EdenCoder: ~Copyable {
@@ -68,7 +70,8 @@ package import Platform
 
     /// The size of the block that begins at `start`, with its padding.
     private func blockSize(at start: Int) -> Int {
-        min(bucket, 1 << (Int.bitWidth - 1 - Self.padded(count - start).leadingZeroBitCount))
+        let log2OfRest = Int.bitWidth - 1 - Self.padded(count - start).leadingZeroBitCount
+        return min(bucket, 1 << log2OfRest)
     }
 
     // MARK: Encoding
@@ -102,9 +105,11 @@ package import Platform
 
     /// Writes the codes of `used` floats and their padding to `codes`. Returns the scale; nil if a float is not finite.
     private func encodeBlock(_ x: UnsafePointer<Float>, used: Int, size: Int, signs: UInt64) -> Float? {
-        var power = 1.0
-        var squares = unsafe rotate(used == size ? x : copy(x, used: used, size: size, times: 1), size, signs)
-        if !(squares >= 0x1p-80 && squares <= 0x1p80) {
+        // The power of two by which x is divided before the rotation.
+        var divisor = 1.0
+        let paddedBlock = unsafe used == size ? x : copy(x, used: used, size: size, times: 1)
+        var squaredNorm = unsafe rotate(paddedBlock, size, signs)
+        if !(squaredNorm >= 0x1p-80 && squaredNorm <= 0x1p80) {
             // The sum of squares may have overflowed or underflowed. Scale the largest float to about 1, and try again.
             let largest = unsafe largestMagnitude(x, count: used)
             guard largest.isFinite else { return nil }
@@ -112,11 +117,12 @@ package import Platform
                 unsafe codes.initializeMemory(as: UInt8.self, repeating: 0, count: size)
                 return 0
             }
-            power = Double(largest).binade
-            squares = unsafe rotate(copy(x, used: used, size: size, times: 1 / power), size, signs)
+            divisor = Double(largest).binade
+            squaredNorm = unsafe rotate(copy(x, used: used, size: size, times: 1 / divisor), size, signs)
         }
-        let product = unsafe round(size, factor: NormalLevels.one / squares.squareRoot(), ahead: x + size)
-        return Float(power * Double(size).squareRoot() * Double(NormalLevels.one * squares) / Double(product))
+        // The levels are in fixed point, so <y, q> comes out `NormalLevels.one` times too large.
+        let product = unsafe roundToLevels(size, factor: NormalLevels.one / squaredNorm.squareRoot(), ahead: x + size)
+        return Float(divisor * Double(size).squareRoot() * Double(NormalLevels.one * squaredNorm) / Double(product))
     }
 
     /// Copies floats times a power of two to the workspace, and pads them with zeros.
@@ -126,7 +132,7 @@ package import Platform
         return unsafe UnsafePointer(floats)
     }
 
-    /// Writes y = H D x to `floats`, and returns |x|^2.
+    /// Writes y = H D x to `floats`, and returns |x|^2. `signs` is the state of the generator for D.
     private func rotate(_ x: UnsafePointer<Float>, _ size: Int, _ signs: UInt64) -> Float {
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -136,8 +142,8 @@ package import Platform
         return unsafe wideRotate(x, count: size, signs: signs, into: floats)
     }
 
-    /// Rounds y times `factor` to levels q, writes their codes to `codes`, and returns <y, q>.
-    private func round(_ size: Int, factor: Float, ahead: UnsafePointer<Float>) -> Float {
+    /// Rounds y times `factor` to levels q, writes their codes to `codes`, and returns <y, q>. Prefetches `ahead`.
+    private func roundToLevels(_ size: Int, factor: Float, ahead: UnsafePointer<Float>) -> Float {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideRoundToLevels(
@@ -152,12 +158,13 @@ package import Platform
 
     // MARK: Decoding
 
-    /// Decodes `count` floats into y, or adds them times `scale`. Returns the offset of the first scale that is
+    /// Decodes `count` floats into y, or adds them times `multiplier`. Returns the offset of the first scale that is
     /// negative or not finite, if any.
     ///
     /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
     package func decode(
-        _ bytes: UnsafeRawPointer, seed: UInt64, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
+        _ bytes: UnsafeRawPointer, seed: UInt64, adding: Bool, scale multiplier: Float,
+        into y: UnsafeMutablePointer<Float>
     ) -> Int? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         defer { if streaming { relaxed_store_fence() } }
@@ -165,17 +172,19 @@ package import Platform
         var offset = 0
         while start < count {
             let size = blockSize(at: start)
-            let factor = unsafe bytes.loadUnaligned(fromByteOffset: offset, as: Float.self)
-            guard factor.bitPattern < Float.infinity.bitPattern else { return offset }
+            let scale = unsafe bytes.loadUnaligned(fromByteOffset: offset, as: Float.self)
+            // Negative floats and NaNs have larger bit patterns than infinity.
+            guard scale.bitPattern < Float.infinity.bitPattern else { return offset }
             unsafe packed.copyMemory(from: bytes + offset + 4, byteCount: size / 8 * bits)
             unsafe ByteCodes.unpack(packed, count: size, bits: bits, into: codes)
             let signs = signState(seed: seed, start: start)
             if start + size <= count {
-                unsafe decodeBlock(size, signs, factor, streaming: streaming, adding: adding, scale: scale, y + start)
+                unsafe decodeBlock(size, signs, scale, streaming: streaming, adding: adding, multiplier, y + start)
             } else {
-                unsafe decodeBlock(size, signs, factor, streaming: false, adding: false, scale: 1, floats)
+                // The last block has padding, for which y has no room.
+                unsafe decodeBlock(size, signs, scale, streaming: false, adding: false, 1, floats)
                 for i in start..<count {
-                    unsafe y[i] = adding ? y[i].addingProduct(floats[i - start], scale) : floats[i - start]
+                    unsafe y[i] = adding ? y[i].addingProduct(floats[i - start], multiplier) : floats[i - start]
                 }
             }
             offset += 4 + size / 8 * bits
@@ -184,24 +193,25 @@ package import Platform
         return nil
     }
 
-    /// Decodes the block whose codes are in `codes`, and whose scale is `factor`.
+    /// Decodes the block whose codes are in `codes`.
     private func decodeBlock(
-        _ size: Int, _ signs: UInt64, _ factor: Float, streaming: Bool, adding: Bool, scale: Float,
+        _ size: Int, _ signs: UInt64, _ scale: Float, streaming: Bool, adding: Bool, _ multiplier: Float,
         _ y: UnsafeMutablePointer<Float>
     ) {
+        // Converts the levels from fixed point, and divides by sqrt(m).
         let unit = 1 / (NormalLevels.one * Float(size).squareRoot())
         #if arch(x86_64)
             if instructions == .avx512 {
                 unsafe KernelsAVX512.wideLevelsOfCodes(
                     bits: bits, codes, count: size, levels: tables.levels, into: floats)
                 return unsafe KernelsAVX512.wideRotateBack(
-                    floats, count: size, signs: signs, unit: unit, factor: factor, streaming: streaming, adding: adding,
-                    scale: scale, into: y)
+                    floats, count: size, signs: signs, unit: unit, factor: scale, streaming: streaming, adding: adding,
+                    scale: multiplier, into: y)
             }
         #endif
         unsafe wideLevelsOfCodes(bits: bits, codes, count: size, levels: tables.levels, into: floats)
         unsafe wideRotateBack(
-            floats, count: size, signs: signs, unit: unit, factor: factor, streaming: streaming, adding: adding,
-            scale: scale, into: y)
+            floats, count: size, signs: signs, unit: unit, factor: scale, streaming: streaming, adding: adding,
+            scale: multiplier, into: y)
     }
 }

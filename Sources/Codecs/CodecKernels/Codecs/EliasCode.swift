@@ -29,6 +29,7 @@
 /// Appends codes to memory, which must have room for them.
 @usableFromInline @unsafe package struct BitWriter {
     @usableFromInline var next: UnsafeMutableRawPointer
+    /// Its lowest `pendingCount` bits have been appended, but not yet stored at `next`.
     @usableFromInline var pending: UInt64 = 0
     @usableFromInline var pendingCount = 0
 
@@ -50,6 +51,7 @@
     @inline(__always) @inlinable package mutating func appendElias(_ n: UInt64) {
         if n == 1 { return unsafe append(0, 1) }
         let (bits, length) = EliasCode.code(of: n)
+        // `append` takes at most 32 bits, so a longer code is appended in two parts.
         if length > 32 { unsafe append(bits &>> 32, length &- 32) }
         unsafe append(length > 32 ? bits & 0xFFFF_FFFF : bits, min(length, 32))
     }
@@ -85,14 +87,15 @@
     /// Skips bits that were read from `window`.
     @inline(__always) mutating func skip(_ bits: Int) { unsafe position &+= bits }
 
-    /// At least the next 57 bits of the message, starting at the highest bit of the result. Bits beyond the end are
-    /// zeros.
+    /// The next bits of the message, starting at the highest bit of the result. Bits beyond the end are zeros. At least
+    /// 57 bits are valid: eight bytes, less up to 7 bits of the first byte that have been read already.
     @inline(__always) var window: UInt64 {
         let byte = unsafe position &>> 3
         if unsafe byte &+ 8 <= bitCount &>> 3 {
             let word = unsafe UInt64(bigEndian: start.loadUnaligned(fromByteOffset: byte, as: UInt64.self))
             return unsafe word &<< UInt64(truncatingIfNeeded: position & 7)
         }
+        // Fewer than eight bytes are left.
         var word: UInt64 = 0
         for i in 0..<8 where unsafe byte + i < bitCount / 8 {
             unsafe word |= UInt64(start.load(fromByteOffset: byte + i, as: UInt8.self)) &<< UInt64(56 - 8 * i)
@@ -114,7 +117,8 @@
         var n: UInt64 = 1
         while unsafe position < bitCount {
             let bits = unsafe window
-            if bits &>> 63 == 0 {
+            let isFinalZero = bits &>> 63 == 0
+            if isFinalZero {
                 unsafe position &+= 1
                 return n <= limit ? n : nil
             }
@@ -131,8 +135,8 @@
 
     /// Whether only padding is left: less than a byte, all zeros.
     package func isAtEnd() -> Bool {
-        let left = unsafe bitCount - position
-        return unsafe left < 8 && (left == 0 || window &>> UInt64(64 - left) == 0)
+        let bitsLeft = unsafe bitCount - position
+        return unsafe bitsLeft < 8 && (bitsLeft == 0 || window &>> UInt64(64 - bitsLeft) == 0)
     }
 }
 
@@ -153,8 +157,10 @@
             let (bits, length) = EliasCode.code(of: UInt64(n))
             unsafe codes[n] = UInt32(bits) | UInt32(length) << 16
             guard length <= 12 else { continue }
-            let first = Int(bits) << (12 - length)
-            for next in first..<(first + 1 << (12 - length)) { unsafe numbers[next] = UInt16(n << 4 | length) }
+            // Fill the entries of all indices that begin with this code, whatever bits follow it.
+            let freeBits = 12 - length
+            let first = Int(bits) << freeBits
+            for index in first..<(first + (1 << freeBits)) { unsafe numbers[index] = UInt16(n << 4 | length) }
         }
     }
 

@@ -17,8 +17,8 @@ package enum EliasLevels {
         // A copy stays in registers, although the message is written through a pointer.
         var writer = unsafe output
         defer { unsafe output = writer }
-        // The distance from the last written level to the start of the current group of 64. It wraps below zero once a
-        // level of this group has been written.
+        // The levels are read in groups of 64. This is the group's first index minus the index of the last nonzero
+        // level. It wraps below zero once that level is in the group.
         var groupDistance = distance
         var i = 0
         while i < count {
@@ -35,11 +35,13 @@ package enum EliasLevels {
                 let magnitude = UInt64(UInt32(abs(level)))
                 let sign = UInt64(level.bitPattern &>> 31)
                 // Both numbers are in the table, whose entries have a code in the low 16 bits and its length above.
-                if gap | magnitude < 256 {
+                if (gap | magnitude) < 256 {
                     let gapEntry = unsafe UInt64(tables.codes[Int(gap)])
                     let magnitudeEntry = unsafe UInt64(tables.codes[Int(magnitude)])
-                    let bits = ((gapEntry & 0xFFFF) << 1 | sign) &<< (magnitudeEntry >> 16) | magnitudeEntry & 0xFFFF
-                    unsafe writer.append(bits, Int(gapEntry >> 16 &+ magnitudeEntry >> 16 &+ 1))
+                    let gapAndSign = (gapEntry & 0xFFFF) << 1 | sign
+                    let magnitudeLength = magnitudeEntry >> 16
+                    let bits = (gapAndSign &<< magnitudeLength) | (magnitudeEntry & 0xFFFF)
+                    unsafe writer.append(bits, Int((gapEntry >> 16) &+ magnitudeLength &+ 1))
                 } else {
                     unsafe writer.appendElias(gap)
                     unsafe writer.append(sign, 1)
@@ -87,6 +89,7 @@ package enum EliasLevels {
             var levelEntry: UInt64 = 0
             if unsafe reader.hasWindow {
                 window = unsafe reader.window
+                // Look up the top 12 bits, then skip the gap's code and the sign bit, and look up 12 bits again.
                 gapEntry = unsafe UInt64(tables.numbers[Int(window &>> 52)])
                 window = window &<< (gapEntry & 15)
                 levelEntry = unsafe UInt64(tables.numbers[Int((window &<< 1) &>> 52)])
@@ -96,8 +99,9 @@ package enum EliasLevels {
                 sign = window &>> 63
                 level = levelEntry &>> 4
                 guard level <= limit else { return false }
-                unsafe reader.skip(Int(gapEntry & 15 &+ levelEntry & 15 &+ 1))
+                unsafe reader.skip(Int((gapEntry & 15) &+ (levelEntry & 15) &+ 1))
             } else {
+                // The slow path, for long codes, the last bits of the message, and the distance that ends the bucket.
                 guard let distance = unsafe reader.elias(upTo: UInt64(count - place + 1)) else { return false }
                 place += Int(distance)
                 if place > count { return true }
@@ -117,38 +121,41 @@ package enum EliasLevels {
         }
     }
 
-    /// An upper bound on the number of encoded bits for a bucket of `count` floats. The bucket's norm is `levels`
-    /// quantization steps. The bound is at most a few bits too high.
+    /// An upper bound on the number of encoded bits for a bucket of `count` floats. The bucket's norm is
+    /// s = `largestLevel` quantization steps. The bound is at most a few bits too high.
     ///
     /// In the worst case no level is zero. If all levels are 1, each takes three bits: distance, sign and magnitude.
-    /// Larger levels take more bits, but the norm limits them: the sum of their squares has a budget of levels^2. A
+    /// Larger levels take more bits, but the norm limits them: the sum of their squares has a budget of s^2. A
     /// level l > 1 needs a float of more than l - 1 steps, so it uses at least (l - 1)^2 of the budget. Codes get
     /// longer only at powers of two. So the worst case spends the budget on the powers of two that add the most bits
     /// for their cost.
-    package static func maximumBits(count: Int, levels: Int) -> Int {
-        // The encoder rounds to float32, which may add up to 2 * levels * 2^-24 steps to every float. Allow for that in
+    package static func maximumBits(count: Int, levels largestLevel: Int) -> Int {
+        // The encoder rounds to float32, which may add up to 2 * s * 2^-24 steps to every float. Allow for that in
         // the norm.
-        let norm = Double(levels) * (1 + Double(count).squareRoot() * 0x1p-22)
+        let norm = Double(largestLevel) * (1 + Double(count).squareRoot() * 0x1p-22)
         var budget = norm * norm
+        // Start with all levels at 1, and one bit for the distance that ends the bucket. Then raise the levels from one
+        // power of two to a larger one. `cost` and `length` are the budget and the bits of one level at `power`.
         var bits = 3.0 * Double(count) + 1
         var cost = 0.0
         var length = EliasCode.length(of: 1)
         var power = 1
-        while power <= levels {
+        while power <= largestLevel {
             // Find the larger power of two that adds the most bits per unit of extra cost.
             var best: (power: Int, cost: Double, length: Int, gain: Double)?
             var next = power * 2
-            while next <= levels {
+            while next <= largestLevel {
                 let nextCost = Double(next - 1) * Double(next - 1)
                 let nextLength = EliasCode.length(of: UInt64(next))
                 let gain = Double(nextLength - length) / (nextCost - cost)
-                if gain > best?.gain ?? 0 { best = (next, nextCost, nextLength, gain) }
+                let gainToBeat = best?.gain ?? 0
+                if gain > gainToBeat { best = (next, nextCost, nextLength, gain) }
                 next *= 2
             }
             guard let best, budget > 0 else { break }
-            let raised = min(Double(count), budget / (best.cost - cost))
-            bits += raised * Double(best.length - length)
-            budget -= raised * (best.cost - cost)
+            let raisedCount = min(Double(count), budget / (best.cost - cost))
+            bits += raisedCount * Double(best.length - length)
+            budget -= raisedCount * (best.cost - cost)
             power = best.power
             cost = best.cost
             length = best.length

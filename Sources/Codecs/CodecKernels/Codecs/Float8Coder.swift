@@ -28,7 +28,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
     }
 
     func isValid(scale: Float) -> Bool { scale >= .leastNormalMagnitude && (scale * largest).isFinite }
-    /// Whether the magnitude's code is at most that of `largest`.
+    /// Whether the byte is neither an infinity nor a NaN. 0x7E and 0x7B are the codes of `largest`.
     func isFinite(_ byte: UInt8) -> Bool { byte & 0x7F <= (self == .e4m3 ? 0x7E : 0x7B) }
 }
 
@@ -45,13 +45,14 @@ package enum Float8Format: String, Sendable, CaseIterable {
     package enum Scaling: Sendable, Equatable {
         /// Buckets of this many floats, which must be a multiple of `group`.
         case bucket(Int)
+        /// The whole vector is one bucket.
         case whole
         /// There is no scale.
         case unscaled
     }
 
     private let instructions: InstructionSet
-    private let draw: UnsafeMutablePointer<UInt64>
+    private let randomState: UnsafeMutablePointer<UInt64>
     /// Workspace for an incomplete group.
     private let floats: UnsafeMutablePointer<Float>
     private let bytes: UnsafeMutablePointer<UInt8>
@@ -63,13 +64,13 @@ package enum Float8Format: String, Sendable, CaseIterable {
         self.format = format
         self.scaling = scaling
         self.instructions = instructions
-        unsafe draw = .allocate(capacity: 4)
+        unsafe randomState = .allocate(capacity: 4)
         unsafe floats = .allocate(capacity: Self.group)
         unsafe bytes = .allocate(capacity: Self.group)
     }
 
     deinit {
-        unsafe draw.deallocate()
+        unsafe randomState.deallocate()
         unsafe floats.deallocate()
         unsafe bytes.deallocate()
     }
@@ -93,30 +94,30 @@ package enum Float8Format: String, Sendable, CaseIterable {
     ///
     /// - `draws`: random bits for stochastic rounding; nil to round to nearest.
     package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Bool {
-        unsafe draws?.store(to: draw)
-        let state = unsafe draws == nil ? nil : UnsafePointer(draw)
+        unsafe draws?.store(to: randomState)
+        let state = unsafe draws == nil ? nil : UnsafePointer(randomState)
         var out = unsafe out
         for start in stride(from: 0, to: count, by: bucket) {
             let size = min(bucket, count - start)
             let (groups, rest) = size.quotientAndRemainder(dividingBy: Self.group)
-            let whole = size - rest
-            var pattern = unsafe largestPattern(x + start, groups)
+            let inGroups = size - rest
+            var largest = unsafe largestPattern(x + start, groups)
             if rest > 0 {
-                for i in 0..<Self.group { unsafe floats[i] = i < rest ? x[start + whole + i] : 0 }
-                pattern = unsafe max(pattern, largestPattern(floats, 1))
+                for i in 0..<Self.group { unsafe floats[i] = i < rest ? x[start + inGroups + i] : 0 }
+                largest = unsafe max(largest, largestPattern(floats, 1))
             }
-            guard pattern < Float.infinity.bitPattern else { return false }
-            var factor: Float = 1
+            guard largest < Float.infinity.bitPattern else { return false }
+            var inverseScale: Float = 1
             if scaling != .unscaled {
-                let scale = format.scale(forMagnitude: Float(bitPattern: pattern))
+                let scale = format.scale(forMagnitude: Float(bitPattern: largest))
                 unsafe out.storeBytes(of: scale, as: Float.self)
                 unsafe out += 4
-                factor = 1 / scale
+                inverseScale = 1 / scale
             }
-            unsafe narrow(x + start, groups, factor, state, start: start, into: out)
+            unsafe narrow(x + start, groups, inverseScale, state, start: start, into: out)
             if rest > 0 {
-                unsafe narrow(floats, 1, factor, state, start: start + whole, into: bytes)
-                unsafe (out + whole).copyMemory(from: bytes, byteCount: rest)
+                unsafe narrow(floats, 1, inverseScale, state, start: start + inGroups, into: bytes)
+                unsafe (out + inGroups).copyMemory(from: bytes, byteCount: rest)
             }
             unsafe out += size
         }
@@ -131,7 +132,8 @@ package enum Float8Format: String, Sendable, CaseIterable {
         return unsafe wideLargestPattern(x, pairs: groups)
     }
 
-    /// Converts `groups` groups of floats, times `factor`, to bytes. `start` selects the random bits.
+    /// Converts `groups` groups of floats, times `factor`, to bytes. `draw` is nil to round to nearest. Otherwise
+    /// `start`, the index of x[0] in the whole vector, selects the random bits: a block of them serves 8 floats.
     private func narrow(
         _ x: UnsafePointer<Float>, _ groups: Int, _ factor: Float, _ draw: UnsafePointer<UInt64>?, start: Int,
         into out: UnsafeMutableRawPointer
@@ -155,33 +157,34 @@ package enum Float8Format: String, Sendable, CaseIterable {
         case notFinite(at: Int)
     }
 
-    /// Decodes `count` floats into y, or adds them times `scale`. Returns the first invalid part of the message, if
-    /// any.
+    /// Decodes `count` floats into y, or adds them times `multiplier`. Returns the first invalid part of the message,
+    /// if any.
     ///
     /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
-    package func decode(_ from: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
-        -> Damage?
-    {
+    package func decode(
+        _ from: UnsafeRawPointer, adding: Bool, scale multiplier: Float, into y: UnsafeMutablePointer<Float>
+    ) -> Damage? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         defer { if streaming { relaxed_store_fence() } }
         var offset = 0
         for start in stride(from: 0, to: count, by: bucket) {
             let size = min(bucket, count - start)
             let (groups, rest) = size.quotientAndRemainder(dividingBy: Self.group)
-            let whole = size - rest
-            var unit: Float = 1
+            let inGroups = size - rest
+            var scale: Float = 1
             if scaling != .unscaled {
-                unit = unsafe from.loadUnaligned(fromByteOffset: offset, as: Float.self)
-                guard format.isValid(scale: unit) else { return .scale(at: offset) }
+                scale = unsafe from.loadUnaligned(fromByteOffset: offset, as: Float.self)
+                guard format.isValid(scale: scale) else { return .scale(at: offset) }
                 offset += 4
             }
             let codes = unsafe (from + offset).assumingMemoryBound(to: UInt8.self)
-            var areFinite = unsafe widen(codes, groups, unit, streaming: streaming, adding: adding, scale, y + start)
+            var areFinite = unsafe widen(
+                codes, groups, scale, streaming: streaming, adding: adding, multiplier, y + start)
             if rest > 0, areFinite {
-                for i in 0..<Self.group { unsafe bytes[i] = i < rest ? codes[whole + i] : 0 }
-                areFinite = unsafe widen(bytes, 1, unit, streaming: false, adding: false, 1, floats)
-                let end = unsafe y + start + whole
-                for i in 0..<rest { unsafe end[i] = adding ? end[i].addingProduct(floats[i], scale) : floats[i] }
+                for i in 0..<Self.group { unsafe bytes[i] = i < rest ? codes[inGroups + i] : 0 }
+                areFinite = unsafe widen(bytes, 1, scale, streaming: false, adding: false, 1, floats)
+                let tail = unsafe y + start + inGroups
+                for i in 0..<rest { unsafe tail[i] = adding ? tail[i].addingProduct(floats[i], multiplier) : floats[i] }
             }
             if !areFinite, let i = (0..<size).first(where: { unsafe !format.isFinite(codes[$0]) }) {
                 return .notFinite(at: offset + i)
@@ -191,20 +194,20 @@ package enum Float8Format: String, Sendable, CaseIterable {
         return nil
     }
 
-    /// Converts `groups` groups of bytes to floats, times `unit`. Returns whether all are finite.
+    /// Converts `groups` groups of bytes to floats, times `scale`. Returns whether all are finite.
     private func widen(
-        _ from: UnsafeRawPointer, _ groups: Int, _ unit: Float, streaming: Bool, adding: Bool, _ scale: Float,
+        _ from: UnsafeRawPointer, _ groups: Int, _ scale: Float, streaming: Bool, adding: Bool, _ multiplier: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> Bool {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideFloatsOfFloat8s(
-                    e5m2: format == .e5m2, from, pairs: groups, unit: unit, streaming: streaming, adding: adding,
-                    scale: scale, into: y)
+                    e5m2: format == .e5m2, from, pairs: groups, unit: scale, streaming: streaming, adding: adding,
+                    scale: multiplier, into: y)
             }
         #endif
         return unsafe wideFloatsOfFloat8s(
-            e5m2: format == .e5m2, from, pairs: groups, unit: unit, streaming: streaming, adding: adding, scale: scale,
-            into: y)
+            e5m2: format == .e5m2, from, pairs: groups, unit: scale, streaming: streaming, adding: adding,
+            scale: multiplier, into: y)
     }
 }

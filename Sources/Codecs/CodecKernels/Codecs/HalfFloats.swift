@@ -22,16 +22,16 @@ package import Platform
     /// The scale leaves room for this many times the largest float, so that sums of messages fit the format.
     package var headroom: Float = 1
     private let instructions: InstructionSet
-    private let draw: UnsafeMutablePointer<UInt64>
+    private let randomState: UnsafeMutablePointer<UInt64>
 
     package init(_ format: HalfFormat, count: Int, instructions: InstructionSet = .best) {
         self.format = format
         self.count = count
         self.instructions = instructions
-        unsafe draw = .allocate(capacity: 4)
+        unsafe randomState = .allocate(capacity: 4)
     }
 
-    deinit { unsafe draw.deallocate() }
+    deinit { unsafe randomState.deallocate() }
 
     /// Rounds `count` floats to 16-bit floats times 2^exponent and returns the exponent. It is 0 unless the floats are
     /// too large or too small for float16. Returns nil if a float is not finite.
@@ -42,12 +42,15 @@ package import Platform
     /// - `draws`: random bits for unbiased rounding, or nil to round to nearest, ties to even.
     package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Int? {
         let random = unsafe stored(draws)
-        let firstExponent = unsafe magnitudeIfSmall(x).map { self.exponent(forMagnitude: $0) } ?? 0
-        if unsafe run(x, random, exponent: firstExponent, clamped: false, out) { return firstExponent }
+        // Unless the vector is small, try the exponent 0 first. That saves a search for the largest magnitude.
+        let smallMagnitude = unsafe magnitudeIfSmall(x)
+        let firstExponent = smallMagnitude.map { self.exponent(forMagnitude: $0) } ?? 0
+        if unsafe convert(x, random, exponent: firstExponent, clamped: false, out) { return firstExponent }
         guard unsafe firstNonFinite(x, count: count) == count else { return nil }
         let exponent = unsafe self.exponent(forMagnitude: largestMagnitude(x, count: count))
-        if unsafe !run(x, random, exponent: exponent, clamped: false, out) {
-            _ = unsafe run(x, random, exponent: exponent, clamped: true, out)
+        if unsafe !convert(x, random, exponent: exponent, clamped: false, out) {
+            // Some floats are still out of range.
+            _ = unsafe convert(x, random, exponent: exponent, clamped: true, out)
         }
         return exponent
     }
@@ -55,7 +58,7 @@ package import Platform
     /// Like `encode`, with the exponent 0. Returns whether all floats were in range.
     package func encodeUnscaled(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Bool
     {
-        unsafe run(x, stored(draws), exponent: 0, clamped: false, out)
+        unsafe convert(x, stored(draws), exponent: 0, clamped: false, out)
     }
 
     /// The exponent for a vector whose largest magnitude is `x`. A small one is scaled to at least 1/2 and below 1.
@@ -69,11 +72,12 @@ package import Platform
     /// Stores the random state in the form that the kernels read, and returns its address.
     private func stored(_ draws: DrawBits?) -> UnsafePointer<UInt64>? {
         guard let draws else { return nil }
-        unsafe draws.store(to: draw)
-        return unsafe UnsafePointer(draw)
+        unsafe draws.store(to: randomState)
+        return unsafe UnsafePointer(randomState)
     }
 
-    /// The largest magnitude, if the vector must be scaled up. For other vectors the search usually ends at once.
+    /// The largest magnitude if the vector must be scaled up, otherwise nil. The search takes 256 floats at a time, so
+    /// for other vectors it usually ends after the first piece.
     private func magnitudeIfSmall(_ x: UnsafePointer<Float>) -> Float? {
         guard format == .fp16 else { return nil }
         var largest: Float = 0
@@ -85,8 +89,9 @@ package import Platform
         return largest
     }
 
-    /// Encodes the vector with the given exponent. Returns whether all floats were in range.
-    private func run(
+    /// Encodes the vector with the given exponent. Returns whether all floats were in range. If `clamped`, floats
+    /// beyond the format's largest number become that number, and no headroom is left.
+    private func convert(
         _ x: UnsafePointer<Float>, _ draw: UnsafePointer<UInt64>?, exponent: Int, clamped: Bool,
         _ out: UnsafeMutableRawPointer
     ) -> Bool {
@@ -95,11 +100,14 @@ package import Platform
         // With nearest rounding, numbers up to half a step above the format's largest number still round down to it.
         // `ulp` is the step at that number.
         let ulp: Float = format == .fp16 ? 32 : 0x1p120
-        let limit = unsafe draw == nil && headroom == 1 ? (largest + ulp / 2 * power).nextDown : largest
-        let whole = clamped ? 0 : count / 32 * 32
+        let allowsHalfStep = unsafe draw == nil && headroom == 1
+        let limit = allowsHalfStep ? (largest + ulp / 2 * power).nextDown : largest
+        // The kernel reads whole groups of 32 floats in place. The rest, or all floats if they must be clamped, go
+        // through a padded copy.
+        let directCount = clamped ? 0 : count / 32 * 32
         var fits = true
-        if whole > 0 { fits = unsafe write(x, whole / 32, 1 / power, limit.bitPattern, draw, 0, out) }
-        for start in stride(from: whole, to: count, by: 32) {
+        if directCount > 0 { fits = unsafe narrow(x, directCount / 32, 1 / power, limit.bitPattern, draw, 0, out) }
+        for start in stride(from: directCount, to: count, by: 32) {
             let size = min(32, count - start)
             var piece = InlineArray<32, Float>(repeating: 0)
             for i in 0..<size {
@@ -107,15 +115,15 @@ package import Platform
                 piece[i] = clamped ? max(-largest, min(largest, value)) : value
             }
             var halves = InlineArray<32, UInt16>(repeating: 0)
-            let values = piece.span
-            var span = halves.mutableSpan
-            unsafe values.withUnsafeBufferPointer { values in
-                unsafe span.withUnsafeMutableBytes { halves in
-                    let fit = unsafe write(
-                        values.baseAddress!, 1, 1 / power, limit.bitPattern, draw, UInt64(start / 8),
-                        halves.baseAddress!)
-                    fits = fits && fit
-                    unsafe (out + 2 * start).copyMemory(from: halves.baseAddress!, byteCount: 2 * size)
+            let pieceSpan = piece.span
+            var halvesSpan = halves.mutableSpan
+            unsafe pieceSpan.withUnsafeBufferPointer { source in
+                unsafe halvesSpan.withUnsafeMutableBytes { target in
+                    let pieceFits = unsafe narrow(
+                        source.baseAddress!, 1, 1 / power, limit.bitPattern, draw, UInt64(start / 8),
+                        target.baseAddress!)
+                    fits = fits && pieceFits
+                    unsafe (out + 2 * start).copyMemory(from: target.baseAddress!, byteCount: 2 * size)
                 }
             }
         }
@@ -129,24 +137,25 @@ package import Platform
     ) -> Int? {
         let power = Float(sign: .plus, exponent: exponent, significand: 1)
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
-        let whole = count / 16 * 16
+        let directCount = count / 16 * 16
         var isFinite = true
-        if whole > 0 { isFinite = unsafe read(bytes, whole / 16, power, streaming, adding, scale, y) }
+        if directCount > 0 { isFinite = unsafe widen(bytes, directCount / 16, power, streaming, adding, scale, y) }
         if streaming { relaxed_store_fence() }
-        if whole < count {
+        // The kernel takes rows of 16 floats, so the rest goes through a padded copy.
+        if directCount < count {
             var halves = InlineArray<16, UInt16>(repeating: 0)
             var piece = InlineArray<16, Float>(repeating: 0)
-            for i in whole..<count {
-                halves[i - whole] = unsafe bytes.loadUnaligned(fromByteOffset: 2 * i, as: UInt16.self)
-                piece[i - whole] = unsafe y[i]
+            for i in directCount..<count {
+                halves[i - directCount] = unsafe bytes.loadUnaligned(fromByteOffset: 2 * i, as: UInt16.self)
+                piece[i - directCount] = unsafe y[i]
             }
-            let source = halves.span
-            var target = piece.mutableSpan
-            unsafe source.withUnsafeBytes { source in
-                unsafe target.withUnsafeMutableBufferPointer { target in
-                    let ok = unsafe read(source.baseAddress!, 1, power, false, adding, scale, target.baseAddress!)
+            let halvesSpan = halves.span
+            var pieceSpan = piece.mutableSpan
+            unsafe halvesSpan.withUnsafeBytes { source in
+                unsafe pieceSpan.withUnsafeMutableBufferPointer { target in
+                    let ok = unsafe widen(source.baseAddress!, 1, power, false, adding, scale, target.baseAddress!)
                     isFinite = isFinite && ok
-                    unsafe (y + whole).update(from: target.baseAddress!, count: count - whole)
+                    unsafe (y + directCount).update(from: target.baseAddress!, count: count - directCount)
                 }
             }
         }
@@ -157,8 +166,9 @@ package import Platform
         }
     }
 
-    /// Calls `wideHalves` for 32 * `pairs` floats. Returns whether all were within `limit`.
-    private func write(
+    /// Converts 32 * `pairs` floats, times `scale`, to 16 bits. Returns whether all magnitudes were within the bit
+    /// pattern `limit`. `block` is the first block of random bits to use, and each serves 8 floats.
+    private func narrow(
         _ x: UnsafePointer<Float>, _ pairs: Int, _ scale: Float, _ limit: UInt32, _ draw: UnsafePointer<UInt64>?,
         _ block: UInt64, _ out: UnsafeMutableRawPointer
     ) -> Bool {
@@ -173,8 +183,8 @@ package import Platform
             bf16: format == .bf16, x, pairs: pairs, scale: scale, limit: limit, draw: draw, block: block, into: out)
     }
 
-    /// Calls `wideFloats` for 16 * `rows` floats. Returns whether all are finite.
-    private func read(
+    /// Converts 16 * `rows` 16-bit floats to float32, times `unit`. Returns whether all are finite.
+    private func widen(
         _ from: UnsafeRawPointer, _ rows: Int, _ unit: Float, _ streaming: Bool, _ adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> Bool {

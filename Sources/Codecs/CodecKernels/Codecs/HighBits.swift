@@ -3,7 +3,7 @@
 
 internal import CPlatformShims
 
-/// Packs the `width` high bits of each float32.
+/// Packs the `width` high bits of each float32, which are called its code.
 ///
 /// Floats come in units of 512 / gcd(width, 32). Float i of a unit belongs to lane i % 16. Each lane packs its codes
 /// into 32-bit words from the lowest bit on, and the words of the 16 lanes are interleaved. The floats after the last
@@ -21,36 +21,38 @@ package struct HighBits: Sendable {
 
     package var encodedBytes: Int { (width * count + 7) / 8 }
     /// The number of low bits that are not sent.
-    private var dropped: UInt32 { UInt32(32 - width) }
-    /// The number of floats in a unit.
-    private var unitCount: Int { 512 >> min(5, width.trailingZeroBitCount) }
+    private var droppedBits: UInt32 { UInt32(32 - width) }
+    /// 512 / gcd(width, 32): the fewest floats whose codes fill whole words in all 16 lanes.
+    private var floatsPerUnit: Int { 512 >> min(5, width.trailingZeroBitCount) }
     /// The number of floats in whole units.
-    private var packedCount: Int { count / unitCount * unitCount }
+    private var packedCount: Int { count / floatsPerUnit * floatsPerUnit }
     private static let infinity: UInt32 = 0x7F80_0000
 
     /// Packs `count` floats. Returns whether all are finite.
     package func pack(_ x: UnsafePointer<Float>, into out: UnsafeMutableRawPointer) -> Bool {
         let bits = UInt32(width)
-        var largest = Words()
-        var first = unsafe LanePacker(out, part: 0)
-        var second = unsafe LanePacker(out, part: 1)
+        var largestMagnitudes = Words()
+        // A packer handles the 8 lanes of one AVX2 register.
+        var lowLanes = unsafe LanePacker(out, part: 0)
+        var highLanes = unsafe LanePacker(out, part: 1)
         var i = 0
         while i < packedCount {
             let word = unsafe UnsafeRawPointer(x + i).loadUnaligned(as: Words.self)
-            largest = relaxed_max_words16(largest, word & 0x7FFF_FFFF)
-            let code = relaxed_shift_right16(word, dropped)
-            unsafe first.put(code.lowHalf, bits: bits)
-            unsafe second.put(code.highHalf, bits: bits)
+            largestMagnitudes = relaxed_max_words16(largestMagnitudes, word & 0x7FFF_FFFF)
+            let code = relaxed_shift_right16(word, droppedBits)
+            unsafe lowLanes.put(code.lowHalf, bits: bits)
+            unsafe highLanes.put(code.highHalf, bits: bits)
             i &+= 16
         }
-        var isFinite = relaxed_is_zero16(relaxed_less16(Words(repeating: Self.infinity - 1), largest)) != 0
-        var string = unsafe BitStringWriter(out + packedCount * width / 8)
+        let notFiniteLanes = relaxed_less16(Words(repeating: Self.infinity - 1), largestMagnitudes)
+        var isFinite = relaxed_is_zero16(notFiniteLanes) != 0
+        var tail = unsafe BitStringWriter(out + packedCount * width / 8)
         for i in packedCount..<count {
             let value = unsafe x[i]
             if !value.isFinite { isFinite = false }
-            unsafe string.put(value.bitPattern >> dropped, bits: width)
+            unsafe tail.put(value.bitPattern >> droppedBits, bits: width)
         }
-        _ = unsafe string.finish()
+        _ = unsafe tail.finish()
         return isFinite
     }
 
@@ -74,19 +76,20 @@ package struct HighBits: Sendable {
     ) -> Int? {
         let factor = Floats(repeating: scale)
         let bits = UInt32(width)
-        var largest = Words()
+        var largestMagnitudes = Words()
         var reader = unsafe LaneReader(bytes)
         var i = 0
         while i < packedCount {
-            let word = unsafe relaxed_shift_left16(reader.next(bits: bits), dropped)
-            largest = relaxed_max_words16(largest, word & 0x7FFF_FFFF)
+            let word = unsafe relaxed_shift_left16(reader.next(bits: bits), droppedBits)
+            largestMagnitudes = relaxed_max_words16(largestMagnitudes, word & 0x7FFF_FFFF)
             unsafe sink.put(floats(of: word), at: y + i, scale: factor)
             i &+= 16
         }
-        var isFinite = relaxed_is_zero16(relaxed_less16(Words(repeating: Self.infinity - 1), largest)) != 0
-        var string = unsafe BitStringReader(bytes + packedCount * width / 8)
+        let notFiniteLanes = relaxed_less16(Words(repeating: Self.infinity - 1), largestMagnitudes)
+        var isFinite = relaxed_is_zero16(notFiniteLanes) != 0
+        var tail = unsafe BitStringReader(bytes + packedCount * width / 8)
         for i in packedCount..<count {
-            let value = unsafe Float(bitPattern: string.next(bits: width) << dropped)
+            let value = unsafe Float(bitPattern: tail.next(bits: width) << droppedBits)
             if !value.isFinite { isFinite = false }
             switch sink {
             case .store, .stream: unsafe y[i] = value
@@ -94,7 +97,7 @@ package struct HighBits: Sendable {
             }
         }
         if !isFinite { return unsafe firstNotFinite(bytes) }
-        return unsafe string.restIsZero ? nil : count
+        return unsafe tail.restIsZero ? nil : count
     }
 
     /// The index of the first float that is not finite. Reads the message bit by bit, so it is only for errors.
@@ -104,13 +107,15 @@ package struct HighBits: Sendable {
             for bit in 0..<width {
                 var bitOffset = width * i + bit
                 if i < packedCount {
-                    let bitInLane = i % unitCount / 16 * width + bit
-                    bitOffset = i / unitCount * unitCount * width + bitInLane / 32 * 512 + i % 16 * 32 + bitInLane % 32
+                    let unitStart = i / floatsPerUnit * floatsPerUnit * width
+                    let bitInLane = i % floatsPerUnit / 16 * width + bit
+                    let wordInUnit = bitInLane / 32 * 16 + i % 16
+                    bitOffset = unitStart + 32 * wordInUnit + bitInLane % 32
                 }
                 let byte = unsafe bytes.load(fromByteOffset: bitOffset / 8, as: UInt8.self)
                 code |= UInt32(byte >> UInt8(bitOffset % 8) & 1) << UInt32(bit)
             }
-            return !Float(bitPattern: code << dropped).isFinite
+            return !Float(bitPattern: code << droppedBits).isFinite
         }
     }
 }

@@ -52,9 +52,10 @@ package func multiply(
         let row3 = unsafe matrix.row(i + 3)
         var k = 0
         while k < rank {
-            let second = min(k + 1, rank - 1)
-            let a = unsafe UnsafeRawPointer(vectors + k * columns)
-            let b = unsafe UnsafeRawPointer(vectors + second * columns)
+            let nextK = min(k + 1, rank - 1)
+            let vectorA = unsafe UnsafeRawPointer(vectors + k * columns)
+            let vectorB = unsafe UnsafeRawPointer(vectors + nextK * columns)
+            // a0 ... a3 accumulate the four rows times `vectorA`, and b0 ... b3 the rows times `vectorB`.
             var a0 = SIMD8<Float>()
             var a1 = SIMD8<Float>()
             var a2 = SIMD8<Float>()
@@ -65,8 +66,8 @@ package func multiply(
             var b3 = SIMD8<Float>()
             var j = 0
             while j &+ 8 <= columns {
-                let u = unsafe load8(a, j)
-                let v = unsafe load8(b, j)
+                let u = unsafe load8(vectorA, j)
+                let v = unsafe load8(vectorB, j)
                 let m0 = unsafe load8(row0, j)
                 let m1 = unsafe load8(row1, j)
                 a0.addProduct(m0, u)
@@ -89,14 +90,14 @@ package func multiply(
                     row1.load(fromByteOffset: 4 &* j, as: Float.self),
                     row2.load(fromByteOffset: 4 &* j, as: Float.self), row3.load(fromByteOffset: 4 &* j, as: Float.self)
                 )
-                let u = unsafe SIMD4(repeating: a.load(fromByteOffset: 4 &* j, as: Float.self))
-                let v = unsafe SIMD4(repeating: b.load(fromByteOffset: 4 &* j, as: Float.self))
+                let u = unsafe SIMD4(repeating: vectorA.load(fromByteOffset: 4 &* j, as: Float.self))
+                let v = unsafe SIMD4(repeating: vectorB.load(fromByteOffset: 4 &* j, as: Float.self))
                 sums.addProduct(SIMD8(lowHalf: m, highHalf: m), SIMD8(lowHalf: u, highHalf: v))
                 j &+= 1
             }
             for r in 0..<min(4, rows - i) {
                 unsafe products[k * rows + i + r] = sums[r]
-                unsafe products[second * rows + i + r] = second == k ? sums[r] : sums[4 + r]
+                unsafe products[nextK * rows + i + r] = nextK == k ? sums[r] : sums[4 + r]
             }
             k += 2
         }
@@ -117,20 +118,22 @@ package func multiplyTransposed(
         let row1 = unsafe matrix.row(i + 1)
         let row2 = unsafe matrix.row(i + 2)
         let row3 = unsafe matrix.row(i + 3)
-        let present = min(4, rows - i)
+        let rowsInTile = min(4, rows - i)
         var k = 0
         while k < rank {
-            let second = min(k + 1, rank - 1)
+            let nextK = min(k + 1, rank - 1)
             // If fewer than four rows are left, the tile repeats the last row. The factors of the repeats stay 0, so
             // that the row counts only once.
             var u = SIMD4<Float>()
             var v = SIMD4<Float>()
-            for r in 0..<present {
+            for r in 0..<rowsInTile {
                 unsafe u[r] = vectors[k * rows + i + r]
-                unsafe v[r] = vectors[second * rows + i + r]
+                unsafe v[r] = vectors[nextK * rows + i + r]
             }
-            let a = unsafe UnsafeMutableRawPointer(products + k * columns)
-            let b = unsafe UnsafeMutableRawPointer(products + second * columns)
+            // If `nextK` equals k, both point to one product. Both are loaded before either is stored, so the tile is
+            // added only once.
+            let productA = unsafe UnsafeMutableRawPointer(products + k * columns)
+            let productB = unsafe UnsafeMutableRawPointer(products + nextK * columns)
             let u0 = SIMD8(repeating: u.x)
             let u1 = SIMD8(repeating: u.y)
             let u2 = SIMD8(repeating: u.z)
@@ -145,12 +148,12 @@ package func multiplyTransposed(
                 let m1 = unsafe load8(row1, j)
                 let m2 = unsafe load8(row2, j)
                 let m3 = unsafe load8(row3, j)
-                let oldA = unsafe load8(a, j)
-                let oldB = unsafe load8(b, j)
-                let first = oldA.addingProduct(m0, u0).addingProduct(m1, u1)
-                let other = oldB.addingProduct(m0, v0).addingProduct(m1, v1)
-                unsafe store8(first.addingProduct(m2, u2).addingProduct(m3, u3), a, j)
-                unsafe store8(other.addingProduct(m2, v2).addingProduct(m3, v3), b, j)
+                let oldA = unsafe load8(productA, j)
+                let oldB = unsafe load8(productB, j)
+                let partialA = oldA.addingProduct(m0, u0).addingProduct(m1, u1)
+                let partialB = oldB.addingProduct(m0, v0).addingProduct(m1, v1)
+                unsafe store8(partialA.addingProduct(m2, u2).addingProduct(m3, u3), productA, j)
+                unsafe store8(partialB.addingProduct(m2, v2).addingProduct(m3, v3), productB, j)
                 j &+= 8
             }
             while j < columns {
@@ -159,10 +162,10 @@ package func multiplyTransposed(
                     row1.load(fromByteOffset: 4 &* j, as: Float.self),
                     row2.load(fromByteOffset: 4 &* j, as: Float.self), row3.load(fromByteOffset: 4 &* j, as: Float.self)
                 )
-                var pair = unsafe SIMD2(products[k * columns + j], products[second * columns + j])
+                var pair = unsafe SIMD2(products[k * columns + j], products[nextK * columns + j])
                 for r in 0..<4 { pair.addProduct(SIMD2(repeating: m[r]), SIMD2(u[r], v[r])) }
                 unsafe products[k * columns + j] = pair.x
-                unsafe products[second * columns + j] = pair.y
+                unsafe products[nextK * columns + j] = pair.y
                 j &+= 1
             }
             k += 2
@@ -241,18 +244,18 @@ package func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, l
     for k in 0..<rank {
         let vector = unsafe vectors + k * length
         guard unsafe scaleToUnitMaximum(vector, length) else { continue }
-        let before = unsafe dot(vector, vector, length)
+        let squaredNormBefore = unsafe dot(vector, vector, length)
         for _ in 0..<2 {
             for other in 0..<k {
                 let earlier = unsafe vectors + other * length
                 unsafe add(-dot(vector, earlier, length), earlier, to: vector, length)
             }
         }
-        let after = unsafe dot(vector, vector, length)
+        let squaredNormAfter = unsafe dot(vector, vector, length)
         // If the vector depends on earlier ones, only rounding errors remain. Their squared norm is about 2^-46 *
-        // length * before.
-        let isDependent = after <= before * 0x1p-36
-        unsafe multiply(vector, by: isDependent ? 0 : 1 / after.squareRoot(), length)
+        // length * squaredNormBefore.
+        let isDependent = squaredNormAfter <= squaredNormBefore * 0x1p-36
+        unsafe multiply(vector, by: isDependent ? 0 : 1 / squaredNormAfter.squareRoot(), length)
     }
 }
 
@@ -260,6 +263,7 @@ package func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, l
 private func scaleToUnitMaximum(_ vector: UnsafeMutablePointer<Float>, _ length: Int) -> Bool {
     var largest = unsafe largestMagnitude(vector, count: length)
     guard largest > 0 else { return false }
+    // The inverse of a tiny float may overflow, so such a vector is first multiplied by a power of two.
     if largest < 0x1p-60 {
         unsafe multiply(vector, by: 0x1p90, length)
         largest *= 0x1p90

@@ -15,10 +15,14 @@ package import Platform
 ///
 /// Finding an exact threshold takes up to eleven passes. Each pass counts how many floats reach each of seven
 /// candidates, which determines three more of the threshold's 31 bits. No branch depends on the floats.
+///
+/// Magnitudes of the type `UInt32` are bit patterns without the sign. They have the same order as the floats, and
+/// adding 1 gives the next larger float.
 @safe package struct MagnitudeSelector: ~Copyable {
     package var selection: SparseSelection
     private let instructions: InstructionSet
     private let sample: UnsafeMutablePointer<Float>
+    /// The input and the output of `countMagnitudes`: seven candidates, and how many floats reach each.
     private let thresholds: UnsafeMutablePointer<UInt32>
     private let counts: UnsafeMutablePointer<Int>
     /// The result for a tile: one bit for each float, set if it reaches the threshold.
@@ -34,6 +38,7 @@ package import Platform
 
     /// A selector for vectors of `count` floats, of which at most `largest` are chosen.
     package init(count: Int, largest: Int, instructions: InstructionSet = .best) throws(InputError) {
+        // The selection also needs room for the extra floats that an estimated threshold lets through.
         selection = try SparseSelection(count: count, capacity: min(count, 2 * largest + 2 * Self.tile))
         self.instructions = instructions
         unsafe sample = .allocate(capacity: Self.largestSample)
@@ -68,36 +73,39 @@ package import Platform
             _ = unsafe chooseLargest(k, of: x, nil)
             return
         }
-        let feedback = unsafe Feedback(u: memory, count: selection.count, factor: factor)
+        let feedback = unsafe Feedback(vector: memory, count: selection.count, factor: factor)
         let cut = unsafe chooseLargest(k, of: x, feedback)
         unsafe feedback.store(magnitude: cut.magnitude, boundary: endOfTies(cut.magnitude))
     }
 
     private mutating func chooseLargest(_ k: Int, of x: UnsafePointer<Float>, _ feedback: Feedback?) -> Cut {
         let count = selection.count
-        let values = unsafe feedback.map { unsafe UnsafePointer($0.u) } ?? x
-        if count > Self.tile || count >= Self.shortestSampled && 8 * k <= count {
-            let size = unsafe takeSample(x, feedback)
+        // The vector to choose from. With feedback, `collect` or `addFeedback` writes it below.
+        let values = unsafe feedback.map { unsafe UnsafePointer($0.vector) } ?? x
+        let isWorthSampling = count > Self.tile || (count >= Self.shortestSampled && 8 * k <= count)
+        if isWorthSampling {
+            let sampleSize = unsafe takeSample(x, feedback)
             // The k-th largest float is expected at rank `expected` in the sample. Take the threshold from four
             // standard errors further down, so that `collect` rarely finds fewer than k floats.
-            let expected = Double(size) * Double(k) / Double(count)
+            let expected = Double(sampleSize) * Double(k) / Double(count)
             let rank = Int(expected + 4 * expected.squareRoot()) + 2
-            let guess = max(1, roughMagnitude(atRank: rank, size))
-            let collected = unsafe collect(atLeast: guess, x, feedback)
-            if collected >= k { return unsafe filter(cut(at: k, of: selection.values, count: collected)) }
-            // The pattern 1 is the smallest nonzero magnitude. Fewer than k floats are nonzero, so zeros fill up.
-            if collected >= 0 && guess == 1 { return unsafe choose(Cut(magnitude: 0, ties: k - collected), of: values) }
-            // Too many floats reached the estimated threshold. This can happen if many floats are equal, so check
-            // whether the sample's value at `rank` is the exact threshold.
-            if collected < 0,
-                let cut = unsafe cut(at: k, of: values, amongTiesOf: cut(at: rank, of: sample, count: size))
-            {
-                return unsafe choose(cut, of: values)
+            let leastNonzero: UInt32 = 1
+            let guess = max(leastNonzero, roughMagnitude(atRank: rank, sampleSize))
+            if let collected = unsafe collect(atLeast: guess, x, feedback) {
+                if collected >= k { return unsafe filter(findCut(at: k, of: selection.values, count: collected)) }
+                // If fewer than k floats are nonzero, zeros make up the rest.
+                if guess == leastNonzero { return unsafe choose(Cut(magnitude: 0, ties: k - collected), of: values) }
+            } else {
+                // Too many floats reached the estimated threshold. This can happen if many floats are equal, so check
+                // whether the sample's value at `rank` is the exact threshold.
+                let sampleCut = unsafe findCut(at: rank, of: sample, count: sampleSize)
+                if let cut = unsafe confirmCut(sampleCut, at: k, of: values) { return unsafe choose(cut, of: values) }
             }
         } else if let feedback = unsafe feedback {
             for run in unsafe feedback.runs(of: 0..<count) { unsafe addFeedback(x, feedback, run) }
         }
-        return unsafe choose(cut(at: k, of: values, count: count), of: values)
+        // There was no sample, or it was misleading.
+        return unsafe choose(findCut(at: k, of: values, count: count), of: values)
     }
 
     /// Chooses all floats with a magnitude of at least `threshold`, and all that are not finite.
@@ -110,58 +118,60 @@ package import Platform
 
     // MARK: Error feedback
 
-    /// The number of floats in the state of error feedback: the vector, then 12 bytes for threshold and boundary.
+    /// The number of floats in the state of error feedback: the vector, then 12 bytes that say which elements were
+    /// chosen (see `Feedback`).
     package var feedbackCount: Int { selection.count + 3 }
 
     /// Converts the state of error feedback to the residual itself. The residual is in the first `count` floats, and
     /// the rest is set to zero, which means that no element is marked as chosen.
     package func settle(_ memory: UnsafeMutablePointer<Float>) {
-        let feedback = unsafe Feedback(u: memory, count: selection.count, factor: 1)
+        let feedback = unsafe Feedback(vector: memory, count: selection.count, factor: 1)
         for run in unsafe feedback.runs(of: 0..<selection.count) {
-            unsafe clearMagnitudes(memory + run.lowerBound, run.count, atLeast: feedback.chosen(from: run.lowerBound))
+            let start = run.lowerBound
+            unsafe clearMagnitudes(memory + start, run.count, atLeast: feedback.leastChosen(from: start))
         }
         unsafe feedback.storeNothingChosen()
     }
 
-    /// The state of error feedback: the last vector v (stored in `u`), followed by the threshold that selected its
+    /// The state of error feedback: the vector v of the previous call, followed by the threshold that selected its
     /// largest elements. The residual is v with these elements set to zero. The zeros are not stored, because that
     /// would take another pass over memory.
     @unsafe private struct Feedback {
-        let u: UnsafeMutablePointer<Float>
+        let vector: UnsafeMutablePointer<Float>
         let factor: Float
         /// An element was chosen if its magnitude exceeds this value, or equals it at an index below `boundary`.
         private let magnitude: UInt32
         private let boundary: Int
-        private let tail: UnsafeMutableRawPointer
+        private let trailer: UnsafeMutableRawPointer
 
-        /// The bit pattern of the largest magnitude. A threshold is stored as `largest` minus the threshold, so that
-        /// zeroed memory means that nothing was chosen.
-        private static let largest = UInt32.max >> 1
+        /// A threshold is stored as this minus the threshold, so that zeroed memory means that nothing was chosen.
+        private static let largestPattern = UInt32.max >> 1
 
-        init(u: UnsafeMutablePointer<Float>, count: Int, factor: Float) {
-            unsafe self.u = u
+        init(vector: UnsafeMutablePointer<Float>, count: Int, factor: Float) {
+            unsafe self.vector = vector
             unsafe self.factor = factor
-            unsafe tail = UnsafeMutableRawPointer(u + count)
-            unsafe magnitude = Self.largest - tail.load(as: UInt32.self)
-            unsafe boundary = Int(tail.loadUnaligned(fromByteOffset: 4, as: Int64.self))
+            unsafe trailer = UnsafeMutableRawPointer(vector + count)
+            unsafe magnitude = Self.largestPattern - trailer.load(as: UInt32.self)
+            unsafe boundary = Int(trailer.loadUnaligned(fromByteOffset: 4, as: Int64.self))
         }
 
         func store(magnitude: UInt32, boundary: Int) {
-            unsafe tail.storeBytes(of: Self.largest - magnitude, as: UInt32.self)
-            unsafe tail.storeBytes(of: Int64(boundary), toByteOffset: 4, as: Int64.self)
+            unsafe trailer.storeBytes(of: Self.largestPattern - magnitude, as: UInt32.self)
+            unsafe trailer.storeBytes(of: Int64(boundary), toByteOffset: 4, as: Int64.self)
         }
 
-        func storeNothingChosen() { unsafe store(magnitude: Self.largest, boundary: 0) }
+        func storeNothingChosen() { unsafe store(magnitude: Self.largestPattern, boundary: 0) }
 
         /// The smallest magnitude that counts as chosen, for the run of floats that begins at index `start`.
-        func chosen(from start: Int) -> UInt32 { unsafe start < boundary ? magnitude : magnitude + 1 }
+        func leastChosen(from start: Int) -> UInt32 { unsafe start < boundary ? magnitude : magnitude + 1 }
 
         /// Splits a range into runs of at most `tile` floats that do not cross the boundary.
         func runs(of range: Range<Int>) -> some Sequence<Range<Int>> {
             let boundary = unsafe boundary
             return sequence(state: range.lowerBound) { start -> Range<Int>? in
                 guard start < range.upperBound else { return nil }
-                var end = min(range.upperBound, start - start % MagnitudeSelector.tile + MagnitudeSelector.tile)
+                let tileEnd = start - start % MagnitudeSelector.tile + MagnitudeSelector.tile
+                var end = min(range.upperBound, tileEnd)
                 if start < boundary && boundary < end { end = boundary }
                 defer { start = end }
                 return start..<end
@@ -196,14 +206,16 @@ package import Platform
             let place = i &* step &+ jitter
             unsafe sample[i] = x[place]
             guard let feedback = unsafe feedback else { continue }
-            let u = unsafe feedback.u[place]
-            guard unsafe u.magnitude.bitPattern < feedback.chosen(from: place) else { continue }
-            unsafe sample[i] = x[place].addingProduct(u, feedback.factor)
+            // An element that was chosen last time has no residual.
+            let residual = unsafe feedback.vector[place]
+            guard unsafe residual.magnitude.bitPattern < feedback.leastChosen(from: place) else { continue }
+            unsafe sample[i] = x[place].addingProduct(residual, feedback.factor)
         }
         return size
     }
 
-    /// Estimates the `rank`-th largest magnitude of the sample, to about one percent.
+    /// Estimates the `rank`-th largest magnitude of the sample, to about one percent: five passes find its exponent and
+    /// seven bits of its fraction.
     private func roughMagnitude(atRank rank: Int, _ size: Int) -> UInt32 {
         var search = Search(low: 0, high: Self.infinity, reachingLow: size)
         for _ in 0..<5 where search.high - search.low >= 8 && search.reachingLow != rank {
@@ -212,13 +224,15 @@ package import Platform
         return search.low
     }
 
-    /// The k-th largest magnitude if it equals `other.magnitude`; otherwise nil.
-    private func cut(at k: Int, of x: UnsafePointer<Float>, amongTiesOf other: Cut) -> Cut? {
-        unsafe thresholds[0] = other.magnitude
-        for j in 1..<7 { unsafe thresholds[j] = other.magnitude + 1 }
+    /// The cut for the k largest floats of x if it has the magnitude of `candidate`; otherwise nil.
+    private func confirmCut(_ candidate: Cut, at k: Int, of x: UnsafePointer<Float>) -> Cut? {
+        unsafe thresholds[0] = candidate.magnitude
+        for j in 1..<7 { unsafe thresholds[j] = candidate.magnitude + 1 }
         unsafe countMagnitudes(x, selection.count)
-        guard unsafe counts[0] >= k && counts[1] < k else { return nil }
-        return unsafe Cut(magnitude: other.magnitude, ties: k - counts[1])
+        let reaching = unsafe counts[0]
+        let exceeding = unsafe counts[1]
+        guard reaching >= k && exceeding < k else { return nil }
+        return Cut(magnitude: candidate.magnitude, ties: k - exceeding)
     }
 
     /// The range low ..< high in which a threshold lies, and how many magnitudes reach its ends.
@@ -228,8 +242,8 @@ package import Platform
         var reachingHigh = 0
     }
 
-    /// The k-th largest magnitude.
-    private func cut(at k: Int, of x: UnsafePointer<Float>, count: Int) -> Cut {
+    /// Finds the exact cut for the k largest of `count` floats.
+    private func findCut(at k: Int, of x: UnsafePointer<Float>, count: Int) -> Cut {
         @inline(__always) func magnitude(_ i: Int) -> UInt32 { unsafe x[i].bitPattern & (UInt32.max >> 1) }
         var smallest = UInt32.max >> 1
         var largest = UInt32(0)
@@ -272,11 +286,11 @@ package import Platform
 
     // MARK: Choosing
 
-    /// Chooses all elements that reach a threshold. Returns their number, or -1 if `selection` has no room for them.
-    /// With `feedback`, the residual is added to every element, even if the result is -1.
+    /// Chooses all elements that reach a threshold. Returns their number, or nil if `selection` has no room for them.
+    /// With `feedback`, the residual is added to every element, even if the result is nil.
     private mutating func collect(
         atLeast threshold: UInt32, _ x: UnsafePointer<Float>, _ feedback: Feedback?
-    ) -> Int {
+    ) -> Int? {
         selection.kept = 0
         var fits = true
         for block in 0..<selection.keptOfBlock.count {
@@ -292,42 +306,42 @@ package import Platform
                     }
                 }
             } else {
-                guard unsafe append(x, range, atLeast: threshold) else { return -1 }
+                guard unsafe append(x, range, atLeast: threshold) else { return nil }
             }
             unsafe selection.keptOfBlock.pointer[block] = UInt32(selection.kept - before)
         }
-        return fits ? selection.kept : -1
+        return fits ? selection.kept : nil
     }
 
     /// Chooses all elements above the threshold, and the first `cut.ties` elements that equal it.
     private mutating func choose(_ cut: Cut, of x: UnsafePointer<Float>) -> Cut {
         selection.kept = 0
-        var ties = cut.ties
+        var tiesLeft = cut.ties
         for block in 0..<selection.keptOfBlock.count {
             let before = selection.kept
             let range = selection.range(ofBlock: block)
             let start = range.lowerBound
             let end = range.upperBound
-            // Elements that equal the cut are chosen only if they are before `middle`.
-            var middle = start
-            if ties > 0 {
+            // Elements that equal the cut are chosen only if they are before `tiesEnd`.
+            var tiesEnd = start
+            if tiesLeft > 0 {
                 unsafe thresholds[0] = cut.magnitude
                 for j in 1..<7 { unsafe thresholds[j] = cut.magnitude + 1 }
                 unsafe countMagnitudes(x + start, end - start)
-                let equal = unsafe counts[0] - counts[1]
-                middle = end
-                if equal > ties {
-                    middle = start
-                    while ties > 0 {
-                        if unsafe x[middle].magnitude.bitPattern == cut.magnitude { ties -= 1 }
-                        middle += 1
+                let tiesInBlock = unsafe counts[0] - counts[1]  // reaching minus exceeding
+                tiesEnd = end
+                if tiesInBlock > tiesLeft {
+                    tiesEnd = start
+                    while tiesLeft > 0 {
+                        if unsafe x[tiesEnd].magnitude.bitPattern == cut.magnitude { tiesLeft -= 1 }
+                        tiesEnd += 1
                     }
                 } else {
-                    ties -= equal
+                    tiesLeft -= tiesInBlock
                 }
             }
-            _ = unsafe append(x, start..<middle, atLeast: cut.magnitude)
-            _ = unsafe append(x, middle..<end, atLeast: cut.magnitude + 1)
+            _ = unsafe append(x, start..<tiesEnd, atLeast: cut.magnitude)
+            _ = unsafe append(x, tiesEnd..<end, atLeast: cut.magnitude + 1)
             unsafe selection.keptOfBlock.pointer[block] = UInt32(selection.kept - before)
         }
         return cut
@@ -347,10 +361,11 @@ package import Platform
                 let value = unsafe values[from]
                 let magnitude = value.magnitude.bitPattern
                 let isTie = magnitude == cut.magnitude && ties > 0
+                // Every element is copied, and `to` advances only past those that stay.
                 unsafe places[to] = places[from]
                 unsafe values[to] = value
                 ties &-= isTie ? 1 : 0
-                to &+= magnitude > cut.magnitude || isTie ? 1 : 0
+                to &+= (magnitude > cut.magnitude || isTie) ? 1 : 0
                 from &+= 1
             }
             unsafe selection.keptOfBlock.pointer[block] = UInt32(to - before)
@@ -363,7 +378,9 @@ package import Platform
 
     /// Appends the elements of a range within one block that reach a threshold. Returns whether there was room.
     private mutating func append(_ x: UnsafePointer<Float>, _ range: Range<Int>, atLeast threshold: UInt32) -> Bool {
-        let first = UInt16(truncatingIfNeeded: range.lowerBound)
+        // A block has 2^16 elements, so the low 16 bits of an index are its place in the block.
+        let firstPlace = UInt16(truncatingIfNeeded: range.lowerBound)
+        // The buffers have 64 spare elements. The kernel returns -1 if it would need them.
         let room = selection.capacity + 64 - selection.kept
         let places = unsafe selection.places.pointer + selection.kept
         let values = unsafe selection.values + selection.kept
@@ -371,14 +388,14 @@ package import Platform
         #if arch(x86_64)
             if instructions == .avx512 {
                 appended = unsafe KernelsAVX512.wideCollectMagnitudes(
-                    x + range.lowerBound, count: range.count, threshold: threshold, first: first, capacity: room,
+                    x + range.lowerBound, count: range.count, threshold: threshold, first: firstPlace, capacity: room,
                     places: places, values: values)
                 selection.kept += max(0, appended)
                 return appended >= 0
             }
         #endif
         appended = unsafe wideCollectMagnitudes(
-            x + range.lowerBound, count: range.count, threshold: threshold, first: first, capacity: room,
+            x + range.lowerBound, count: range.count, threshold: threshold, first: firstPlace, capacity: room,
             places: places, values: values)
         selection.kept += max(0, appended)
         return appended >= 0
@@ -400,35 +417,38 @@ package import Platform
     ) {
         let start = run.lowerBound
         let count = run.count
-        let first = UInt16(truncatingIfNeeded: start)
+        let firstPlace = UInt16(truncatingIfNeeded: start)
         let places = unsafe selection.places.pointer + selection.kept
         let values = unsafe selection.values + selection.kept
         #if arch(x86_64)
             if instructions == .avx512 {
                 selection.kept += unsafe KernelsAVX512.wideCollectSums(
-                    x + start, feedback: feedback.u + start, factor: feedback.factor,
-                    chosen: feedback.chosen(from: start), count: count, threshold: threshold, first: first,
+                    x + start, feedback: feedback.vector + start, factor: feedback.factor,
+                    chosen: feedback.leastChosen(from: start), count: count, threshold: threshold, first: firstPlace,
                     masks: masks, places: places, values: values)
                 return
             }
         #endif
         selection.kept += unsafe wideCollectSums(
-            x + start, feedback: feedback.u + start, factor: feedback.factor, chosen: feedback.chosen(from: start),
-            count: count, threshold: threshold, first: first, masks: masks, places: places, values: values)
+            x + start, feedback: feedback.vector + start, factor: feedback.factor,
+            chosen: feedback.leastChosen(from: start),
+            count: count, threshold: threshold, first: firstPlace, masks: masks, places: places, values: values)
     }
 
+    /// Computes v = x + factor * r for a run of elements, and stores it in `feedback.vector`.
     private func addFeedback(_ x: UnsafePointer<Float>, _ feedback: Feedback, _ run: Range<Int>) {
         let start = run.lowerBound
         let count = run.count
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideAddFeedback(
-                    x + start, feedback: feedback.u + start, factor: feedback.factor,
-                    chosen: feedback.chosen(from: start), count: count)
+                    x + start, feedback: feedback.vector + start, factor: feedback.factor,
+                    chosen: feedback.leastChosen(from: start), count: count)
             }
         #endif
         unsafe wideAddFeedback(
-            x + start, feedback: feedback.u + start, factor: feedback.factor, chosen: feedback.chosen(from: start),
+            x + start, feedback: feedback.vector + start, factor: feedback.factor,
+            chosen: feedback.leastChosen(from: start),
             count: count)
     }
 

@@ -49,7 +49,7 @@
     /// The tables for 1 ... 8 bits. All coders share them.
     static let all = integers.map(NormalLevels.init)
 
-    /// The bit patterns of the levels as floats. Zeros follow if there are fewer than eight.
+    /// The bit patterns of the levels as floats. Zeros follow if there are fewer than eight, which the kernels load.
     let levels: UnsafePointer<UInt32>
     /// A lookup table for rounding, with one entry per cell of `edenCellWidth` integers. An entry is the bit pattern of
     /// the level nearest to the cell's middle, with the level's index in the lowest byte. That byte is free because a
@@ -66,7 +66,9 @@
         let cells = UnsafeMutablePointer<UInt32>.allocate(capacity: last + 1)
         var k = 0
         for cell in 0...last {
-            while k + 1 < integers.count, (2 * cell + 1) * edenCellWidth > integers[k] + integers[k + 1] { k += 1 }
+            // Move on while the cell's middle is above the midpoint of the levels k and k + 1.
+            let twiceMiddle = (2 * cell + 1) * edenCellWidth
+            while k + 1 < integers.count, twiceMiddle > integers[k] + integers[k + 1] { k += 1 }
             unsafe cells[cell] = patterns[k] | UInt32(k)
         }
         unsafe self.levels = UnsafePointer(levels)

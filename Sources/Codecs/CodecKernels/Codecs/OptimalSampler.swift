@@ -17,39 +17,43 @@ package import Platform
 @safe package struct OptimalSampler: ~Copyable {
     package var selection: SparseSelection
     private let instructions: InstructionSet
-    private let draw: UnsafeMutablePointer<UInt64>
-    private let sum: UnsafeMutablePointer<Double>
+    private let randomState: UnsafeMutablePointer<UInt64>
+    /// The sum of the magnitudes below the threshold of the last `countReaching`.
+    private let smallSum: UnsafeMutablePointer<Double>
 
     package init(count: Int, instructions: InstructionSet = .best) throws(InputError) {
         selection = try SparseSelection(count: count, capacity: count)
         self.instructions = instructions
-        unsafe draw = .allocate(capacity: 4)
-        unsafe sum = .allocate(capacity: 1)
+        unsafe randomState = .allocate(capacity: 4)
+        unsafe smallSum = .allocate(capacity: 1)
     }
 
     deinit {
-        unsafe draw.deallocate()
-        unsafe sum.deallocate()
+        unsafe randomState.deallocate()
+        unsafe smallSum.deallocate()
     }
 
     /// Returns the scale at which the probabilities add up to `expected`, which must be above 0. If fewer floats than
     /// that are nonzero, the scale keeps all nonzero floats. Returns NaN if a float is not finite.
     ///
-    /// The sum of the probabilities is a concave, piecewise linear function of 1/scale, and Newton's method solves for
-    /// it. Each iteration is one pass over the vector. It reduces (`expected` - sum) * slope to a quarter or less, and
-    /// the last iteration hits the scale exactly. Typical vectors take three to six passes.
+    /// Floats of at least the scale are kept for certain, so the probabilities add up to `certainCount` + `smallSum` /
+    /// scale. Each pass over the vector finds these two numbers, and solves for a new scale. This is Newton's method on
+    /// a concave, piecewise linear function of 1/scale, and it ends at the exact scale. Typical vectors take three to
+    /// six passes.
     package func scale(of x: UnsafePointer<Float>, expected: Double) -> Float {
-        var certainCount = unsafe sumSmaller(x, than: .infinity)
-        guard unsafe certainCount == 0 && sum.pointee < .infinity else { return .nan }
+        var certainCount = unsafe countReaching(x, threshold: .infinity)
+        guard unsafe certainCount == 0 && smallSum.pointee < .infinity else { return .nan }
         // The scale is clamped to the range of a float. If the upper limit applies, more elements are kept than
         // expected, but the result is still unbiased.
-        var scale = unsafe min(max(Float(sum.pointee / expected), .leastNonzeroMagnitude), .greatestFiniteMagnitude)
+        var scale = unsafe min(
+            max(Float(smallSum.pointee / expected), .leastNonzeroMagnitude), .greatestFiniteMagnitude)
         while true {
             let previousCount = certainCount
-            certainCount = unsafe sumSmaller(x, than: scale)
+            certainCount = unsafe countReaching(x, threshold: scale)
             let missing = expected - Double(certainCount)
-            guard unsafe certainCount > previousCount && missing > 0 && sum.pointee > 0 else { return scale }
-            let next = unsafe max(Float(sum.pointee / missing), .leastNonzeroMagnitude)
+            // If no further float has become certain, the scale is the solution.
+            guard unsafe certainCount > previousCount && missing > 0 && smallSum.pointee > 0 else { return scale }
+            let next = unsafe max(Float(smallSum.pointee / missing), .leastNonzeroMagnitude)
             // The scale falls in every iteration. If rounding keeps it from falling, stop here.
             guard next < scale else { return scale }
             scale = next
@@ -58,15 +62,17 @@ package import Platform
 
     /// Samples elements of x with a `scale` from `scale(of:expected:)`.
     package mutating func sample(_ x: UnsafePointer<Float>, scale: Float, bits: DrawBits) {
-        unsafe bits.store(to: draw)
+        unsafe bits.store(to: randomState)
         selection.kept = 0
         for block in 0..<selection.keptOfBlock.count {
             let start = block * SparseSelection.block
             let size = min(SparseSelection.block, selection.count - start)
-            let sampled = unsafe append(x + start, size, scale, UInt64(start / 4))
+            // A block of 128 random bits serves 4 floats.
+            let sampled = unsafe append(x + start, size, scale, randomBlock: UInt64(start / 4))
             for i in selection.kept..<selection.kept + sampled {
                 let value = unsafe selection.values[i]
-                unsafe selection.values[i] = value.magnitude < scale ? (value < 0 ? -scale : scale) : value
+                let signedScale = value < 0 ? -scale : scale
+                unsafe selection.values[i] = value.magnitude < scale ? signedScale : value
             }
             unsafe selection.keptOfBlock.pointer[block] = UInt32(sampled)
             selection.kept += sampled
@@ -75,27 +81,30 @@ package import Platform
 
     // MARK: Dispatch by instruction set
 
-    /// Returns how many magnitudes reach `threshold`, and stores the sum of the others in `sum`.
-    private func sumSmaller(_ x: UnsafePointer<Float>, than threshold: Float) -> Int {
+    /// Returns how many magnitudes reach `threshold`, and stores the sum of the others in `smallSum`.
+    private func countReaching(_ x: UnsafePointer<Float>, threshold: Float) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
-                return unsafe KernelsAVX512.wideSumSmaller(x, count: selection.count, threshold: threshold, sum: sum)
+                return unsafe KernelsAVX512.wideSumSmaller(
+                    x, count: selection.count, threshold: threshold, sum: smallSum)
             }
         #endif
-        return unsafe wideSumSmaller(x, count: selection.count, threshold: threshold, sum: sum)
+        return unsafe wideSumSmaller(x, count: selection.count, threshold: threshold, sum: smallSum)
     }
 
     /// Samples from `size` floats, writes the kept ones after the end of `selection`, and returns their number.
-    private func append(_ x: UnsafePointer<Float>, _ size: Int, _ scale: Float, _ block: UInt64) -> Int {
+    private func append(_ x: UnsafePointer<Float>, _ size: Int, _ scale: Float, randomBlock: UInt64) -> Int {
         let places = unsafe selection.places.pointer + selection.kept
         let values = unsafe selection.values + selection.kept
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideSampleMagnitudes(
-                    x, count: size, scale: scale, draw: draw, block: block, first: 0, places: places, values: values)
+                    x, count: size, scale: scale, draw: randomState, block: randomBlock, first: 0, places: places,
+                    values: values)
             }
         #endif
         return unsafe wideSampleMagnitudes(
-            x, count: size, scale: scale, draw: draw, block: block, first: 0, places: places, values: values)
+            x, count: size, scale: scale, draw: randomState, block: randomBlock, first: 0, places: places,
+            values: values)
     }
 }

@@ -10,8 +10,9 @@ package import Platform
 #endif
 
 /// Quantizes vectors of one length to 1 ... 16 bits per float. The codes stand for one of two kinds of values (see
-/// `Scaling`). "Knobs" are evenly spaced between the smallest and the largest float of a bucket (eq. 3.1 of the book).
-/// "Levels" are multiples of a step that follows from the bucket's norm.
+/// `Scaling`). "Knobs" are evenly spaced between the smallest and the largest float of a bucket (eq. 3.1 of the book
+/// "Distributed Learning Systems with First-order Methods"). "Levels" are multiples of a step that follows from the
+/// bucket's norm. Q(x) stands for x after encoding and decoding.
 ///
 /// With knobs, a bucket of n floats takes 8 + ceil(bits * n / 8) bytes: `low` and `step` as float32, then the codes.
 /// Code c means fma(c, step, low). With one bit, the two knobs themselves replace `low` and `step`. With levels, a
@@ -22,12 +23,13 @@ package import Platform
 /// last whole unit follow as one string of bits, the lowest bit of a byte first, padded with zeros.
 ///
 /// Random rounding uses 16 bits per float (15 for codes of 16 bits), so the probability of the upper knob is accurate
-/// to 2^-17.
+/// to 2^-17. A "random block" of 128 bits thus serves 8 floats.
 @safe package struct Quantizer: ~Copyable {
     package let bits: Int
     package let scaling: Scaling
     /// The number of floats in the vector, and in a bucket. A bucket has at least one.
     package private(set) var count, bucket: Int
+    /// With levels, the number of significant bits in a step.
     private let stepBits: Int
     /// log2 of `floatsPerUnit`. A unit is the smallest group of floats whose codes are interleaved.
     private let unitShift: Int
@@ -57,7 +59,7 @@ package import Platform
         self.scaling = scaling
         stepBits = scaling.stepBits
         self.bits = bits
-        unitShift = 9 - min(5, bits.trailingZeroBitCount)
+        unitShift = 9 - min(5, bits.trailingZeroBitCount)  // log2(512) - log2(gcd(bits, 32))
         self.count = count
         self.bucket = bucket
         self.instructions = instructions
@@ -92,12 +94,12 @@ package import Platform
     /// The encoder computes each code as a fixed-point number with this many fraction bits.
     private var fractionBits: Int { bits == 16 ? 15 : 16 }
     private var floatsPerUnit: Int { 1 << unitShift }
-    /// Whether the codes of a bucket are one string, and the SIMD kernels take all whole buckets in one call.
+    /// Whether a bucket of knobs is shorter than a unit, and the kernels for strings can take all of it.
     private var hasShortBuckets: Bool {
         scaling == .range && bucket < floatsPerUnit && stringFloats(of: bucket) == bucket
     }
 
-    /// How many floats of a string of `count` codes the SIMD kernels take.
+    /// How many of a string's `count` codes the SIMD kernels take: whole groups of 32, and only codes of up to 8 bits.
     private func stringFloats(of count: Int) -> Int { bits <= 8 ? count & ~31 : 0 }
 
     // MARK: Encoding
@@ -114,7 +116,7 @@ package import Platform
     ) -> Int? {
         if let draws { unsafe draws.store(to: randomState) }
         let random = unsafe draws == nil ? nil : UnsafePointer(randomState)
-        let blocksPerBucket = UInt64((bucket + 31) / 32 * 4)
+        let randomBlocksPerBucket = UInt64((bucket + 31) / 32 * 4)
         let values = unsafe residual.map { unsafe UnsafePointer($0) } ?? x
         var out = unsafe out
         // For small vectors, find the range of the next bucket before encoding the current one. The processor then has
@@ -123,36 +125,39 @@ package import Platform
         let findsRangeEarly = count < StreamingStore.leastCount
         // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take
         // a fifth of the time.
-        let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % floatsPerUnit == 0
-        let wholeBuckets = isPacked || hasShortBuckets ? count / bucket : 0
+        let codesFillBytes = bits <= 8 && 8 % bits == 0
+        let batchesUnits = scaling == .range && codesFillBytes && bucket % floatsPerUnit == 0
+        let batchedBuckets = (batchesUnits || hasShortBuckets) ? count / bucket : 0
         var finishedBuckets = 0
         // The floats before this index have had their residual added.
-        var summed = 0
-        if wholeBuckets > 0 && isPacked {
+        var feedbackEnd = 0
+        if batchedBuckets > 0 && batchesUnits {
             finishedBuckets = unsafe encodeUnits(
-                values, wholeBuckets, bucket / floatsPerUnit, nil, random, 0, residual, feedback, x, findsRangeEarly,
-                out)
+                values, buckets: batchedBuckets, units: bucket / floatsPerUnit, constants: nil, random, randomBlock: 0,
+                residual, feedback, gradient: x, findsRangeEarly, out)
             // If `encodeUnits` stopped early at a bucket, it has already added the residual to that bucket.
-            summed = min(finishedBuckets + 1, wholeBuckets) * bucket
-        } else if wholeBuckets > 0 {
-            summed = wholeBuckets * bucket
-            if let residual = unsafe residual { _ = unsafe feedbackRange(x, residual, feedback, summed) }
-            finishedBuckets = unsafe encodeStrings(values, wholeBuckets, bucket, nil, random, 0, residual, out)
+            feedbackEnd = min(finishedBuckets + 1, batchedBuckets) * bucket
+        } else if batchedBuckets > 0 {
+            feedbackEnd = batchedBuckets * bucket
+            if let residual = unsafe residual { _ = unsafe feedbackRange(x, residual, feedback, feedbackEnd) }
+            finishedBuckets = unsafe encodeStrings(
+                values, buckets: batchedBuckets, size: bucket, constants: nil, random, randomBlock: 0, residual, out)
         }
         func bucketRange(at start: Int) -> (low: Float, high: Float, limit: Double) {
-            unsafe start < summed ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
+            unsafe start < feedbackEnd ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
         }
+        // Encode the remaining buckets one at a time. The kernels above also stop at a bucket with an extreme range.
         var start = finishedBuckets * bucket
         if start == count { return nil }
         unsafe out += finishedBuckets * encodedBytes(ofBucket: bucket)
-        var block = UInt64(finishedBuckets) * blocksPerBucket
-        var next = bucketRange(at: start)
+        var randomBlock = UInt64(finishedBuckets) * randomBlocksPerBucket
+        var nextRange = bucketRange(at: start)
         while start < count {
             let size = min(bucket, count &- start)
-            let (low, high, limit) = next
+            let (low, high, limit) = nextRange
             guard low.isFinite && high.isFinite && limit.isFinite else { return start }
             let end = start &+ size
-            if findsRangeEarly && end < count { next = bucketRange(at: end) }
+            if findsRangeEarly && end < count { nextRange = bucketRange(at: end) }
             if scaling == .range {
                 setConstants(low: low, high: high)
                 unsafe out.storeBytes(of: constants[BucketConstant.low], as: Float.self)
@@ -167,34 +172,33 @@ package import Platform
             let units = size &>> unitShift
             let bucketResidual = unsafe residual.map { unsafe $0 + start }
             if units > 0 {
-                let finishedBuckets = unsafe encodeUnits(
-                    values + start, 1, units, constants, random, block, bucketResidual, feedback, x + start,
-                    findsRangeEarly, out
-                )
-                if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
+                let encodedBuckets = unsafe encodeUnits(
+                    values + start, buckets: 1, units: units, constants: constants, random, randomBlock: randomBlock,
+                    bucketResidual, feedback, gradient: x + start, findsRangeEarly, out)
+                if encodedBuckets == 0 { return unsafe firstNaN(values, from: start) }
                 unsafe out += units &* floatsPerUnit &* bits / 8
             }
             let inUnits = units &* floatsPerUnit
             let inString = stringFloats(of: size &- inUnits)
             if inString > 0 {
-                let finishedBuckets = unsafe encodeStrings(
-                    values + start + inUnits, 1, inString, constants, random, block &+ UInt64(inUnits / 8),
-                    bucketResidual?.advanced(by: inUnits), out)
-                if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
+                let encodedBuckets = unsafe encodeStrings(
+                    values + start + inUnits, buckets: 1, size: inString, constants: constants, random,
+                    randomBlock: randomBlock &+ UInt64(inUnits / 8), bucketResidual?.advanced(by: inUnits), out)
+                if encodedBuckets == 0 { return unsafe firstNaN(values, from: start) }
                 unsafe out += inString &* bits / 8
             }
             if inUnits &+ inString < size {
                 guard
                     let tailEnd = unsafe encodeTail(
-                        values + start, inUnits &+ inString, size, draws, block, bucketResidual, out)
+                        values + start, inUnits &+ inString, size, draws, randomBlock, bucketResidual, out)
                 else {
                     return unsafe firstNaN(values, from: start)
                 }
                 unsafe out = tailEnd
             }
-            if !findsRangeEarly && end < count { next = bucketRange(at: end) }
+            if !findsRangeEarly && end < count { nextRange = bucketRange(at: end) }
             start = end
-            block &+= blocksPerBucket
+            randomBlock &+= randomBlocksPerBucket
         }
         return nil
     }
@@ -233,33 +237,35 @@ package import Platform
 
     /// Computes the constants of a bucket from its smallest and largest float.
     private func setConstants(low: Float, high: Float) {
-        let levels = Float(lastCode)
-        let fixedPointLimit = levels * Float(1 << fractionBits)
+        let stepCount = Float(lastCode)
+        let fixedPointLimit = stepCount * Float(1 << fractionBits)
         var range = high - low
         let scale: Float
         var step: Float
         var factor: Float
-        if let ordinary = ordinaryStepAndFactor(range: range, levels: levels, fixedPointLimit: fixedPointLimit) {
+        if let ordinary = ordinaryStepAndFactor(range: range, levels: stepCount, fixedPointLimit: fixedPointLimit) {
             scale = 1
             step = ordinary.step
             factor = ordinary.factor
         } else {
             if range > 1 {
+                // The range is huge, and high - low may have overflowed.
                 scale = 0x1p-8
                 range = high * scale - low * scale
                 factor = fixedPointLimit / range
-                step = range / levels / scale
+                step = range / stepCount / scale
                 // If `step` was rounded up, the value of the last code may overflow.
-                while bits > 1 && !low.addingProduct(levels, step).isFinite { step = step.nextDown }
+                while bits > 1 && !low.addingProduct(stepCount, step).isFinite { step = step.nextDown }
             } else {
                 // A tiny step may be denormal, with few significant bits. It is rounded up if necessary, and the
                 // encoder divides by the rounded step.
                 scale = 0x1p64
-                step = range / levels
+                step = range / stepCount
                 range = high * scale - low * scale
-                if step * scale * levels < range { step = step.nextUp }
+                if step * scale * stepCount < range { step = step.nextUp }
                 factor = bits == 1 ? fixedPointLimit / range : Float(1 << fractionBits) / (step * scale)
             }
+            // The largest float must not map to a code above the last.
             if range * factor > fixedPointLimit { factor = factor.nextDown }
         }
         unsafe constants[BucketConstant.low] = low
@@ -272,18 +278,19 @@ package import Platform
     /// Encodes the tail of a bucket, which the SIMD kernels have left, one float at a time. The tail begins at index
     /// `from`. Returns the end of the output, or nil if a float is not finite.
     private func encodeTail(
-        _ values: UnsafePointer<Float>, _ from: Int, _ size: Int, _ draws: DrawBits?, _ block: UInt64,
+        _ values: UnsafePointer<Float>, _ from: Int, _ size: Int, _ draws: DrawBits?, _ randomBlock: UInt64,
         _ residual: UnsafeMutablePointer<Float>?, _ out: UnsafeMutableRawPointer
     ) -> UnsafeMutableRawPointer? {
         var bitString = unsafe BitStringWriter(out)
         for i in from..<size {
             let row = i / 16
             let lane = i % 16
-            // Two rows share their random words. Without draws, both halves of the word stand for 1/2.
+            // As in the kernels, two rows of 16 floats share 16 random words, which are four blocks. The even row takes
+            // the high bits, and the odd row the low bits. Without draws, both stand for 1/2.
             var randomBits: UInt32 = 0x8000_0000 | 1 << UInt32(fractionBits - 1)
-            if let draws { randomBits = draws.block(block + UInt64(4 * (row / 2) + lane / 4))[lane % 4] }
-            let dither =
-                row % 2 == 0 ? randomBits >> UInt32(32 - fractionBits) : randomBits & (1 << UInt32(fractionBits) - 1)
+            if let draws { randomBits = draws.block(randomBlock + UInt64(4 * (row / 2) + lane / 4))[lane % 4] }
+            let fractionMask: UInt32 = (1 << UInt32(fractionBits)) - 1
+            let dither = row % 2 == 0 ? randomBits >> UInt32(32 - fractionBits) : randomBits & fractionMask
             let value = unsafe values[i]
             guard value.isFinite else { return nil }
             let shifted = unsafe constants[BucketConstant.offset].addingProduct(value, constants[BucketConstant.scale])
@@ -313,22 +320,23 @@ package import Platform
     ) -> Int? {
         // Non-temporal stores need aligned addresses, in every bucket.
         let isAligned = UInt(bitPattern: y) % 16 == 0 && (bucket % 4 == 0 || bucket >= count)
-        let streaming =
-            !adding && count >= StreamingStore.leastCount && isAligned && (floatsPerUnit <= bucket || hasShortBuckets)
+        let hasStreamingKernel = floatsPerUnit <= bucket || hasShortBuckets
+        let streaming = !adding && count >= StreamingStore.leastCount && isAligned && hasStreamingKernel
         defer { if streaming { relaxed_store_fence() } }
         var from = unsafe bytes
         var start = 0
-        if hasShortBuckets || scaling == .range && bucket % floatsPerUnit == 0 {
+        if hasShortBuckets || (scaling == .range && bucket % floatsPerUnit == 0) {
             // Decodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would
             // take a sixth of the time.
-            let wholeBuckets = count / bucket
+            let batchedBuckets = count / bucket
             let finishedBuckets =
                 unsafe hasShortBuckets
-                ? decodeStrings(from, wholeBuckets, bucket, nil, streaming, adding, scale, y)
-                : decodeUnits(from, wholeBuckets, bucket / floatsPerUnit, nil, streaming, adding, scale, y)
+                ? decodeStrings(from, batchedBuckets, bucket, nil, streaming: streaming, adding: adding, scale, y)
+                : decodeUnits(
+                    from, batchedBuckets, bucket / floatsPerUnit, nil, streaming: streaming, adding: adding, scale, y)
             unsafe from += finishedBuckets * encodedBytes(ofBucket: bucket)
-            if finishedBuckets < wholeBuckets { return unsafe from - bytes }
-            start = wholeBuckets * bucket
+            if finishedBuckets < batchedBuckets { return unsafe from - bytes }
+            start = batchedBuckets * bucket
         }
         while start < count {
             let size = min(bucket, count &- start)
@@ -340,21 +348,26 @@ package import Platform
                 unsafe constants[BucketConstant.low] = -Float(scaling.levels) * constants[BucketConstant.step]
             }
             let high = decoded(UInt32(lastCode))
-            // These comparisons also fail for a NaN.
             let low = unsafe constants[BucketConstant.low]
             let step = unsafe constants[BucketConstant.step]
+            // These comparisons also fail for a NaN. With one bit, `step` is the upper knob, which may be negative.
             guard abs(low) <= .greatestFiniteMagnitude, abs(high) <= .greatestFiniteMagnitude, high >= low,
                 bits == 1 || step >= 0
             else { return unsafe from - bytes }
             unsafe from += scaling.headerBytes
 
             let units = size / floatsPerUnit
+            // With knobs, every code is valid.
             guard unsafe scaling == .range || hasValidCodes(from, units) else { return unsafe from - bytes }
-            if units > 0 { _ = unsafe decodeUnits(from, 1, units, constants, streaming, adding, scale, y + start) }
+            if units > 0 {
+                _ = unsafe decodeUnits(
+                    from, 1, units, constants, streaming: streaming, adding: adding, scale, y + start)
+            }
             unsafe from += units &* floatsPerUnit &* bits / 8
             if units &* floatsPerUnit < size {
                 guard let end = unsafe decodeTail(from, units &* floatsPerUnit, size, adding, scale, y + start) else {
-                    return unsafe from - bytes + (bits * (size - units * floatsPerUnit) - 1) / 8
+                    let lastByteOfTail = (bits * (size - units * floatsPerUnit) - 1) / 8
+                    return unsafe from - bytes + lastByteOfTail
                 }
                 unsafe from = end
             }
@@ -369,12 +382,14 @@ package import Platform
         _ bytes: UnsafeRawPointer, _ first: Int, _ size: Int, _ adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> UnsafeRawPointer? {
-        let string = stringFloats(of: size - first)
-        if string > 0, unsafe decodeStrings(bytes, 1, string, constants, false, adding, scale, y + first) == 0 {
-            return nil
+        let inString = stringFloats(of: size - first)
+        if inString > 0 {
+            let decodedBuckets = unsafe decodeStrings(
+                bytes, 1, inString, constants, streaming: false, adding: adding, scale, y + first)
+            if decodedBuckets == 0 { return nil }
         }
-        var bitString = unsafe BitStringReader(bytes + string * bits / 8)
-        for i in first + string..<size {
+        var bitString = unsafe BitStringReader(bytes + inString * bits / 8)
+        for i in first + inString..<size {
             let code = unsafe bitString.next(bits: bits)
             guard code <= lastCode else { return nil }
             let value = decoded(code)
@@ -399,7 +414,7 @@ package import Platform
         unsafe constants[BucketConstant.step] = 1
         let codes = unsafe bytes + first / 8 * bits
         let units = count / floatsPerUnit
-        if units > 0 { _ = unsafe decodeUnits(codes, 1, units, constants, false, false, 1, levels) }
+        if units > 0 { _ = unsafe decodeUnits(codes, 1, units, constants, streaming: false, adding: false, 1, levels) }
         let rest = unsafe codes + units * floatsPerUnit * bits / 8
         if units * floatsPerUnit < count { _ = unsafe decodeTail(rest, units * floatsPerUnit, count, false, 1, levels) }
     }
@@ -417,6 +432,9 @@ package import Platform
 
     // MARK: Dispatch by instruction set
 
+    // The encoders and decoders below return the number of buckets that they have finished. They take the `constants`
+    // of a single bucket. If that is nil, they write or read the low and step in front of each bucket themselves.
+
     private func range(_ x: UnsafePointer<Float>, _ count: Int) -> (low: Float, high: Float) {
         #if arch(x86_64)
             if instructions == .avx512 { return unsafe KernelsAVX512.wideRange(x, count: count) }
@@ -424,6 +442,7 @@ package import Platform
         return unsafe wideRange(x, count: count)
     }
 
+    /// Sets residual = x + scale * residual, and returns the range of the result.
     private func feedbackRange(
         _ x: UnsafePointer<Float>, _ residual: UnsafeMutablePointer<Float>, _ scale: Float, _ count: Int
     ) -> (low: Float, high: Float) {
@@ -436,44 +455,43 @@ package import Platform
     }
 
     private func encodeUnits(
-        _ x: UnsafePointer<Float>, _ buckets: Int, _ units: Int, _ constants: UnsafePointer<Float>?,
-        _ randomState: UnsafePointer<UInt64>?, _ block: UInt64, _ residual: UnsafeMutablePointer<Float>?,
-        _ feedback: Float,
-        _ gradient: UnsafePointer<Float>, _ findsRangeEarly: Bool, _ out: UnsafeMutableRawPointer
+        _ x: UnsafePointer<Float>, buckets: Int, units: Int, constants: UnsafePointer<Float>?,
+        _ randomState: UnsafePointer<UInt64>?, randomBlock: UInt64, _ residual: UnsafeMutablePointer<Float>?,
+        _ feedback: Float, gradient: UnsafePointer<Float>, _ findsRangeEarly: Bool, _ out: UnsafeMutableRawPointer
     ) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideQuantize(
-                    bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState, block: block,
+                    bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState,
+                    block: randomBlock,
                     residual: residual, feedback: feedback, gradient: gradient, isAhead: findsRangeEarly, into: out)
             }
         #endif
         return unsafe wideQuantize(
-            bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState, block: block,
-            residual: residual,
-            feedback: feedback, gradient: gradient, isAhead: findsRangeEarly, into: out)
+            bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState, block: randomBlock,
+            residual: residual, feedback: feedback, gradient: gradient, isAhead: findsRangeEarly, into: out)
     }
 
     private func encodeStrings(
-        _ x: UnsafePointer<Float>, _ buckets: Int, _ size: Int, _ constants: UnsafePointer<Float>?,
-        _ randomState: UnsafePointer<UInt64>?, _ block: UInt64, _ residual: UnsafeMutablePointer<Float>?,
+        _ x: UnsafePointer<Float>, buckets: Int, size: Int, constants: UnsafePointer<Float>?,
+        _ randomState: UnsafePointer<UInt64>?, randomBlock: UInt64, _ residual: UnsafeMutablePointer<Float>?,
         _ out: UnsafeMutableRawPointer
     ) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideQuantizeStrings(
-                    bits: bits, x, buckets: buckets, size: size, map: constants, draw: randomState, block: block,
+                    bits: bits, x, buckets: buckets, size: size, map: constants, draw: randomState, block: randomBlock,
                     residual: residual, work: work, into: out)
             }
         #endif
         return unsafe wideQuantizeStrings(
-            bits: bits, x, buckets: buckets, size: size, map: constants, draw: randomState, block: block,
+            bits: bits, x, buckets: buckets, size: size, map: constants, draw: randomState, block: randomBlock,
             residual: residual, work: work, into: out)
     }
 
     private func decodeStrings(
-        _ from: UnsafeRawPointer, _ buckets: Int, _ size: Int, _ constants: UnsafePointer<Float>?, _ streaming: Bool,
-        _ adding: Bool, _ scale: Float, _ y: UnsafeMutablePointer<Float>
+        _ from: UnsafeRawPointer, _ buckets: Int, _ size: Int, _ constants: UnsafePointer<Float>?, streaming: Bool,
+        adding: Bool, _ scale: Float, _ y: UnsafeMutablePointer<Float>
     ) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -488,15 +506,14 @@ package import Platform
     }
 
     private func decodeUnits(
-        _ from: UnsafeRawPointer, _ buckets: Int, _ units: Int, _ constants: UnsafePointer<Float>?, _ streaming: Bool,
-        _ adding: Bool, _ scale: Float, _ y: UnsafeMutablePointer<Float>
+        _ from: UnsafeRawPointer, _ buckets: Int, _ units: Int, _ constants: UnsafePointer<Float>?, streaming: Bool,
+        adding: Bool, _ scale: Float, _ y: UnsafeMutablePointer<Float>
     ) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideDequantize(
                     bits: bits, from, buckets: buckets, units: units, map: constants, streaming: streaming,
-                    adding: adding,
-                    scale: scale, into: y)
+                    adding: adding, scale: scale, into: y)
             }
         #endif
         return unsafe wideDequantize(

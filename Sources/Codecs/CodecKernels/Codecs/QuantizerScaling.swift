@@ -26,14 +26,17 @@ extension Quantizer {
         var isNorm: Bool { if case .norm = self { true } else { false } }
 
         /// Sets the constants of a bucket whose codes are levels (see `BucketConstant`). No float of the bucket exceeds
-        /// `limit` in magnitude.
+        /// `limit` in magnitude. A float x is encoded as the fixed-point number (x * scale + offset) * factor.
         ///
         /// The step is limit / s, rounded up to `stepBits` significant bits. Every level times the step is then exact,
         /// so zero decodes to zero. If the last level would overflow, the step is rounded down instead.
         func setConstants(_ constants: UnsafeMutablePointer<Float>, limit: Double, bits: Int, stepBits: Int) {
             let s = Float(levels)
-            let fixedPointOne = Float(1 << (bits == 16 ? 15 : 16))
+            // A code and its fraction bits share 31 bits.
+            let fractionBits = bits == 16 ? 15 : 16
+            let fixedPointOne = Float(1 << fractionBits)
             guard limit > 0 else {
+                // All floats are zeros.
                 for i in 0..<BucketConstant.count { unsafe constants[i] = i == BucketConstant.scale ? 1 : 0 }
                 return
             }
@@ -43,7 +46,9 @@ extension Quantizer {
                 if !(s * step).isFinite { step = step.nextDown }
             }
             // Rescale extreme values, so that no sum or quotient is infinite or denormal.
-            let scale: Float = if s * step > 0x1p119 { 0x1p-8 } else if step < 0x1p-100 { 0x1p64 } else { 1 }
+            let isHuge = s * step > 0x1p119
+            let isTiny = step < 0x1p-100
+            let scale: Float = if isHuge { 0x1p-8 } else if isTiny { 0x1p64 } else { 1 }
             let largest = Float(min(limit, Double(Float.greatestFiniteMagnitude)))
             // Even if the step was rounded down, the most negative float must map to a code of at least 0.
             let offset = max(s * (step * scale), largest * scale)
@@ -59,16 +64,17 @@ extension Quantizer {
         }
 
         /// The largest number of significant bits that a step may have, if its product with every level is to be exact
-        /// in float32. The condition is levels * (2^bits - 1) <= 2^24.
-        var stepBits: Int { self == .range ? 24 : 63 - (1 << 24 / levels + 1).leadingZeroBitCount }
+        /// in float32. The condition is levels * (2^bits - 1) <= 2^24, so this is floor(log2(2^24 / levels + 1)).
+        var stepBits: Int { self == .range ? 24 : 63 - ((1 << 24) / levels + 1).leadingZeroBitCount }
 
         /// Rounds a positive number up to a float with at most `bits` significant bits; infinity on overflow.
         private func roundedUp(_ value: Double, bits: Int) -> Float {
             let nearest = Float(value)
             let pattern = nearest.bitPattern + (Double(nearest) < value ? 1 : 0)
-            let significant = pattern < Float.leastNormalMagnitude.bitPattern ? 32 - pattern.leadingZeroBitCount : 24
-            let droppedBits = UInt32(1) << UInt32(max(0, significant - bits)) - 1
-            return Float(bitPattern: (pattern + droppedBits) & ~droppedBits)
+            let isSubnormal = pattern < Float.leastNormalMagnitude.bitPattern
+            let significantBits = isSubnormal ? 32 - pattern.leadingZeroBitCount : 24
+            let droppedMask = (UInt32(1) << UInt32(max(0, significantBits - bits))) - 1
+            return Float(bitPattern: (pattern + droppedMask) & ~droppedMask)
         }
     }
 }

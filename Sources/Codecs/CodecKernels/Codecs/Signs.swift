@@ -23,7 +23,7 @@ package enum Signs {
         _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
         factor: Float, into out: UnsafeMutableRawPointer, instructions: InstructionSet
     ) -> Int? {
-        var failedStart = 0
+        var failedStart = 0  // The kernels return -1 on success.
         #if arch(x86_64)
             if instructions == .avx512 {
                 failedStart = unsafe KernelsAVX512.wideEncodeSigns(
@@ -48,7 +48,7 @@ package enum Signs {
         unsafe wideSettleSigns(feedback, count: count, bucket: bucket)
     }
 
-    /// Writes Q(x) to `count` floats, or adds scale * Q(x) to them. Returns the offset of the first invalid byte, if
+    /// Decodes `count` floats into y, or adds them times `scale`. Returns the offset of the first invalid byte, if
     /// any.
     ///
     /// Large vectors are written with non-temporal stores.
@@ -58,7 +58,7 @@ package enum Signs {
     ) -> Int? {
         let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
         defer { if streaming { relaxed_store_fence() } }
-        var invalidOffset = 0
+        var invalidOffset = 0  // The kernels return -1 on success.
         #if arch(x86_64)
             if instructions == .avx512 {
                 invalidOffset = unsafe KernelsAVX512.wideDecodeSigns(

@@ -35,12 +35,12 @@ public import Kernels
 package func addToSketch(
     _ vector: UnsafePointer<Float>, count: Int, hash: SketchHash, row: UnsafeMutablePointer<Float>
 ) {
-    var words = hash.bits.cursor(at: 0)
+    var generator = hash.bits.cursor(at: 0)
     var i = 0
     while i < count {
-        let word = words.next()
+        let words = generator.next()
         for lane in 0..<min(8, count &- i) {
-            unsafe row[hash.column(word[lane])] += hash.signed(vector[i &+ lane], word[lane])
+            unsafe row[hash.column(words[lane])] += hash.signed(vector[i &+ lane], words[lane])
         }
         i &+= 8
     }
@@ -64,12 +64,13 @@ package func sketchEstimates(
         let hash = unsafe hashes[r]
         let row = unsafe table + r * width
         let target = unsafe space + r * sketchBlock
-        var words = hash.bits.cursor(at: UInt64(start / 4))
+        // A block of 128 random bits serves 4 elements.
+        var generator = hash.bits.cursor(at: UInt64(start / 4))
         var i = 0
         while i < count {
-            let word = words.next()
+            let words = generator.next()
             for lane in 0..<8 {
-                unsafe target[i &+ lane] = hash.signed(row[hash.column(word[lane])], word[lane])
+                unsafe target[i &+ lane] = hash.signed(row[hash.column(words[lane])], words[lane])
             }
             i &+= 8
         }
@@ -119,22 +120,23 @@ private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<
 package func largestMagnitudes(
     _ values: UnsafePointer<Float>, count: Int, k: Int, histogram: UnsafeMutablePointer<UInt32>
 ) -> (threshold: Float, ties: Int) {
+    // The digits found so far, and the rank of the wanted magnitude among the floats that begin with them.
     var prefix: UInt32 = 0
     var prefixMask: UInt32 = 0
     var rankInPrefix = k
-    for (shift, digits) in [(20, 2_048), (10, 1_024), (0, 1_024)] as [(UInt32, Int)] {
-        unsafe histogram.update(repeating: 0, count: digits)
+    for (shift, radix) in [(20, 2_048), (10, 1_024), (0, 1_024)] as [(UInt32, Int)] {
+        unsafe histogram.update(repeating: 0, count: radix)
         for i in 0..<count {
             let bits = unsafe values[i].bitPattern & 0x7FFF_FFFF
-            if bits & prefixMask == prefix { unsafe histogram[Int(bits &>> shift) & (digits - 1)] += 1 }
+            if bits & prefixMask == prefix { unsafe histogram[Int(bits &>> shift) & (radix - 1)] += 1 }
         }
-        var digit = digits - 1
+        var digit = radix - 1
         while unsafe Int(histogram[digit]) < rankInPrefix {
             unsafe rankInPrefix -= Int(histogram[digit])
             digit -= 1
         }
         prefix |= UInt32(digit) &<< shift
-        prefixMask |= UInt32(digits - 1) &<< shift
+        prefixMask |= UInt32(radix - 1) &<< shift
     }
     return (Float(bitPattern: prefix), rankInPrefix)
 }

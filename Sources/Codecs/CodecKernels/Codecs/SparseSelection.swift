@@ -16,6 +16,7 @@ package import Platform
     /// The number of elements that have been chosen.
     package internal(set) var kept = 0
     let places: PageBuffer<UInt16>
+    /// The memory of `values`.
     let floats: PageBuffer<Float>
     /// The number of chosen elements in each block.
     let keptOfBlock: PageBuffer<UInt32>
@@ -47,9 +48,9 @@ package import Platform
 
     /// Writes the indices of the chosen elements, which take `placeBytes` bytes.
     package func writePlaces(to bytes: UnsafeMutableRawPointer) {
-        let head = 4 * keptOfBlock.count
-        unsafe bytes.copyMemory(from: keptOfBlock.pointer, byteCount: head)
-        unsafe (bytes + head).copyMemory(from: places.pointer, byteCount: 2 * kept)
+        let countBytes = 4 * keptOfBlock.count
+        unsafe bytes.copyMemory(from: keptOfBlock.pointer, byteCount: countBytes)
+        unsafe (bytes + countBytes).copyMemory(from: places.pointer, byteCount: 2 * kept)
     }
 
     // MARK: Received places
@@ -60,9 +61,9 @@ package import Platform
         guard byteCount >= 4 * blockCount(of: count) else { return nil }
         var sum = 0
         for block in 0..<blockCount(of: count) {
-            let size = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
-            guard size <= min(Self.block, count - block * Self.block) else { return nil }
-            sum += size
+            let keptInBlock = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
+            guard keptInBlock <= min(Self.block, count - block * Self.block) else { return nil }
+            sum += keptInBlock
         }
         return sum
     }
@@ -72,18 +73,18 @@ package import Platform
     package static func firstBadPlace(in bytes: UnsafeRawPointer, count: Int) -> Int? {
         var offset = 4 * blockCount(of: count)
         for block in 0..<blockCount(of: count) {
-            let size = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
-            guard size > 0 else { continue }
+            let keptInBlock = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
+            guard keptInBlock > 0 else { continue }
             let places = unsafe bytes + offset
-            var isBad = false
-            for i in 1..<max(1, size) {
+            var isOutOfOrder = false
+            for i in 1..<max(1, keptInBlock) {
                 let previous = unsafe place(places, i &- 1)
                 let current = unsafe place(places, i)
-                isBad = isBad || previous >= current
+                isOutOfOrder = isOutOfOrder || previous >= current
             }
-            let last = unsafe place(places, size - 1)
-            if isBad || Int(last) >= count - block * Self.block { return offset }
-            offset += 2 * size
+            let last = unsafe place(places, keptInBlock - 1)
+            if isOutOfOrder || Int(last) >= count - block * Self.block { return offset }
+            offset += 2 * keptInBlock
         }
         return nil
     }
@@ -103,19 +104,19 @@ package import Platform
         var places = unsafe bytes + 4 * blockCount(of: count)
         var from = unsafe values
         // Stays 0 while all values are finite: infinity * 0 and NaN * 0 are NaN.
-        var check: Float = 0
+        var zeroIfFinite: Float = 0
         for block in 0..<blockCount(of: count) {
-            let size = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
+            let keptInBlock = unsafe Int(bytes.loadUnaligned(fromByteOffset: 4 * block, as: UInt32.self))
             let target = unsafe y + block * Self.block
-            for i in 0..<size {
+            for i in 0..<keptInBlock {
                 let value = unsafe from.loadUnaligned(fromByteOffset: 4 &* i, as: Float.self)
-                check += value * 0
+                zeroIfFinite += value * 0
                 let place = unsafe Int(place(places, i))
                 unsafe target[place] = adding ? target[place] + scale * value : value
             }
-            unsafe places += 2 * size
-            unsafe from += 4 * size
+            unsafe places += 2 * keptInBlock
+            unsafe from += 4 * keptInBlock
         }
-        return check == 0
+        return zeroIfFinite == 0
     }
 }

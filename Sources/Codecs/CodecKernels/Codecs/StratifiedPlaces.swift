@@ -26,18 +26,19 @@ package struct StratifiedPlaces: Sendable {
         let longStrata = count % kept
         var words = bits.cursor(at: 0)
         // The high word of a random word times n is a random integer in 0 ..< n.
+        // So the first stratum starts at a random index, which rotates the circle.
         var start = words.next4().x.multipliedFullWidth(by: UInt64(count)).high
         let end = UInt64(count)
-        var i = 0
+        var stratum = 0
         @inline(__always) func draw(_ word: UInt64) {
-            let size = shortLength &+ (i < longStrata ? 1 : 0)
+            let size = shortLength &+ (stratum < longStrata ? 1 : 0)
             var place = start &+ word.multipliedFullWidth(by: size).high
             place = place >= end ? place &- end : place
-            body(i, Int(truncatingIfNeeded: place))
+            body(stratum, Int(truncatingIfNeeded: place))
             start &+= size
-            i &+= 1
+            stratum &+= 1
         }
-        while i &+ 4 <= kept {
+        while stratum &+ 4 <= kept {
             let four = words.next4()
             draw(four.x)
             draw(four.y)
@@ -45,24 +46,24 @@ package struct StratifiedPlaces: Sendable {
             draw(four.w)
         }
         let four = words.next4()
-        for lane in 0..<kept &- i { draw(four[lane]) }
+        for lane in 0..<kept &- stratum { draw(four[lane]) }
     }
 
     /// Copies the chosen elements of x to `values`.
     package func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) {
-        forEach { unsafe values[$0] = x[$1] }
+        forEach { j, place in unsafe values[j] = x[place] }
     }
 
     /// Sets the j-th chosen element of y to factor * values[j]. Returns whether all products are finite.
     package func scatter(_ values: UnsafeRawPointer, factor: Float, into y: UnsafeMutablePointer<Float>) -> Bool {
         // Stays 0 while all values are finite: infinity * 0 and NaN * 0 are NaN.
-        var check: Float = 0
-        forEach {
-            let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* $0, as: Float.self)
-            check += value * 0
-            unsafe y[$1] = value
+        var zeroIfFinite: Float = 0
+        forEach { j, place in
+            let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* j, as: Float.self)
+            zeroIfFinite += value * 0
+            unsafe y[place] = value
         }
-        return check == 0
+        return zeroIfFinite == 0
     }
 
     /// Adds scale * (factor * values[j]) to the j-th chosen element of y. Returns whether all products with `factor`
@@ -70,13 +71,13 @@ package struct StratifiedPlaces: Sendable {
     package func scatter(
         _ values: UnsafeRawPointer, factor: Float, adding scale: Float, to y: UnsafeMutablePointer<Float>
     ) -> Bool {
-        var check: Float = 0
-        forEach {
-            let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* $0, as: Float.self)
-            check += value * 0
-            unsafe y[$1] += scale * value
+        var zeroIfFinite: Float = 0
+        forEach { j, place in
+            let value = unsafe factor * values.loadUnaligned(fromByteOffset: 4 &* j, as: Float.self)
+            zeroIfFinite += value * 0
+            unsafe y[place] += scale * value
         }
-        return check == 0
+        return zeroIfFinite == 0
     }
 }
 

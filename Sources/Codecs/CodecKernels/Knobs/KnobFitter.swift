@@ -5,10 +5,10 @@ package import Platform
 /// Starts with evenly spaced knobs, and moves one at a time so that the mean squared error falls.
 @safe package final class KnobFitter {
     /// The largest number of passes over the knobs.
-    private static var sweeps: Int { 8 }
+    private static var maximumPasses: Int { 8 }
 
     /// The numbers of sorted floats that are below a knob, and that are at most equal to it.
-    private struct Place {
+    private struct Ranks {
         let below: Int
         let atMost: Int
     }
@@ -17,14 +17,15 @@ package import Platform
     private let sorted: PageBuffer<Float>
     /// Element j is the sum of the first j sorted floats. Before that, the sort uses this memory.
     private let sums: PageBuffer<Double>
-    private let places: PageBuffer<Place>
+    /// Where each knob lies among the sorted floats.
+    private let ranks: PageBuffer<Ranks>
 
     /// A fitter of `knobCount` knobs to buckets of at most `length` floats.
     package init(knobCount: Int, length: Int) throws(InputError) {
         self.knobCount = knobCount
         sorted = try PageBuffer(count: length)
         sums = try PageBuffer(count: length + 1)
-        places = try PageBuffer(count: knobCount)
+        ranks = try PageBuffer(count: knobCount)
     }
 
     /// Writes the knobs for `count` finite floats, in ascending order. `count` must be at least 1.
@@ -41,7 +42,7 @@ package import Platform
         for k in 0..<last { unsafe knobs[k] = Float(low + (high - low) * Double(k) / Double(last)) }
         unsafe knobs[last] = x[count - 1]
         if !roundsToNearest { unsafe prepareQuantiles(knobs, x) }
-        for _ in 0..<Self.sweeps {
+        for _ in 0..<Self.maximumPasses {
             let hasMoved = unsafe roundsToNearest ? moveToMeans(knobs, x) : moveToQuantiles(knobs, x)
             if !hasMoved { return }
         }
@@ -49,7 +50,7 @@ package import Platform
 
     // MARK: Stochastic rounding
 
-    /// Fills `sums` and `places`, which `moveToQuantiles` needs.
+    /// Fills `sums` and `ranks`, which `moveToQuantiles` needs.
     private func prepareQuantiles(_ knobs: UnsafePointer<Float>, _ x: UnsafeBufferPointer<Float>) {
         let sums = unsafe sums.pointer
         var sum = 0.0
@@ -58,27 +59,29 @@ package import Platform
             unsafe sum += Double(x[j])
         }
         unsafe sums[x.count] = sum
-        for k in 0..<knobCount { unsafe places.pointer[k] = Self.place(of: knobs[k], in: x) }
+        for k in 0..<knobCount { unsafe ranks.pointer[k] = Self.findRanks(of: knobs[k], in: x) }
     }
 
     /// Moves each inner knob so that the variance of stochastic rounding is smallest. Returns whether any has moved.
     ///
-    /// Let a and b be the neighbouring knobs, and consider the floats x between them. The best position is a quantile:
-    /// the number of these floats below it is the sum of (b - x) / (b - a).
+    /// Let a and b be the neighbours of a knob c. A float x between them has the variance (x - a)(c - x) if it is below
+    /// c, and (x - c)(b - x) otherwise. The derivative of their sum by c is zero at a quantile: where the number of
+    /// these floats below c is the sum of (b - x) / (b - a).
     private func moveToQuantiles(_ knobs: UnsafeMutablePointer<Float>, _ x: UnsafeBufferPointer<Float>) -> Bool {
-        let places = unsafe places.pointer
+        let ranks = unsafe ranks.pointer
         var hasMoved = false
         for k in 1..<knobCount - 1 {
-            let first = unsafe places[k - 1].atMost
-            let end = unsafe places[k + 1].below
+            let first = unsafe ranks[k - 1].atMost
+            let end = unsafe ranks[k + 1].below
             guard first < end else { continue }
             let rank = unsafe quantile(of: x, in: first..<end, from: Double(knobs[k - 1]), to: Double(knobs[k + 1]))
+            // The rank counts from 1.
             let j = min(end - 1, first + max(0, rank - 1))
             if unsafe x[j].bitPattern == knobs[k].bitPattern { continue }
             unsafe knobs[k] = x[j]
             // The smallest float is at most a and the largest at least b, so x[j] has two neighbours.
             let isUnique = unsafe x[j - 1] < x[j] && x[j] < x[j + 1]
-            unsafe places[k] = isUnique ? Place(below: j, atMost: j + 1) : Self.place(of: x[j], in: x)
+            unsafe ranks[k] = isUnique ? Ranks(below: j, atMost: j + 1) : Self.findRanks(of: x[j], in: x)
             hasMoved = true
         }
         return hasMoved
@@ -94,6 +97,7 @@ package import Platform
         let total = unsafe sums.pointer[range.upperBound] - sums.pointer[range.lowerBound]
         let estimate = (b * Double(range.count) - total) / (b - a)
         let largest = unsafe Double(max(-x[0], x[x.count - 1]))
+        // A prefix sum of n floats is at most n * largest, and includes at most n rounding errors.
         let error = 8 * Double(x.count) * Double(x.count) * Double.ulpOfOne * largest / (b - a)
         let rank = (estimate - error).rounded(.up)
         if estimate + error <= rank { return Int(rank) }
@@ -102,8 +106,8 @@ package import Platform
         return Int((sum / (b - a)).rounded(.up))
     }
 
-    private static func place(of knob: Float, in x: UnsafeBufferPointer<Float>) -> Place {
-        // Two binary searches without branches, whose outcomes the processor could not predict.
+    private static func findRanks(of knob: Float, in x: UnsafeBufferPointer<Float>) -> Ranks {
+        // Two binary searches. They have no branches, because the processor could not predict the comparisons.
         var below = 0
         var atMost = 0
         var length = x.count
@@ -113,7 +117,7 @@ package import Platform
             unsafe atMost &+= x[atMost &+ half &- 1] <= knob ? half : 0
             length &-= half
         }
-        return unsafe Place(below: below + (x[below] < knob ? 1 : 0), atMost: atMost + (x[atMost] <= knob ? 1 : 0))
+        return unsafe Ranks(below: below + (x[below] < knob ? 1 : 0), atMost: atMost + (x[atMost] <= knob ? 1 : 0))
     }
 
     // MARK: Rounding to the nearest knob
@@ -123,10 +127,10 @@ package import Platform
         var hasMoved = false
         var next = 0
         for k in 0..<knobCount {
-            let border = unsafe k + 1 < knobCount ? (Double(knobs[k]) + Double(knobs[k + 1])) / 2 : .infinity
+            let upperMidpoint = unsafe k + 1 < knobCount ? (Double(knobs[k]) + Double(knobs[k + 1])) / 2 : .infinity
             let first = next
             var sum = 0.0
-            while next < x.count, unsafe Double(x[next]) < border {
+            while next < x.count, unsafe Double(x[next]) < upperMidpoint {
                 unsafe sum += Double(x[next])
                 next += 1
             }

@@ -8,7 +8,7 @@ internal import CPlatformShims
     /// The number of floats that must be readable at `knobs`, even if the table is shorter.
     package static var leastCapacity: Int { 16 }
     /// The number of floats that are coded at once. A shorter rest is padded.
-    private static var group: Int { 32 }
+    private static var floatsPerGroup: Int { 32 }
 
     private let knobs: UnsafePointer<Float>
     private let bits: Int
@@ -35,18 +35,19 @@ internal import CPlatformShims
     package func encode(
         _ x: UnsafePointer<Float>, count: Int, draws: UnsafePointer<Float>?, into out: UnsafeMutableRawPointer
     ) {
-        let group = unsafe Self.group
-        let whole = count / group * group
-        for start in stride(from: 0, to: whole, by: group) {
+        let floatsPerGroup = unsafe Self.floatsPerGroup
+        let whole = count / floatsPerGroup * floatsPerGroup
+        for start in stride(from: 0, to: whole, by: floatsPerGroup) {
             unsafe encodeGroup(x + start, draws: draws.map { unsafe $0 + start }, into: out + byteCount(of: start))
         }
         let rest = count - whole
         if rest == 0 { return }
-        unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: 3 * group) { buffer in
+        unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: 3 * floatsPerGroup) { buffer in
             unsafe buffer.initialize(repeating: 0)
+            // The buffer holds one group each of floats, draws and codes.
             let padded = buffer.baseAddress!
-            let paddedDraws = unsafe padded + group
-            let codes = unsafe UnsafeMutableRawPointer(padded + 2 * group)
+            let paddedDraws = unsafe padded + floatsPerGroup
+            let codes = unsafe UnsafeMutableRawPointer(padded + 2 * floatsPerGroup)
             unsafe padded.update(from: x + whole, count: rest)
             if let draws = unsafe draws { unsafe paddedDraws.update(from: draws + whole, count: rest) }
             unsafe encodeGroup(padded, draws: draws == nil ? nil : paddedDraws, into: codes)
@@ -69,16 +70,17 @@ internal import CPlatformShims
     @inline(__always) private func codes(of x: Floats, draws: Floats?) -> Words {
         let bits = unsafe bits
         // A binary search in each lane, for the last knob that is at most x.
-        var below = Words()
+        var lowerCodes = Words()
         var step = UInt32(1) &<< (bits &- 1)
         while step > 0 {
             let steps = Words(repeating: step)
-            below = unsafe below &+ (steps & relaxed_at_least16(x, lookUp(below &+ steps, bits: bits)))
+            lowerCodes = unsafe lowerCodes &+ (steps & relaxed_at_least16(x, lookUp(lowerCodes &+ steps, bits: bits)))
             step = step / 2
         }
-        below = relaxed_min_words16(below, Words(repeating: UInt32(1) &<< bits &- 2))
-        let low = unsafe lookUp(below, bits: bits)
-        let high = unsafe lookUp(below &+ 1, bits: bits)
+        // The last knob has no upper neighbour, so use the interval before it.
+        lowerCodes = relaxed_min_words16(lowerCodes, Words(repeating: (UInt32(1) &<< bits) &- 2))
+        let low = unsafe lookUp(lowerCodes, bits: bits)
+        let high = unsafe lookUp(lowerCodes &+ 1, bits: bits)
         // The position between the two knobs is computed in double precision, where differences cannot overflow. A
         // float is rounded up if its position exceeds its draw, or is at least 1/2.
         let half = SIMD8<Double>(repeating: 0.5.nextDown)
@@ -86,14 +88,17 @@ internal import CPlatformShims
             let position = (widen(x) - widen(low)) / (widen(high) - widen(low))
             return unsafe exceeds(position, draws.map(widen) ?? half)
         }
-        let ups = Words(lowHalf: isUp { relaxed_low_doubles($0) }, highHalf: isUp { relaxed_high_doubles($0) })
-        return below &- (ups & relaxed_below16(low, high))
+        let roundsUp = Words(lowHalf: isUp { relaxed_low_doubles($0) }, highHalf: isUp { relaxed_high_doubles($0) })
+        // A true comparison is -1, so subtracting it adds 1. Between equal knobs the position is undefined, and the
+        // lower code stays.
+        return lowerCodes &- (roundsUp & relaxed_below16(low, high))
     }
 
     /// All ones in the lanes where a > b, and zero in the others. The sign of b - a says so, because equal numbers give
     /// +0 and b is never -0.
     @inline(__always) private func exceeds(_ a: SIMD8<Double>, _ b: SIMD8<Double>) -> SIMD8<UInt32> {
         let difference = unsafe unsafeBitCast(b - a, to: SIMD16<UInt32>.self)
+        // The odd words are the upper halves of the doubles, which hold the signs.
         return 0 &- relaxed_shift_right8(difference.oddHalf, 31)
     }
 
@@ -104,8 +109,8 @@ internal import CPlatformShims
     package func decode(
         _ codes: UnsafeRawPointer, count: Int, scale: Float?, into target: UnsafeMutablePointer<Float>
     ) -> Bool {
-        let group = unsafe Self.group
-        let whole = count / group * group
+        let floatsPerGroup = unsafe Self.floatsPerGroup
+        let whole = count / floatsPerGroup * floatsPerGroup
         // The usual width gets a loop of its own.
         if unsafe bits == 4 {
             unsafe decodeGroups(codes, count: whole, bits: 4, scale: scale, into: target)
@@ -129,12 +134,12 @@ internal import CPlatformShims
         }
         var j = 0
         while j < count {
-            let (first, second) = unsafe CodeString.load(codes + j &>> 3 &* bits, bits: bits)
+            let (first, second) = unsafe CodeString.load(codes + (j &>> 3) &* bits, bits: bits)
             let firstValues = unsafe lookUp(first, bits: bits)
             let secondValues = unsafe lookUp(second, bits: bits)
             put(firstValues, at: j)
             put(secondValues, at: j &+ 16)
-            unsafe j &+= Self.group
+            unsafe j &+= Self.floatsPerGroup
         }
     }
 }

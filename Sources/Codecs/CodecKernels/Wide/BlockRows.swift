@@ -1,5 +1,8 @@
 // Encodes and decodes the block formats MXFP4, MXFP8, NF4 and 8-bit integers. A bucket is a scale and a string of
 // codes, and each code stands for a level of the format times the scale. Each thread runs this code on its own memory.
+//
+// A row is 16 floats, one per SIMD lane. A "pattern" is the bits of a float32. Without the sign, patterns have the same
+// order as magnitudes.
 
 internal import CPlatformShims
 
@@ -62,21 +65,23 @@ enum BlockTable {
 ///
 /// - `table`: see `BlockTable`.
 /// - `roundsScaleUp`: for Microscaling, whether to choose the smallest scale that clips nothing.
-/// - `draw`: base and key of a `DrawBits`, or nil to round to nearest.
-/// - `block`: the first block to draw from. Each block serves 8 floats.
+/// - `draw`: the state of the random generator `DrawBits`, or nil to round to nearest.
+/// - `randomBlock`: the first block of 128 random bits to use. Each serves 8 floats.
 /// - `work`: space for 2 * `bucketsPerBatch` floats.
 package func wideEncodeBlocks(
     _ format: BlockFormat, _ x: UnsafePointer<Float>, buckets: Int, size: Int, table: UnsafePointer<Float>,
-    roundsScaleUp: Bool, draw: UnsafePointer<UInt64>?, block: UInt64, work: UnsafeMutablePointer<Float>,
+    roundsScaleUp: Bool, draw: UnsafePointer<UInt64>?, block randomBlock: UInt64, work: UnsafeMutablePointer<Float>,
     into out: UnsafeMutableRawPointer
 ) -> Bool {
     let bucketBytes = format.scaleBytes &+ (size &* format.bits) &>> 3
     var first = 0
     while first < buckets {
+        let count = buckets &- first < bucketsPerBatch ? buckets &- first : bucketsPerBatch
+        let start = first &* size
         let batch = unsafe BlockBatch(
-            x: x + first &* size, count: buckets &- first < bucketsPerBatch ? buckets &- first : bucketsPerBatch,
-            size: size, table: table, draw: draw, block: block &+ UInt64(truncatingIfNeeded: (first &* size) &>> 3),
-            work: work, out: out + first &* bucketBytes)
+            x: x + start, count: count, size: size, table: table, draw: draw,
+            randomBlock: randomBlock &+ UInt64(truncatingIfNeeded: start &>> 3), work: work,
+            out: out + first &* bucketBytes)
         guard unsafe batch.findScales(format, roundsUp: roundsScaleUp) else { return false }
         switch format {
         case .e2m1: unsafe batch.writeE2M1()
@@ -96,16 +101,17 @@ package func wideEncodeBlocks(
     let count, size: Int
     let table: UnsafePointer<Float>
     let draw: UnsafePointer<UInt64>?
-    let block: UInt64
+    let randomBlock: UInt64
     let work: UnsafeMutablePointer<Float>
     let out: UnsafeMutableRawPointer
 
     /// The scale of each bucket as the message has it, in the low bits of a word.
-    private var stored: UnsafeMutablePointer<Float> { @inline(__always) get { unsafe work } }
-    /// What to multiply each bucket by, for Microscaling, or to divide it by. Other scales have no exact inverse.
+    private var storedScales: UnsafeMutablePointer<Float> { @inline(__always) get { unsafe work } }
+    /// For Microscaling, the inverse of each scale, to multiply by. Other scales have no exact inverse, so for them it
+    /// is the scale itself, to divide by, or 1 if the scale is 0.
     private var operands: UnsafeMutablePointer<Float> { @inline(__always) get { unsafe work + bucketsPerBatch } }
 
-    /// Fills `stored` and `operands`. Returns false if a float is not finite.
+    /// Fills `storedScales` and `operands`. Returns false if a float is not finite.
     @inline(never) func findScales(_ format: BlockFormat, roundsUp: Bool) -> Bool {
         unsafe storeFloats(Floats(), to: work)
         var i = 0
@@ -122,15 +128,17 @@ package func wideEncodeBlocks(
             // Adding this carries into the exponent if the fraction exceeds that of the largest level.
             let carry = roundsUp ? ~largestLevel.bitPattern & 0x7F_FFFF : 0
             let levelExponent = Words(repeating: largestLevel.bitPattern &>> 23 &- 127)
-            let exponents = relaxed_min_words16(
-                relaxed_max_words16(relaxed_shift_right16(patterns &+ carry, 23), levelExponent) &- levelExponent,
-                relaxed_shift_right16(bits(of: largestScale), 23))
-            unsafe storeFloats(floats(of: exponents), to: stored)
+            let bucketExponents = relaxed_shift_right16(patterns &+ carry, 23)
+            // The scale's exponent field is the difference, clamped to 0 ... that of the largest scale.
+            let differences = relaxed_max_words16(bucketExponents, levelExponent) &- levelExponent
+            let exponents = relaxed_min_words16(differences, relaxed_shift_right16(bits(of: largestScale), 23))
+            unsafe storeFloats(floats(of: exponents), to: storedScales)
+            // The inverse of 2^(e - 127) has the exponent field 254 - e.
             unsafe storeFloats(floats(of: relaxed_shift_left16(254 &- exponents, 23)), to: operands)
         } else {
             let scales = relaxed_min16(floats(of: patterns) / largestLevel, largestScale)
             let onesForZeros = ~relaxed_exceeds16(scales, Floats()) & Float(1).bitPattern
-            unsafe storeFloats(scales, to: stored)
+            unsafe storeFloats(scales, to: storedScales)
             unsafe storeFloats(floats(of: bits(of: scales) | onesForZeros), to: operands)
         }
         return true
@@ -141,12 +149,12 @@ package func wideEncodeBlocks(
         var (a, b, c, d) = (Words(), Words(), Words(), Words())
         var i = 0
         repeat {
-            let upper = unsafe four.rows(at: i)
-            let lower = unsafe four.rows(at: i &+ 16)
-            a = relaxed_max_words16(a, largerPatterns(upper.0, lower.0))
-            b = relaxed_max_words16(b, largerPatterns(upper.1, lower.1))
-            c = relaxed_max_words16(c, largerPatterns(upper.2, lower.2))
-            d = relaxed_max_words16(d, largerPatterns(upper.3, lower.3))
+            let firstRows = unsafe four.rows(at: i)
+            let secondRows = unsafe four.rows(at: i &+ 16)
+            a = relaxed_max_words16(a, largerPatterns(firstRows.0, secondRows.0))
+            b = relaxed_max_words16(b, largerPatterns(firstRows.1, secondRows.1))
+            c = relaxed_max_words16(c, largerPatterns(firstRows.2, secondRows.2))
+            d = relaxed_max_words16(d, largerPatterns(firstRows.3, secondRows.3))
             i &+= 32
         } while unsafe i < size
         return relaxed_word_maxima16(a, b, c, d)
@@ -168,15 +176,15 @@ package func wideEncodeBlocks(
     }
 
     @inline(__always) private func write(_ format: BlockFormat, stochastic: Bool) {
-        var random = unsafe RandomWords(stochastic ? draw : nil, block: block)
+        var random = unsafe RandomWords(stochastic ? draw : nil, block: randomBlock)
         var x = unsafe x
         var out = unsafe out
         var bucket = 0
         while unsafe bucket < count {
             if format.isMicroscaling {
-                unsafe out.storeBytes(of: UInt8(truncatingIfNeeded: stored[bucket].bitPattern), as: UInt8.self)
+                unsafe out.storeBytes(of: UInt8(truncatingIfNeeded: storedScales[bucket].bitPattern), as: UInt8.self)
             } else {
-                unsafe out.storeBytes(of: stored[bucket], as: Float.self)
+                unsafe out.storeBytes(of: storedScales[bucket], as: Float.self)
             }
             unsafe out += format.scaleBytes
             let operand = unsafe Floats(repeating: operands[bucket])
@@ -202,14 +210,14 @@ package func wideEncodeBlocks(
         case .e2m1: SmallFloat.e2m1.codes(row * operand, dither: dither)
         case .e4m3: SmallFloat.e4m3.codes(row * operand, dither: dither)
         case .e5m2: SmallFloat.e5m2.codes(row * operand, dither: dither)
-        case .nf4: unsafe searchedCodes(row / operand, dither: dither)
+        case .nf4: unsafe nf4Codes(row / operand, dither: dither)
         case .int8: integerCodes(row / operand, dither: dither)
         }
     }
 
-    /// The codes of `nf4` for floats in -1 ... 1. It first finds the pair of codes, because a table of eight entries
-    /// fits into one register.
-    @inline(__always) private func searchedCodes(_ row: Floats, dither: Words?) -> Words {
+    /// The codes of `nf4` for floats in -1 ... 1. It first finds the pair of codes (see `BlockTable`), because a table
+    /// of eight entries fits into one register.
+    @inline(__always) private func nf4Codes(_ row: Floats, dither: Words?) -> Words {
         // This line is fitted to the levels of `nf4`. Its rounded value is the float's pair, or the pair before it.
         let line = relaxed_fma16(row, Floats(repeating: 4.65), Floats(repeating: 2.755))
         let guess = relaxed_round16(relaxed_max16(line, Floats()))
@@ -240,20 +248,22 @@ package func wideEncodeBlocks(
     let clipped = relaxed_max16(relaxed_min16(row, Floats(repeating: 127)), Floats(repeating: -127))
     // One ulp of the sum is 1, so the addition rounds to an integer.
     guard let dither else { return bits(of: clipped + 0x1.8p23) & 0xFF }
+    // Adding 128 makes the number positive. Flipping bit 7 of the result subtracts it again, in two's complement.
     let fixedPoint = relaxed_fma16(clipped, Floats(repeating: 0x1p16), Floats(repeating: 128 * 0x1p16))
     return relaxed_shift_right16(relaxed_round16(fixedPoint) &+ dither, 16) ^ 0x80
 }
 
-/// Decodes what `wideEncodeBlocks` has written: y = Q(x) or, if `adding`, y += scale * Q(x). Returns false if a scale
-/// or a code is invalid.
+/// Decodes what `wideEncodeBlocks` has written into y or, if `adding`, adds it times `multiplier`. Returns false if a
+/// scale or a code is invalid.
 ///
 /// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
 package func wideDecodeBlocks(
     _ format: BlockFormat, _ from: UnsafeRawPointer, buckets: Int, size: Int, table: UnsafePointer<Float>,
-    streaming: Bool, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
+    streaming: Bool, adding: Bool, scale multiplier: Float, into y: UnsafeMutablePointer<Float>
 ) -> Bool {
-    let decoder = unsafe BlockDecoder(from: from, buckets: buckets, size: size, table: table, scale: scale, y: y)
+    let decoder = unsafe BlockDecoder(
+        from: from, buckets: buckets, size: size, table: table, multiplier: multiplier, y: y)
     let sink = Sink(streaming: streaming, adding: adding)
     return switch format {
     case .e2m1: unsafe decoder.readE2M1(sink)
@@ -269,7 +279,7 @@ package func wideDecodeBlocks(
     let from: UnsafeRawPointer
     let buckets, size: Int
     let table: UnsafePointer<Float>
-    let scale: Float
+    let multiplier: Float
     let y: UnsafeMutablePointer<Float>
 
     @inline(never) func readE2M1(_ sink: Sink) -> Bool { unsafe read(.e2m1, sink) }
@@ -289,7 +299,7 @@ package func wideDecodeBlocks(
     @inline(__always) private func run(_ format: BlockFormat, _ sink: Sink) -> Bool {
         let levels = unsafe load(table + BlockTable.levels)
         let largestScale = unsafe table[BlockTable.largestScale].bitPattern
-        let scales = unsafe Floats(repeating: scale)
+        let multipliers = unsafe Floats(repeating: multiplier)
         var from = unsafe from
         var y = unsafe y
         // The key of a byte is (byte ^ flip) & mask. Keys are largest for the codes that have no level: infinities,
@@ -302,21 +312,23 @@ package func wideDecodeBlocks(
             guard pattern <= largestScale else { return false }
             unsafe from += format.scaleBytes
             // Buckets of zeros are common, and their scale is subnormal. Products with it would take 20 times as long.
-            let isZero = unsafe format.isMicroscaling && pattern < 0x80_0000 && hasOnlyZeros(format, from)
-            let unit = Floats(repeating: isZero ? 1 : Float(bitPattern: pattern))
+            let leastNormal: UInt32 = 0x80_0000
+            let isZero = unsafe format.isMicroscaling && pattern < leastNormal && hasOnlyZeros(format, from)
+            let scale = Floats(repeating: isZero ? 1 : Float(bitPattern: pattern))
             let end = unsafe y + size
             repeat {
                 if format.bits == 8 {
                     let bytes = unsafe from.loadUnaligned(as: SIMD32<UInt8>.self)
                     largestKeys = relaxed_max_bytes32(largestKeys, bytes, flip, mask)
                 }
-                unsafe sink.put(row(format, from, levels, unit), at: y, scale: scales)
-                unsafe sink.put(row(format, from + 2 &* format.bits, levels, unit), at: y + 16, scale: scales)
+                unsafe sink.put(row(format, from, levels, scale), at: y, scale: multipliers)
+                unsafe sink.put(row(format, from + 2 &* format.bits, levels, scale), at: y + 16, scale: multipliers)
                 unsafe from += 4 &* format.bits
                 unsafe y += 32
             } while unsafe y < end
             bucket &+= 1
         }
+        // The limits are the largest keys of valid codes.
         return switch format {
         case .e2m1, .nf4: true
         case .e4m3: relaxed_largest_byte32(largestKeys) <= 0x7E
@@ -336,17 +348,16 @@ package func wideDecodeBlocks(
         return true
     }
 
-    /// The levels of 16 codes, times `unit`. A table of 256 levels does not fit into registers, so these are computed.
+    /// The levels of 16 codes, times `scale`. A table of 256 levels does not fit into registers, so these are computed.
+    /// `halvesOfFloat8s` returns E4M3 numbers 256 times too small.
     @inline(__always) private func row(
-        _ format: BlockFormat, _ from: UnsafeRawPointer, _ levels: Floats, _ unit: Floats
-    )
-        -> Floats
-    {
+        _ format: BlockFormat, _ from: UnsafeRawPointer, _ levels: Floats, _ scale: Floats
+    ) -> Floats {
         switch format {
-        case .e2m1, .nf4: unsafe relaxed_look_up_floats16(levels * unit, relaxed_load_nibbles16(from, .max))
-        case .e4m3: unsafe relaxed_float_of_fp16(halvesOfFloat8s(at: from, e5m2: false)) * (256 * unit)
-        case .e5m2: unsafe relaxed_float_of_fp16(halvesOfFloat8s(at: from, e5m2: true)) * unit
-        case .int8: unsafe relaxed_float_of_signed_bytes16(from.loadUnaligned(as: SIMD16<UInt8>.self)) * unit
+        case .e2m1, .nf4: unsafe relaxed_look_up_floats16(levels * scale, relaxed_load_nibbles16(from, .max))
+        case .e4m3: unsafe relaxed_float_of_fp16(halvesOfFloat8s(at: from, e5m2: false)) * (256 * scale)
+        case .e5m2: unsafe relaxed_float_of_fp16(halvesOfFloat8s(at: from, e5m2: true)) * scale
+        case .int8: unsafe relaxed_float_of_signed_bytes16(from.loadUnaligned(as: SIMD16<UInt8>.self)) * scale
         }
     }
 }

@@ -3,7 +3,7 @@
 
 internal import CPlatformShims
 
-/// Converts between two rows of codes of 1 ... 8 bits and their 4 * `bits` bytes. No other byte is read or written.
+/// Converts between two vectors of 16 codes of 1 ... 8 bits and their 4 * `bits` bytes. It touches no other byte.
 enum CodeString {
     @inline(__always) static func store(_ first: Words, _ second: Words, bits: Int, to out: UnsafeMutableRawPointer) {
         let bytes = relaxed_bytes_of32(first, second)
@@ -65,10 +65,11 @@ enum CodeString {
             bufferedBits &-= 4 &* bits
             lane &+= 1
         }
-        let pair: UInt32 = 1 &<< (2 &* bits) &- 1
-        let singles: UInt32 = (1 &<< bits &- 1) &* 0x0001_0001
-        fours = fours & pair | relaxed_shift_left8(fours, 16 &- 2 &* bits) & (pair &<< 16)
-        fours = fours & singles | relaxed_shift_left8(fours, 8 &- bits) & (singles &<< 8)
+        // Split the four codes of each lane into two halves of 16 bits, and then each half into two bytes.
+        let twoCodesMask: UInt32 = 1 &<< (2 &* bits) &- 1
+        let oneCodeMask: UInt32 = (1 &<< bits &- 1) &* 0x0001_0001
+        fours = fours & twoCodesMask | relaxed_shift_left8(fours, 16 &- 2 &* bits) & (twoCodesMask &<< 16)
+        fours = fours & oneCodeMask | relaxed_shift_left8(fours, 8 &- bits) & (oneCodeMask &<< 8)
         return unsafe unsafeBitCast(fours, to: SIMD32<UInt8>.self)
     }
 }
@@ -88,7 +89,7 @@ var bucketsPerBatch: Int { @inline(__always) get { 16 } }
         unsafe d = left > 3 ? c + size : c
     }
 
-    /// The row that starts at float `i` of each bucket.
+    /// The 16 floats from index `i` on, of each bucket.
     @inline(__always) func rows(at i: Int) -> (Floats, Floats, Floats, Floats) {
         unsafe (load(a + i), load(b + i), load(c + i), load(d + i))
     }

@@ -1,5 +1,5 @@
-// Rounds a rotated block to the nearest of a few levels, and converts codes back to levels. Each thread runs this code
-// on its own memory.
+// Rounds floats to the nearest of a few levels for the codec EDEN, and converts codes back to levels. Each thread runs
+// this code on its own memory. A row is 16 floats, one per SIMD lane.
 //
 // A code has the index of a positive level in its low bits, and the sign in its highest bit. Here each code has a byte
 // of its own. Up to 4 bits, the levels fit into a register. More levels are looked up in memory, which is slower.
@@ -13,7 +13,9 @@ var edenCellWidth: Int { @inline(__always) get { 8 } }
 /// Writes the code of the level q_i nearest to each y_i * `factor`, and returns the sum of y_i q_i. `count` is a
 /// multiple of 32.
 ///
-/// - `levels`, `cells`, `lastCell`: the tables of a `NormalLevels`.
+/// - `levels`: the bit patterns of the positive levels, in ascending order.
+/// - `cells`: for each `edenCellWidth` magnitudes, the nearest level with its index in the lowest byte. Magnitudes
+///   beyond `lastCell` use that entry.
 /// - `ahead`: `count` floats to prefetch. The memory need not be valid.
 package func wideRoundToLevels(
     bits: Int, _ y: UnsafePointer<Float>, count: Int, factor: Float, levels: UnsafePointer<UInt32>,
@@ -51,21 +53,21 @@ package func wideRoundToLevels(
 
     @inline(__always) private func write(_ bits: UInt32, inMemory: Bool) -> Float {
         let few = unsafe FewLevels(levels)
-        var first = Floats()
-        var second = Floats()
+        var firstSums = Floats()
+        var secondSums = Floats()
         var i = 0
         while unsafe i < count {
-            let a = unsafe round(load(y + i), bits, inMemory ? nil : few, sum: &first)
-            let b = unsafe round(load(y + (i &+ 16)), bits, inMemory ? nil : few, sum: &second)
+            let a = unsafe round(load(y + i), bits, inMemory ? nil : few, sum: &firstSums)
+            let b = unsafe round(load(y + (i &+ 16)), bits, inMemory ? nil : few, sum: &secondSums)
             unsafe codes.storeBytes(of: relaxed_bytes_of32(a, b), toByteOffset: i, as: SIMD32<UInt8>.self)
             unsafe relaxed_prefetch(ahead + i)
             unsafe relaxed_prefetch(ahead + (i &+ 16))
             i &+= 32
         }
-        return total(first + second)
+        return total(firstSums + secondSums)
     }
 
-    /// The codes of a row. Adds y_i q_i to `sum`.
+    /// The codes of a row. Adds y_i q_i to `sum`. If `few` is nil, the levels come from `cells`.
     @inline(__always) private func round(_ row: Floats, _ width: UInt32, _ few: FewLevels?, sum: inout Floats) -> Words
     {
         let magnitude = floats(of: bits(of: row) & 0x7FFF_FFFF)
@@ -81,7 +83,8 @@ package func wideRoundToLevels(
             level = entry & 0xFFFF_FF00
         }
         sum = relaxed_fma16(magnitude, floats(of: level), sum)
-        return index | relaxed_shift_left16(relaxed_shift_right16(bits(of: row), 31), width &- 1)
+        let sign = relaxed_shift_right16(bits(of: row), 31)
+        return index | relaxed_shift_left16(sign, width &- 1)
     }
 }
 
@@ -89,20 +92,22 @@ package func wideRoundToLevels(
 private struct FewLevels {
     let levels: SIMD8<UInt32>
     /// Lane k is halfway between the levels k and k + 1.
-    private let middles: SIMD8<Float>
+    private let midpoints: SIMD8<Float>
 
     @inline(__always) init(_ table: UnsafePointer<UInt32>) {
         levels = unsafe UnsafeRawPointer(table).loadUnaligned(as: SIMD8<UInt32>.self)
         let v = unsafe unsafeBitCast(levels, to: SIMD8<Float>.self)
-        middles = (v + SIMD8(v[1], v[2], v[3], v[4], v[5], v[6], v[7], v[7])) * 0.5
+        midpoints = (v + SIMD8(v[1], v[2], v[3], v[4], v[5], v[6], v[7], v[7])) * 0.5
     }
 
     /// The index of the nearest level, which equals the number of midpoints below the magnitude.
     @inline(__always) func nearest(to magnitude: Floats, bits: UInt32) -> Words {
         var index = Words()
         var k = 0
-        while k < 1 &<< Int(bits &- 1) &- 1 {
-            index = index &- relaxed_below16(Floats(repeating: middles[k]), magnitude)
+        let midpointCount: Int = (1 &<< Int(bits &- 1)) &- 1
+        while k < midpointCount {
+            // A true comparison is -1, so subtracting it adds 1.
+            index = index &- relaxed_below16(Floats(repeating: midpoints[k]), magnitude)
             k &+= 1
         }
         return index

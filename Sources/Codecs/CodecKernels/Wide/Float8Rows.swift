@@ -1,5 +1,5 @@
 // Converts float32 to and from the 8-bit floats E4M3 and E5M2, 32 at a time. Each thread runs this code on its own
-// memory.
+// memory. A row is 16 floats, one per SIMD lane, and `pairs` counts pairs of rows.
 
 internal import CPlatformShims
 
@@ -51,24 +51,26 @@ struct SmallFloat {
 
     /// Converts a row of 16 floats to the format. `dither` has 16 random bits in each lane; nil to round to nearest.
     ///
-    /// It expresses each magnitude as a number of steps of the format. The implicit leading bit and any carry from
-    /// rounding then flow into the exponent, so subnormal numbers need no special case.
+    /// A step is the distance between the format's numbers near the magnitude. The code is the magnitude in steps, plus
+    /// 2^fractionBits for each doubling above `leastNormal`. The implicit leading bit and any carry from rounding then
+    /// flow into the exponent, so subnormal numbers need no special case.
     @inline(__always) func codes(_ row: Floats, dither: Words?) -> Words {
         let magnitude = relaxed_min_words16(bits(of: row) & 0x7FFF_FFFF, Words(repeating: largest))
+        // The magnitude rounded down to a power of two, at least `leastNormal`. A step is this / 2^fractionBits.
         let power = relaxed_max_words16(magnitude & 0x7F80_0000, Words(repeating: leastNormal))
-        let dropped = 23 &- fractionBits
+        let droppedBits = 23 &- fractionBits
         let steps: Words
         if let dither {
-            // 2^16 divided by the step.
-            let inverse = floats(of: (254 &+ 16 &+ fractionBits) &<< 23 &- power)
+            // 2^16 divided by the step. The inverse of a power of two with the exponent field e has the field 254 - e.
+            let inverse = floats(of: ((254 &+ 16 &+ fractionBits) &<< 23) &- power)
             steps = relaxed_shift_right16(relaxed_round16(floats(of: magnitude) * inverse) &+ dither, 16)
         } else {
             // One ulp of this float equals one step of the format, so adding it rounds to whole steps.
-            let large = power &+ dropped &<< 23
-            steps = bits(of: floats(of: magnitude) + floats(of: large)) &- large
+            let roundingOffset = power &+ (droppedBits &<< 23)
+            steps = bits(of: floats(of: magnitude) + floats(of: roundingOffset)) &- roundingOffset
         }
         let sign = relaxed_shift_right16(bits(of: row), 32 &- width) & (1 &<< (width &- 1))
-        return (steps &+ relaxed_shift_right16(power &- leastNormal, dropped)) | sign
+        return (steps &+ relaxed_shift_right16(power &- leastNormal, droppedBits)) | sign
     }
 }
 
@@ -122,7 +124,8 @@ package func wideFloatsOfFloat8s(
 /// a zero bit is inserted before its exponent, but the result is 256 times too small, and the caller must scale it.
 @inline(__always) func halvesOfFloat8s(at from: UnsafeRawPointer, e5m2: Bool) -> SIMD16<UInt16> {
     let bytes = unsafe relaxed_signed_halves16(from.loadUnaligned(as: SIMD16<UInt8>.self))
-    return e5m2 ? bytes &<< 8 : bytes &<< 7 & 0xBFFF
+    // The bytes are sign-extended. So a shift by 7 leaves the sign in bits 15 and 14, and the mask clears bit 14.
+    return e5m2 ? bytes &<< 8 : (bytes &<< 7) & 0xBFFF
 }
 
 /// The arguments of `wideFloatsOfFloat8s`, and its loops.

@@ -1,8 +1,9 @@
 // Rotates a block of floats at random, and back: random signs D, and the Walsh-Hadamard transform H. Each thread runs
 // this code on its own memory.
 //
-// H is not normalised: H_ij = (-1)^popcount(i & j), and H H = count. A block has a power of two of at least 64 floats.
-// The sums are formed in the same order with every instruction set.
+// H is not normalised: H_ij = (-1)^popcount(i & j), and H H = count * I. `count` is a power of two, at least 64.
+// The fast transform has log2(count) stages, and stage k replaces floats that are 2^k apart by their sum and their
+// difference. The sums are formed in the same order with every instruction set. A row is 16 floats, one per SIMD lane.
 
 internal import CPlatformShims
 
@@ -84,6 +85,7 @@ private struct FourRows {
         }
     }
 
+    /// Negates float i if bit i of `signs` is set.
     @inline(__always) func negated(_ signs: UInt64) -> FourRows {
         FourRows(
             relaxed_negate16(all.0, UInt32(truncatingIfNeeded: signs)),
@@ -128,6 +130,7 @@ private struct FourRows {
         }
         distance &*= 4
     }
+    // If the number of stages is odd, one is left.
     guard distance < count else { return }
     var i = 0
     while i < distance {
@@ -164,7 +167,7 @@ private struct FourRows {
     /// Multiplies twice, because `unit` * `factor` may be too small for a float. Adding 0 turns -0.0 into 0.0.
     @inline(__always) private func scaled(_ row: Floats) -> Floats {
         let values = unsafe relaxed_fma16(row * unit, Floats(repeating: factor), Floats())
-        let most = Floats(repeating: .greatestFiniteMagnitude)
-        return relaxed_max16(relaxed_min16(values, most), Floats(repeating: -.greatestFiniteMagnitude))
+        let largestFloat = Floats(repeating: .greatestFiniteMagnitude)
+        return relaxed_max16(relaxed_min16(values, largestFloat), Floats(repeating: -.greatestFiniteMagnitude))
     }
 }

@@ -1,4 +1,5 @@
 // Converts float32 to and from bfloat16 and IEEE float16, 32 at a time. Each thread runs this code on its own memory.
+// A row is 16 floats, one per SIMD lane. A "dither" is added below the kept bits, so that truncation rounds.
 
 internal import CPlatformShims
 
@@ -64,7 +65,8 @@ package func wideHalves(
             unsafe out.storeBytes(of: second, toByteOffset: 2 &* i &+ 32, as: SIMD16<UInt16>.self)
             i &+= 32
         }
-        return unsafe relaxed_is_zero16(relaxed_less16(Words(repeating: limit), largest)) != 0
+        let lanesAboveLimit = unsafe relaxed_less16(Words(repeating: limit), largest)
+        return relaxed_is_zero16(lanesAboveLimit) != 0
     }
 }
 
@@ -84,8 +86,10 @@ package func wideHalves(
     let steps = floats(of: magnitude & isSmall) * 0x1p24 + relaxed_float_of16(dither) * 0x1p-16
     let small = relaxed_truncate16(steps) | (word &>> 16 & 0x8000)
     // From 2^-14 on, float16 has 13 fraction bits fewer than float32. Once these are cleared, the conversion is exact.
-    let large = relaxed_widen16(relaxed_fp16_of16(floats(of: (word &+ dither &>> 3) & 0xFFFF_E000)))
-    return relaxed_narrow16(large ^ (large ^ small) & isSmall)
+    let truncated: Words = (word &+ (dither &>> 3)) & 0xFFFF_E000
+    let large = relaxed_widen16(relaxed_fp16_of16(floats(of: truncated)))
+    // Selects `small` in the lanes of `isSmall`, and `large` in the others.
+    return relaxed_narrow16(large ^ ((large ^ small) & isSmall))
 }
 
 /// Converts 16 * `rows` 16-bit floats to float32, times `unit`. Returns whether all are finite.
@@ -135,6 +139,7 @@ package func wideFloats(
             row &+= 1
         }
         let largestFinite: UInt32 = bf16 ? 0x7F7F : 0x7BFF
-        return relaxed_is_zero16(relaxed_less16(Words(repeating: largestFinite), relaxed_widen16(largest))) != 0
+        let notFiniteLanes = relaxed_less16(Words(repeating: largestFinite), relaxed_widen16(largest))
+        return relaxed_is_zero16(notFiniteLanes) != 0
     }
 }

@@ -3,19 +3,23 @@
 
 internal import CPlatformShims
 
-/// Whether all codes are at most `last`. The codes are packed in groups called units, as QuantizeRows.swift describes,
-/// and `units` is the number of these groups. With 2 bits per code, `last` must be 2.
+/// Whether all codes are at most `last`. With 2 bits per code, `last` must be 2.
+///
+/// Each of 16 lanes packs its codes into 32-bit words, and a vector of 64 bytes has one word of each lane. A unit is
+/// the fewest vectors in which the codes end on a word boundary: bits / gcd(bits, 32). There are `units` of them.
 package func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
     var largest = Words()
     var from = unsafe codes
-    let words = units &* (bits &>> bits.trailingZeroBitCount)
+    // For 2, 4, 8 and 16 bits, a unit is one vector.
+    let vectorsPerUnit = bits &>> bits.trailingZeroBitCount
+    let vectors = units &* vectorsPerUnit
     var loaded = 0
     switch bits {
     case 2:
-        // The only invalid code is 3, which has both bits set.
+        // The only invalid code is 3, which has both bits set. Here `largest` marks such codes in their low bit.
         while loaded < units {
             let word = unsafe from.loadUnaligned(as: Words.self)
-            largest = largest | word & relaxed_shift_right16(word, 1)
+            largest = largest | (word & relaxed_shift_right16(word, 1))
             unsafe from += 64
             loaded &+= 1
         }
@@ -53,8 +57,8 @@ package func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last
         let width = UInt32(truncatingIfNeeded: bits)
         var word = Words()
         var bitsLeft: UInt32 = 0
-        // Continue until all words are loaded, and the last one has no whole code left.
-        while loaded < words || bitsLeft >= width {
+        // Continue until all vectors are loaded, and the last one has no whole code left.
+        while loaded < vectors || bitsLeft >= width {
             var code = word
             if bitsLeft < width {
                 word = unsafe from.loadUnaligned(as: Words.self)

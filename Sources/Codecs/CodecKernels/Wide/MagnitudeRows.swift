@@ -1,6 +1,6 @@
 // Counts and collects floats whose magnitude reaches a threshold. Each thread runs this code on its own memory.
 // Magnitudes are compared as the lower 31 bits of the floats, which have the same order. Infinities and NaNs are the
-// largest.
+// largest. A row is 16 floats, one per SIMD lane.
 
 internal import CPlatformShims
 
@@ -9,14 +9,14 @@ internal import CPlatformShims
 package func wideCountMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, thresholds: UnsafePointer<UInt32>, into counts: UnsafeMutablePointer<Int>
 ) {
-    let t0 = unsafe below(thresholds[0])
-    let t1 = unsafe below(thresholds[1])
-    let t2 = unsafe below(thresholds[2])
-    let t3 = unsafe below(thresholds[3])
-    let t4 = unsafe below(thresholds[4])
-    let t5 = unsafe below(thresholds[5])
-    let t6 = unsafe below(thresholds[6])
-    // A comparison gives -1 where it holds.
+    let t0 = unsafe minusOne(thresholds[0])
+    let t1 = unsafe minusOne(thresholds[1])
+    let t2 = unsafe minusOne(thresholds[2])
+    let t3 = unsafe minusOne(thresholds[3])
+    let t4 = unsafe minusOne(thresholds[4])
+    let t5 = unsafe minusOne(thresholds[5])
+    let t6 = unsafe minusOne(thresholds[6])
+    // One counter for each threshold. A true comparison is -1, so subtracting it adds 1.
     var c0 = Words()
     var c1 = Words()
     var c2 = Words()
@@ -56,7 +56,7 @@ package func wideCountMagnitudes(
 
 /// The threshold minus 1, in every lane. SIMD integers can only be compared with "greater than", so x >= threshold is
 /// computed as x > threshold - 1.
-@inline(__always) private func below(_ threshold: UInt32) -> Words { Words(repeating: threshold &- 1) }
+@inline(__always) private func minusOne(_ threshold: UInt32) -> Words { Words(repeating: threshold &- 1) }
 
 @inline(__always) private func magnitudes(_ x: UnsafePointer<Float>) -> Words {
     unsafe unsafeBitCast(load(x), to: Words.self) & 0x7FFF_FFFF
@@ -81,15 +81,15 @@ package func wideCollectMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, threshold: UInt32, first: UInt16, capacity: Int,
     places: UnsafeMutablePointer<UInt16>, values: UnsafeMutablePointer<Float>
 ) -> Int {
-    let least = below(threshold)
+    let thresholdMinusOne = minusOne(threshold)
     var appended = 0
     var i = 0
-    @inline(__always) func row(_ from: UnsafePointer<Float>) -> Words {
-        unsafe relaxed_above16(magnitudes(from), least)
+    @inline(__always) func select(_ from: UnsafePointer<Float>) -> Words {
+        unsafe relaxed_above16(magnitudes(from), thresholdMinusOne)
     }
     while i &+ 64 <= count {
         let from = unsafe x + i
-        let mask = unsafe relaxed_top_bits64(row(from), row(from + 16), row(from + 32), row(from + 48))
+        let mask = unsafe relaxed_top_bits64(select(from), select(from + 16), select(from + 32), select(from + 48))
         guard appended &+ 64 <= capacity else { return -1 }
         let place = first &+ UInt16(truncatingIfNeeded: i)
         unsafe append(mask, from, place, places, values, &appended)
@@ -114,21 +114,21 @@ private func append(
     _ values: UnsafeMutablePointer<Float>, _ appended: inout Int
 ) {
     var mask = mask
-    @inline(__always) func take() {
+    @inline(__always) func writeLowest() {
         let place = mask.trailingZeroBitCount & 63
         unsafe places[appended] = first &+ UInt16(truncatingIfNeeded: place)
         unsafe values[appended] = from[place]
     }
     // Usually few bits are set. So the first two set bits are handled without branches, which would often be
     // mispredicted. If no set bit is left, a dummy element is written but not counted.
-    take()
+    writeLowest()
     appended &+= mask == 0 ? 0 : 1
     mask &= mask &- 1
-    take()
+    writeLowest()
     appended &+= mask == 0 ? 0 : 1
     mask &= mask &- 1
     while mask != 0 {
-        take()
+        writeLowest()
         appended &+= 1
         mask &= mask &- 1
     }
@@ -146,17 +146,18 @@ package func wideSampleMagnitudes(
 ) -> Int {
     var drawn = unsafe RandomWords(draw, block: block)
     let certain = Floats(repeating: scale)
+    // 31 random bits times this are uniform between 0 and `scale`. A float is chosen if its magnitude is above that.
     let unit = Floats(repeating: scale * 0x1p-31)
     var appended = 0
     var i = 0
-    @inline(__always) func row(_ from: UnsafePointer<Float>) -> Words {
+    @inline(__always) func select(_ from: UnsafePointer<Float>) -> Words {
         let magnitude = unsafe unsafeBitCast(magnitudes(from), to: Floats.self)
         let limit = relaxed_float_of16(relaxed_shift_right16(drawn.next(), 1)) * unit
         return relaxed_below16(limit, magnitude) | relaxed_at_least16(magnitude, certain)
     }
     while i &+ 64 <= count {
         let from = unsafe x + i
-        let mask = unsafe relaxed_top_bits64(row(from), row(from + 16), row(from + 32), row(from + 48))
+        let mask = unsafe relaxed_top_bits64(select(from), select(from + 16), select(from + 32), select(from + 48))
         let place = first &+ UInt16(truncatingIfNeeded: i)
         unsafe append(mask, from, place, places, values, &appended)
         i &+= 64
@@ -184,7 +185,7 @@ package func wideSumSmaller(
     _ x: UnsafePointer<Float>, count: Int, threshold: Float, sum: UnsafeMutablePointer<Double>
 ) -> Int {
     let limit = Floats(repeating: threshold)
-    var large = Words()
+    var largeCounts = Words()
     var a = SIMD8<Double>()
     var b = SIMD8<Double>()
     var i = 0
@@ -192,12 +193,12 @@ package func wideSumSmaller(
         let m = unsafe magnitudes(x + i)
         let isLarge = unsafe relaxed_at_least16(unsafeBitCast(m, to: Floats.self), limit)
         let small = unsafe unsafeBitCast(m & ~isLarge, to: Floats.self)
-        large = large &- isLarge
+        largeCounts = largeCounts &- isLarge
         a = a + relaxed_low_doubles(small)
         b = b + relaxed_high_doubles(small)
         i &+= 16
     }
-    var largeCount = total(large)
+    var largeCount = total(largeCounts)
     var smallSum = total(a + b)
     while i < count {
         let magnitude = unsafe x[i].magnitude
@@ -209,36 +210,38 @@ package func wideSumSmaller(
 }
 
 /// Computes v = x + factor * r, stores it in u, and appends elements of v as `wideCollectMagnitudes` does. The outputs
-/// must have room for all elements. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen` is a bit
-/// pattern, at most 2^31.
+/// must have room for all elements.
 ///
-/// - `masks`: room for a word for each 64 floats. Elements are appended eight words later, when their stores and
-///   comparisons have completed, which makes mispredicted branches cheaper.
+/// On entry, u is the v of the previous message, whose elements with |u| >= `chosen` were sent. The residual r is 0 for
+/// these, and u elsewhere. `chosen` is a bit pattern, at most 2^31.
+///
+/// - `masks`: room for one mask for each 64 floats. Elements are appended 512 floats after their comparison. Their
+///   stores and comparisons have completed by then, which makes mispredicted branches cheaper.
 package func wideCollectSums(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int,
     threshold: UInt32, first: UInt16, masks: UnsafeMutablePointer<UInt64>, places: UnsafeMutablePointer<UInt16>,
     values: UnsafeMutablePointer<Float>
 ) -> Int {
-    let adder = Adder(factor: factor, chosen: chosen)
-    let least = below(threshold)
+    let adder = ResidualAdder(factor: factor, chosen: chosen)
+    let thresholdMinusOne = minusOne(threshold)
     let lag = 512
     var appended = 0
     var i = 0
-    @inline(__always) func row(_ i: Int) -> Words {
-        unsafe relaxed_above16(bits(of: adder.add(x + i, u + i)) & 0x7FFF_FFFF, least)
+    @inline(__always) func select(_ i: Int) -> Words {
+        unsafe relaxed_above16(bits(of: adder.add(x + i, u + i)) & 0x7FFF_FFFF, thresholdMinusOne)
     }
-    @inline(__always) func take(_ i: Int) {
+    @inline(__always) func appendGroup(_ i: Int) {
         unsafe append(
             masks[i &>> 6], UnsafePointer(u + i), first &+ UInt16(truncatingIfNeeded: i), places, values, &appended)
     }
     while i &+ 64 <= count {
-        unsafe masks[i &>> 6] = relaxed_top_bits64(row(i), row(i &+ 16), row(i &+ 32), row(i &+ 48))
-        if i >= lag { take(i &- lag) }
+        unsafe masks[i &>> 6] = relaxed_top_bits64(select(i), select(i &+ 16), select(i &+ 32), select(i &+ 48))
+        if i >= lag { appendGroup(i &- lag) }
         i &+= 64
     }
     var pending = i < lag ? 0 : i &- lag
     while pending < i {
-        take(pending)
+        appendGroup(pending)
         pending &+= 64
     }
     while i < count {
@@ -257,7 +260,7 @@ package func wideCollectSums(
 package func wideAddFeedback(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int
 ) {
-    let adder = Adder(factor: factor, chosen: chosen)
+    let adder = ResidualAdder(factor: factor, chosen: chosen)
     var i = 0
     while i &+ 16 <= count {
         _ = unsafe adder.add(x + i, u + i)
@@ -271,7 +274,7 @@ package func wideAddFeedback(
 
 /// Sets u to 0 where its magnitude is at least `chosen`, which is at most 2^31.
 package func wideClearMagnitudes(_ u: UnsafeMutablePointer<Float>, count: Int, chosen: UInt32) {
-    let limit = below(chosen)
+    let limit = minusOne(chosen)
     var i = 0
     while i &+ 16 <= count {
         unsafe storeFloats(floats(of: bits(of: load(u + i)) & ~relaxed_above16(magnitudes(u + i), limit)), to: u + i)
@@ -284,14 +287,14 @@ package func wideClearMagnitudes(_ u: UnsafeMutablePointer<Float>, count: Int, c
 }
 
 /// Computes x + factor * u, where the elements of u that were sent in the last message count as 0.
-private struct Adder {
+private struct ResidualAdder {
     let factor: Float
     let chosen: UInt32
 
     @inline(__always) func add(_ x: UnsafePointer<Float>, _ u: UnsafeMutablePointer<Float>) -> Floats {
         unsafe relaxed_prefetch(x + prefetchDistance)
         unsafe relaxed_prefetch(u + prefetchDistance)
-        let residual = unsafe bits(of: load(u)) & ~relaxed_above16(magnitudes(u), below(chosen))
+        let residual = unsafe bits(of: load(u)) & ~relaxed_above16(magnitudes(u), minusOne(chosen))
         let v = unsafe relaxed_fma16(floats(of: residual), Floats(repeating: factor), load(x))
         unsafe storeFloats(v, to: u)
         return v

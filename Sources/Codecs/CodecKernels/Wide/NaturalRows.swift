@@ -8,13 +8,14 @@
 internal import CPlatformShims
 
 /// Encodes `blocks` blocks: the sign of each float, and its exponent after adding 23 random bits to the fraction.
+/// That rounds the float up to a power of two with a probability that equals its fraction, and down otherwise.
 ///
-/// - `draw`: base and key of a `DrawBits`.
-/// - `block`: the first block to draw from. Each block serves 4 floats.
+/// - `draw`: the state of the random generator `DrawBits`.
+/// - `randomBlock`: the first block of 128 random bits to use. Each serves 4 floats.
 /// - `extremes`: two values that the function updates: the bit pattern of the largest magnitude, and one less than that
-///   of the smallest nonzero magnitude.
+///   of the smallest nonzero magnitude. Subtracting 1 makes a zero wrap around, so that it is never the minimum.
 package func wideNaturalEncode(
-    _ x: UnsafePointer<Float>, blocks: Int, draw: UnsafePointer<UInt64>, block: UInt64,
+    _ x: UnsafePointer<Float>, blocks: Int, draw: UnsafePointer<UInt64>, block randomBlock: UInt64,
     extremes: UnsafeMutablePointer<UInt32>, into out: UnsafeMutableRawPointer
 ) {
     var largest = unsafe LaneWords(repeating: extremes[0])
@@ -22,7 +23,7 @@ package func wideNaturalEncode(
     // A part is the share of a row that fits into one register: half of it with AVX2, and all with AVX-512.
     var part = 0
     while part < partCount {
-        var drawn = unsafe RandomRows(draw, block: block, part: part)
+        var drawn = unsafe RandomRows(draw, block: randomBlock, part: part)
         var from = unsafe UnsafeRawPointer(x) + 4 &* part &* LaneWords.scalarCount
         var to = unsafe out + 4 &* part &* LaneWords.scalarCount
         var n = 0
@@ -38,8 +39,9 @@ package func wideNaturalEncode(
                     largest = maximum(largest, magnitude)
                     smallest = minimum(smallest, magnitude &- 1)
                     let exponent = right(magnitude &+ right(drawn.next(), 9), 23)
+                    // Shift both in from the top, so that the first row ends up in the lowest bits.
                     exponents = right(exponents, 8) | left(exponent, 24)
-                    signs = right(signs, 1) | bits & 0x8000_0000
+                    signs = right(signs, 1) | (bits & 0x8000_0000)
                     unsafe from += 64
                     row &+= 1
                 }

@@ -4,6 +4,7 @@
 // A row is sixteen floats, one per lane. Each lane packs its codes one after the other into 32-bit words, from the
 // lowest bit on, and the words of the sixteen lanes are interleaved. So packing and unpacking never cross lanes. A unit
 // is the smallest number of rows that fills whole words: 512 / gcd(bits, 32) floats in 16 * bits / gcd(bits, 32) words.
+// For 1 ... 16 bits, that gcd is 2^bits.trailingZeroBitCount. Q(x) stands for x after encoding and decoding.
 
 internal import CPlatformShims
 
@@ -88,7 +89,8 @@ internal import CPlatformShims
 }
 
 /// Returns the step and the factor (see `BucketConstant`) of a bucket whose floats span `range`. Returns nil if the
-/// range is NaN, or so small or so large that it needs rescaling.
+/// range is NaN, or so small or so large that it needs rescaling. `levels` is the last code, and `fixedPointLimit` is
+/// that code in fixed point.
 ///
 /// The factor is rounded so that the largest float maps to a valid code. Rounding is monotone, so all smaller floats do
 /// too.
@@ -108,15 +110,15 @@ internal import CPlatformShims
 /// `ordinaryStepAndFactor`.
 ///
 /// Each float becomes the fixed-point number round((x * scale + offset) * factor) + dither. Its integer part is the
-/// code.
+/// code. The dither is a random fraction, or 1/2 to round to nearest.
 ///
 /// - `map`: the constants of a single bucket (see `BucketConstant`). If nil, the function computes the low and step of
 ///   each bucket and writes them in 8 bytes before its codes. That requires 1, 2, 4 or 8 bits.
-/// - `draw`: base and key of a `DrawBits`, or nil to round to nearest.
-/// - `block`: the first block to draw from. Each block serves 8 floats.
+/// - `draw`: the state of the random generator `DrawBits`, or nil to round to nearest.
+/// - `block`: the first block of 128 random bits to use. Each serves 8 floats.
 /// - `residual`: where to store x - Q(x), or nil. May be x itself.
-/// - `gradient`: the vector to prefetch for the ranges of later buckets. That is x or, with a residual, the vector to
-///   which `wideFeedbackRange` adds the residual times `feedback`.
+/// - `gradient`: the input before error feedback, which is x if there is no residual. With a residual and without
+///   `map`, x must be `residual`: each bucket of it is first set to gradient + feedback * residual.
 /// - `isAhead`: whether to find the range of a bucket before the codes of the previous one are written.
 package func wideQuantize(
     bits: Int, _ x: UnsafePointer<Float>, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
@@ -127,7 +129,8 @@ package func wideQuantize(
         x: x, buckets: buckets, units: units, constants: constants, draw: draw, block: block, residual: residual,
         feedback: feedback, gradient: gradient, findsRangeEarly: findsRangeEarly, out: out)
     // The specialised loops require a scale of 1. With any other scale, 0 selects the general loop.
-    switch unsafe constants == nil || constants![BucketConstant.scale] == 1 ? bits : 0 {
+    let hasScaleOfOne = unsafe constants == nil || constants![BucketConstant.scale] == 1
+    switch hasScaleOfOne ? bits : 0 {
     case 8: return unsafe encoder.write(Eight.self)
     case 4: return unsafe encoder.write(Four.self)
     case 2: return unsafe encoder.write(Two.self)
@@ -160,6 +163,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
     let findsRangeEarly: Bool
     let out: UnsafeMutableRawPointer
 
+    /// Encodes buckets of 1, 2, 4 or 8 bits, and returns how many. `Rounds` is the way to generate random bits.
     func write<Width: CodeWidth>(_: Width.Type) -> Int {
         if unsafe draw == nil { return unsafe write(Width.self, NoRounds.self) }
         if PairedRounds.isAvailable { return unsafe write(Width.self, PairedRounds.self) }
@@ -174,26 +178,26 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
     @inline(__always) private func writeBuckets<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
         _: Width.Type, _: Feedback.Type, _: R.Type
     ) -> Int {
-        let count = unsafe units &* Int(512 / Width.bits)
+        let floatsPerBucket = unsafe units &* Int(512 / Width.bits)
         var out = unsafe out
-        var next = unsafe range(0, count)
+        var nextRange = unsafe range(0, floatsPerBucket)
         var bucket = 0
         while unsafe bucket < buckets {
-            let (low, high) = next
+            let (low, high) = nextRange
             let (step, factor) = unsafe stepAndFactor(low, high, Width.bits)
-            if factor.isNaN { return bucket }
-            if unsafe findsRangeEarly { next = unsafe range(bucket &+ 1, count) }
+            if factor.isNaN { return bucket }  // The range is not finite, or needs rescaling.
+            if unsafe findsRangeEarly { nextRange = unsafe range(bucket &+ 1, floatsPerBucket) }
             if unsafe constants == nil {
                 unsafe out.storeBytes(of: low, as: Float.self)
                 unsafe out.storeBytes(of: step, toByteOffset: 4, as: Float.self)
                 unsafe out += 8
             }
-            if unsafe !writePacked(Width.self, Feedback.self, R.self, low, step, factor, bucket &* count, out) {
-                return bucket
-            }
-            unsafe out += (count &* Int(Width.bits)) &>> 3
+            let start = bucket &* floatsPerBucket
+            let areFinite = unsafe writePacked(Width.self, Feedback.self, R.self, low, step, factor, start, out)
+            if !areFinite { return bucket }
+            unsafe out += (floatsPerBucket &* Int(Width.bits)) &>> 3
             bucket &+= 1
-            if unsafe !findsRangeEarly { next = unsafe range(bucket, count) }
+            if unsafe !findsRangeEarly { nextRange = unsafe range(bucket, floatsPerBucket) }
         }
         return bucket
     }
@@ -208,15 +212,16 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         var row = 0
         while row < rows {
             let end = rows &- row < 128 ? rows : row &+ 128
-            let wrote =
+            let pieceIsFinite =
                 unsafe residual == nil ? writeAnyWidth(bits, row..<end, false) : writeAnyWidth(bits, row..<end, true)
-            areFinite = areFinite && wrote
+            areFinite = areFinite && pieceIsFinite
             row = end
         }
         return areFinite
     }
 
     /// Encodes a bucket with 1, 2, 4 or 8 bits and a scale of 1, four rows at a time. Codes never straddle words.
+    /// Returns false if a float is a NaN, which shows as a bit above the code and its 16 fraction bits.
     ///
     /// Not inlined: the compiler inlines only a limited amount into one function.
     @inline(never) private func writePacked<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
@@ -225,7 +230,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
     ) -> Bool {
         let coder = PackedCoder<Width, Feedback>(low: low, step: step, factor: factor)
         let rowsPerUnit = Int(32 / Width.bits)
-        var usedBits = LaneWords()
+        var seenBits = LaneWords()
         // With AVX2, a row fills two registers. One loop alternates between them, because separate loops would be too
         // short.
         var first = unsafe PackedPart(self, start, out, part: 0)
@@ -234,20 +239,21 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         var row = 0
         let rows = unsafe units &* rowsPerUnit
         while row < rows {
-            unsafe prefetchFourRows(first.error, ahead, Feedback.isOn)
+            unsafe prefetchFourRows(first.residual, ahead, Feedback.isOn)
             unsafe ahead += 64
-            usedBits = unsafe usedBits | first.packFour(coder, R.self)
-            if partCount == 2 { usedBits = unsafe usedBits | second.packFour(coder, R.self) }
+            seenBits = unsafe seenBits | first.packFour(coder, R.self)
+            if partCount == 2 { seenBits = unsafe seenBits | second.packFour(coder, R.self) }
             row &+= 4
             if row & (rowsPerUnit &- 1) == 0 {
                 unsafe first.store()
                 if partCount == 2 { unsafe second.store() }
             }
         }
-        return isZero(right(usedBits, 16 &+ Width.bits))
+        return isZero(right(seenBits, 16 &+ Width.bits))
     }
 
-    /// The range of a bucket of `count` floats, after adding the residual if there is one.
+    /// The range of a bucket of `count` floats, after adding the residual if there is one. With `constants`, only `low`
+    /// is needed, and `high` is 0. The look-ahead past the last bucket gets zeros.
     @inline(never) private func range(_ bucket: Int, _ count: Int) -> (low: Float, high: Float) {
         if let constants = unsafe constants { return unsafe (constants[BucketConstant.low], 0) }
         guard unsafe bucket < buckets else { return (0, 0) }
@@ -282,11 +288,11 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
 
     /// Prefetches the memory for four later rows.
     @inline(__always) private func prefetchFourRows(
-        _ error: UnsafePointer<Float>, _ gradient: UnsafePointer<Float>, _ feedback: Bool
+        _ residualRow: UnsafePointer<Float>, _ gradient: UnsafePointer<Float>, _ feedback: Bool
     ) {
         var i = prefetchDistance
         while i < prefetchDistance &+ 64 {
-            if feedback { unsafe relaxed_prefetch(error + i) }
+            if feedback { unsafe relaxed_prefetch(residualRow + i) }
             unsafe relaxed_prefetch(gradient + i)
             i &+= 16
         }
@@ -298,34 +304,35 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         let coder = unsafe AnyWidthCoder(constants!, bits: bits, feedback: feedback)
         let start = 16 &* range.lowerBound
         let stochastic = unsafe draw != nil
-        var usedBits = LaneWords()
+        var seenBits = LaneWords()
         var part = 0
         while part < partCount {
             let firstIndex = start &+ part &* LaneWords.scalarCount
-            var rows = unsafe RandomRows(draw, block: block &+ UInt64(truncatingIfNeeded: start &>> 3), part: part)
+            var generator = unsafe RandomRows(draw, block: block &+ UInt64(truncatingIfNeeded: start &>> 3), part: part)
             var from = unsafe x + firstIndex
-            var error = unsafe (feedback ? residual! : UnsafeMutablePointer(mutating: x)) + firstIndex
+            var residualRow = unsafe (feedback ? residual! : UnsafeMutablePointer(mutating: x)) + firstIndex
             var ahead = unsafe gradient + firstIndex
             var packer = unsafe LanePacker(out + (start &* Int(bits)) &>> 3, part: part)
             var random = coder.half
             var row = 0
             while row < range.count {
-                if stochastic && row & 1 == 0 { random = rows.next() }
+                // Two rows share their random words. The even row takes the high bits, and the odd row the low bits.
+                if stochastic && row & 1 == 0 { random = generator.next() }
                 let dither =
                     row & 1 == 0 ? right(random, 32 &- coder.fractionBits) : random & (1 &<< coder.fractionBits &- 1)
-                let code = unsafe coder.code(from, dither, error)
-                usedBits = usedBits | code
+                let code = unsafe coder.code(from, dither, residualRow)
+                seenBits = seenBits | code
                 unsafe packer.put(code, bits: bits)
-                if feedback { unsafe relaxed_prefetch(error + prefetchDistance) }
+                if feedback { unsafe relaxed_prefetch(residualRow + prefetchDistance) }
                 unsafe relaxed_prefetch(ahead + prefetchDistance)
                 unsafe ahead += 16
                 unsafe from += 16
-                unsafe error += 16
+                unsafe residualRow += 16
                 row &+= 1
             }
             part &+= 1
         }
-        return isZero(right(usedBits, bits))
+        return isZero(right(seenBits, bits))
     }
 }
 
@@ -334,7 +341,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
 @unsafe private struct PackedPart {
     private var random: RandomRows
     private var from: UnsafePointer<Float>
-    private(set) var error: UnsafeMutablePointer<Float>
+    private(set) var residual: UnsafeMutablePointer<Float>
     private var to: UnsafeMutableRawPointer
     private var word = LaneWords()
 
@@ -343,23 +350,23 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         let block = unsafe encoder.block &+ UInt64(truncatingIfNeeded: start &>> 3)
         unsafe random = RandomRows(encoder.draw, block: block, part: part)
         unsafe from = encoder.x + firstIndex
-        // Without feedback, nothing is written to `error`.
-        unsafe error = (encoder.residual ?? UnsafeMutablePointer(mutating: encoder.x)) + firstIndex
+        // Without feedback, nothing is written to `residual`, so x can stand in for it.
+        unsafe residual = (encoder.residual ?? UnsafeMutablePointer(mutating: encoder.x)) + firstIndex
         unsafe to = out + 4 &* part &* LaneWords.scalarCount
     }
 
-    /// Packs the codes of four rows. Returns the bitwise OR of their fixed-point values, from which the caller detects
-    /// a code that is too large.
+    /// Shifts the codes of four rows into `word` from the top. Returns the bitwise OR of their fixed-point values,
+    /// from which the caller detects a code that is too large.
     @inline(__always) mutating func packFour<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
         _ coder: PackedCoder<Width, Feedback>, _: R.Type
     ) -> LaneWords {
         let bits = Width.bits
         let first = unsafe random.next(R.self)
         let second = unsafe random.next(R.self)
-        let a = unsafe coder.fixedPoint(from, first &>> 16, error)
-        let b = unsafe coder.fixedPoint(from + 16, first & 0xFFFF, error + 16)
-        let c = unsafe coder.fixedPoint(from + 32, second &>> 16, error + 32)
-        let d = unsafe coder.fixedPoint(from + 48, second & 0xFFFF, error + 48)
+        let a = unsafe coder.fixedPoint(from, first &>> 16, residual)
+        let b = unsafe coder.fixedPoint(from + 16, first & 0xFFFF, residual + 16)
+        let c = unsafe coder.fixedPoint(from + 32, second &>> 16, residual + 32)
+        let d = unsafe coder.fixedPoint(from + 48, second & 0xFFFF, residual + 48)
         let codes = (right(a, 16), right(b, 16), right(c, 16), right(d, 16))
         #if KERNELS_AVX512
             // The compiler turns each line into one funnel shift.
@@ -368,6 +375,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
             unsafe word = right(word, bits) | left(codes.2, 32 &- bits)
             unsafe word = right(word, bits) | left(codes.3, 32 &- bits)
         #else
+            // The four codes side by side, in the lowest 4 * bits bits.
             let four: LaneWords
             if Feedback.isOn && bits < 8 {
                 four = codes.0 | left(codes.1, bits) | (left(codes.2, 2 &* bits) | left(codes.3, 3 &* bits))
@@ -380,7 +388,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
             unsafe word = bits == 8 ? four : right(word, 4 &* bits) | left(four, 32 &- 4 &* bits)
         #endif
         unsafe from += 64
-        unsafe error += 64
+        unsafe residual += 64
         // With feedback, rebuild the result from the codes, because no registers are left to keep the fixed-point
         // values.
         return Feedback.isOn ? left(codes.0 | codes.1 | (codes.2 | codes.3), 16) : a | b | (c | d)
@@ -403,31 +411,32 @@ private struct PackedCoder<Width: CodeWidth, Feedback: StaticFlag> {
     }
 
     /// Returns the codes of one register of floats, in fixed point with 16 fraction bits. With feedback, stores x -
-    /// Q(x) in `error`. A NaN becomes 2^31, which the caller detects as a code that is too large.
+    /// Q(x) in `residual`. A NaN becomes 2^31, which the caller detects as a code that is too large.
     @inline(__always) func fixedPoint(
-        _ x: UnsafePointer<Float>, _ dither: LaneWords, _ error: UnsafeMutablePointer<Float>
+        _ x: UnsafePointer<Float>, _ dither: LaneWords, _ residual: UnsafeMutablePointer<Float>
     ) -> LaneWords {
         let value = unsafe loadLanes(x)
         let dithered = rounded((value - low) * factor) &+ dither
-        if Feedback.isOn { unsafe storeError(value, right(dithered, 16), low, step, Width.bits, to: error) }
+        if Feedback.isOn { unsafe storeResidual(value, right(dithered, 16), low, step, Width.bits, to: residual) }
         return dithered
     }
 }
 
 /// Stores x - Q(x).
-@inline(__always) private func storeError(
+@inline(__always) private func storeResidual(
     _ x: Lanes, _ codes: LaneWords, _ low: Lanes, _ step: Lanes, _ bits: UInt32,
-    to error: UnsafeMutablePointer<Float>
+    to residual: UnsafeMutablePointer<Float>
 ) {
     let decoded: Lanes
     if bits == 1 {
         let first = unsafe unsafeBitCast(low, to: LaneWords.self)
         let second = unsafe unsafeBitCast(step, to: LaneWords.self)
-        decoded = unsafe unsafeBitCast(first ^ (first ^ second) & (0 &- codes), to: Lanes.self)
+        // Selects `low` for code 0, and `step` for code 1.
+        decoded = unsafe unsafeBitCast(first ^ ((first ^ second) & (0 &- codes)), to: Lanes.self)
     } else {
         decoded = multiplyAdd(toFloats(codes), step, low)
     }
-    unsafe UnsafeMutableRawPointer(error).storeBytes(of: x - decoded, as: Lanes.self)
+    unsafe UnsafeMutableRawPointer(residual).storeBytes(of: x - decoded, as: Lanes.self)
 }
 
 @inline(__always) private func loadLanes(_ from: UnsafePointer<Float>) -> Lanes {
@@ -455,14 +464,14 @@ private struct AnyWidthCoder {
         self.feedback = feedback
     }
 
-    /// Returns the codes of one register of floats. With feedback, stores x - Q(x) in `error`. A NaN becomes 2^31,
+    /// Returns the codes of one register of floats. With feedback, stores x - Q(x) in `residual`. A NaN becomes 2^31,
     /// which the caller detects as a code that is too large.
     @inline(__always) func code(
-        _ x: UnsafePointer<Float>, _ dither: LaneWords, _ error: UnsafeMutablePointer<Float>
+        _ x: UnsafePointer<Float>, _ dither: LaneWords, _ residual: UnsafeMutablePointer<Float>
     ) -> LaneWords {
         let value = unsafe loadLanes(x)
         let codes = right(rounded(multiplyAdd(value, scale, offset) * factor) &+ dither, fractionBits)
-        if feedback { unsafe storeError(value, codes, low, step, bits, to: error) }
+        if feedback { unsafe storeResidual(value, codes, low, step, bits, to: residual) }
         return codes
     }
 }
@@ -475,8 +484,7 @@ private struct AnyWidthCoder {
 ///   `relaxed_store_fence` at the end.
 package func wideDequantize(
     bits: Int, _ from: UnsafeRawPointer, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
-    streaming: Bool,
-    adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
+    streaming: Bool, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
 ) -> Int {
     let decoder = unsafe UnitDecoder(
         from: from, buckets: buckets, units: units, constants: constants, scale: scale, y: y)
@@ -514,7 +522,8 @@ struct Knobs {
         guard bits == 1 else { return relaxed_fma16(relaxed_float_of16(codes), step, low) }
         let first = unsafe unsafeBitCast(low, to: Words.self)
         let second = unsafe unsafeBitCast(step, to: Words.self)
-        return floats(of: first ^ (first ^ second) & (0 &- codes))
+        // Selects `low` for code 0, and `step` for code 1.
+        return floats(of: first ^ ((first ^ second) & (0 &- codes)))
     }
 }
 
@@ -552,7 +561,7 @@ struct Knobs {
         var from = unsafe from
         var y = unsafe y
         let codeBytes = unsafe 64 &* units &* Int(bits &>> bits.trailingZeroBitCount)
-        let floats = unsafe units &* (512 &>> bits.trailingZeroBitCount)
+        let floatsPerBucket = unsafe units &* (512 &>> bits.trailingZeroBitCount)
         var bucket = 0
         while unsafe bucket < buckets {
             let low: Float
@@ -573,7 +582,7 @@ struct Knobs {
                 unsafe readAnyWidth(knobs, from, sink, y)
             }
             unsafe from += codeBytes
-            unsafe y += floats
+            unsafe y += floatsPerBucket
             bucket &+= 1
         }
         return bucket
@@ -584,7 +593,7 @@ struct Knobs {
         _ knobs: Knobs, _ from: UnsafeRawPointer, _ sink: Sink, _ y: UnsafeMutablePointer<Float>
     ) {
         let bits = knobs.bits
-        let factor = unsafe Floats(repeating: scale)
+        let scales = unsafe Floats(repeating: scale)
         let mask: UInt32 = 1 &<< bits &- 1
         let rowsPerWord = Int(32 / bits)
         let rows = unsafe units &* rowsPerWord
@@ -597,10 +606,10 @@ struct Knobs {
                 unsafe from += 64
             }
             let to = unsafe y + row &* 16
-            unsafe sink.put(knobs.decoded(word & mask), at: to, scale: factor)
-            unsafe sink.put(knobs.decoded(relaxed_shift_right16(word, bits) & mask), at: to + 16, scale: factor)
-            unsafe sink.put(knobs.decoded(relaxed_shift_right16(word, 2 &* bits) & mask), at: to + 32, scale: factor)
-            unsafe sink.put(knobs.decoded(relaxed_shift_right16(word, 3 &* bits) & mask), at: to + 48, scale: factor)
+            unsafe sink.put(knobs.decoded(word & mask), at: to, scale: scales)
+            unsafe sink.put(knobs.decoded(relaxed_shift_right16(word, bits) & mask), at: to + 16, scale: scales)
+            unsafe sink.put(knobs.decoded(relaxed_shift_right16(word, 2 &* bits) & mask), at: to + 32, scale: scales)
+            unsafe sink.put(knobs.decoded(relaxed_shift_right16(word, 3 &* bits) & mask), at: to + 48, scale: scales)
             if bits < 8 { word = relaxed_shift_right16(word, 4 &* bits) }
             row &+= 4
         }
@@ -611,12 +620,12 @@ struct Knobs {
     ) {
         let bits = knobs.bits
         let mask: UInt32 = 1 &<< bits &- 1
-        let factor = unsafe Floats(repeating: scale)
+        let scales = unsafe Floats(repeating: scale)
         var reader = unsafe LaneReader(from)
         let rows = unsafe units &* (32 &>> bits.trailingZeroBitCount)
         var row = 0
         while row < rows {
-            unsafe sink.put(knobs.decoded(reader.next(bits: bits) & mask), at: y + row &* 16, scale: factor)
+            unsafe sink.put(knobs.decoded(reader.next(bits: bits) & mask), at: y + row &* 16, scale: scales)
             row &+= 1
         }
     }

@@ -1,15 +1,16 @@
-// Quantizes floats whose codes form a string, and decodes them: buckets that are shorter than a unit of
-// `wideQuantize`, and the rest of a bucket after its last unit. Each thread runs this code on its own memory.
+// Quantizes floats to a "string" of codes, which follow each other without gaps, and decodes them. This serves short
+// buckets and the ends of buckets, which have too few floats for the interleaved layout of `wideQuantize`. Each thread
+// runs this code on its own memory. Q(x) stands for x after encoding and decoding.
 
 internal import CPlatformShims
 
 /// Encodes `buckets` buckets of `size` floats, a multiple of 32, as strings of codes of 1 ... 8 bits. Returns how many
-/// it encoded. It stops for the same reasons as `wideQuantize`, but up to a batch of buckets earlier.
+/// it encoded. It works in batches, and stops before a batch with a non-finite float or a range that needs rescaling.
 ///
 /// - `map`: the constants of a single bucket (see `BucketConstant`). If nil, the function computes the low and step of
 ///   each bucket and writes them in 8 bytes before its codes.
-/// - `draw`: base and key of a `DrawBits`, or nil to round to nearest.
-/// - `block`: the first block to draw from. Each block serves 8 floats.
+/// - `draw`: the state of the random generator `DrawBits`, or nil to round to nearest.
+/// - `block`: the first block of 128 random bits to use. Each serves 8 floats.
 /// - `residual`: where to store x - Q(x), or nil. May be x itself.
 /// - `work`: space for 3 * `bucketsPerBatch` floats.
 package func wideQuantizeStrings(
@@ -51,6 +52,7 @@ package func wideQuantizeStrings(
 
     /// Fills `lows`, `steps` and `factors`. Returns false if `ordinaryStepAndFactor` refuses a range.
     @inline(never) func findConstants(_ first: Int, _ count: Int) -> Bool {
+        // The second loop replaces each high by its step.
         let highs = unsafe steps
         var i = 0
         while i < count {
@@ -60,12 +62,12 @@ package func wideQuantizeStrings(
             unsafe UnsafeMutableRawPointer(highs + i).storeBytes(of: high, as: SIMD4<Float>.self)
             i &+= 4
         }
-        let levels = unsafe Float(1 &<< bits &- 1)
+        let lastCode = unsafe Float(1 &<< bits &- 1)
         i = 0
         while i < count {
             guard
                 let (step, factor) = unsafe ordinaryStepAndFactor(
-                    range: highs[i] - lows[i], levels: levels, fixedPointLimit: levels * 65_536)
+                    range: highs[i] - lows[i], levels: lastCode, fixedPointLimit: lastCode * 65_536)
             else { return false }
             // With one bit, the upper value takes the place of the step.
             if unsafe bits > 1 { unsafe steps[i] = step }
@@ -92,6 +94,7 @@ package func wideQuantizeStrings(
         return (relaxed_minima16(low.0, low.1, low.2, low.3) + 0, relaxed_maxima16(high.0, high.1, high.2, high.3) + 0)
     }
 
+    /// The loop specialised for 4 bits without error feedback.
     @inline(never) func write4(_ first: Int, _ count: Int) -> Bool {
         unsafe write(first, count, bits: 4, constants: nil, residual: nil)
     }
@@ -105,9 +108,10 @@ package func wideQuantizeStrings(
         _ first: Int, _ count: Int, bits: Int, constants: UnsafePointer<Float>?, residual: UnsafeMutablePointer<Float>?
     ) -> Bool {
         var i = unsafe first &* size
+        // Skip the earlier buckets: 8 bytes each for low and step, and their codes.
         var out = unsafe out + (8 &* first &+ (i &* bits) &>> 3)
         var random = unsafe RandomWords(draw, block: block &+ UInt64(truncatingIfNeeded: i &>> 3))
-        var usedBits = Words()
+        var seenBits = Words()
         var bucket = 0
         while bucket < count {
             let low = unsafe constants?[BucketConstant.low] ?? lows[bucket]
@@ -122,20 +126,21 @@ package func wideQuantizeStrings(
             }
             let end = unsafe i &+ size
             repeat {
-                // 0x8000 is half a step, so that floats are rounded to nearest.
+                // Codes are computed with 16 fraction bits. Each of two rows of 16 floats adds one half of the dither,
+                // and truncates. 0x8000 is half a step, so that floats are rounded to nearest.
                 let dither = unsafe draw == nil ? Words(repeating: 0x8000_8000) : random.next()
-                let upper = unsafe load(x + i)
-                let lower = unsafe load(x + (i &+ 16))
-                let a =
-                    relaxed_round16(relaxed_fma16(upper, scale, offset) * factor) &+ relaxed_shift_right16(dither, 16)
-                let b = relaxed_round16(relaxed_fma16(lower, scale, offset) * factor) &+ (dither & 0xFFFF)
+                let firstRow = unsafe load(x + i)
+                let secondRow = unsafe load(x + (i &+ 16))
+                let highDither = relaxed_shift_right16(dither, 16)
+                let a = relaxed_round16(relaxed_fma16(firstRow, scale, offset) * factor) &+ highDither
+                let b = relaxed_round16(relaxed_fma16(secondRow, scale, offset) * factor) &+ (dither & 0xFFFF)
                 let codes = (relaxed_shift_right16(a, 16), relaxed_shift_right16(b, 16))
-                usedBits = usedBits | codes.0 | codes.1
+                seenBits = seenBits | codes.0 | codes.1
                 unsafe CodeString.store(codes.0, codes.1, bits: bits, to: out)
                 if let residual = unsafe residual {
                     let knobs = Knobs(low: low, step: step, bits: UInt32(truncatingIfNeeded: bits))
-                    unsafe storeFloats(upper - knobs.decoded(codes.0), to: residual + i)
-                    unsafe storeFloats(lower - knobs.decoded(codes.1), to: residual + (i &+ 16))
+                    unsafe storeFloats(firstRow - knobs.decoded(codes.0), to: residual + i)
+                    unsafe storeFloats(secondRow - knobs.decoded(codes.1), to: residual + (i &+ 16))
                 }
                 unsafe prefetchTwoRows(after: x + i)
                 unsafe out += 4 &* bits
@@ -143,7 +148,7 @@ package func wideQuantizeStrings(
             } while i < end
             bucket &+= 1
         }
-        return relaxed_is_zero16(relaxed_shift_right16(usedBits, UInt32(truncatingIfNeeded: bits))) != 0
+        return relaxed_is_zero16(relaxed_shift_right16(seenBits, UInt32(truncatingIfNeeded: bits))) != 0
     }
 }
 
@@ -204,9 +209,11 @@ package func wideDequantizeStrings(
             if unsafe constants == nil {
                 // The full check would take a third of the time. It cannot fail if the step is not negative, and both
                 // floats are below 2^118.
+                // This word has `low` without its sign in the lower half, and `step` in the upper half. The addition
+                // carries into the sign bit of a half from 2^118 on, whose bit pattern is 0x7A80_0000.
                 let patterns = unsafe from.loadUnaligned(as: UInt64.self) & ~0x8000_0000
-                let isOrdinary =
-                    bits > 1 && (patterns | (patterns &+ 0x0580_0000_0580_0000)) & 0x8000_0000_8000_0000 == 0
+                let signBits: UInt64 = 0x8000_0000_8000_0000
+                let isOrdinary = bits > 1 && (patterns | (patterns &+ 0x0580_0000_0580_0000)) & signBits == 0
                 guard isOrdinary || Knobs.areValid(low: low, step: step, bits: width) else { return bucket }
                 unsafe from += 8
             }
@@ -222,6 +229,7 @@ package func wideDequantizeStrings(
             } while unsafe y < end
             bucket &+= 1
         }
-        return unsafe constants == nil || relaxed_largest_word16(largest) <= lastCode ? bucket : 0
+        let areCodesValid = unsafe constants == nil || relaxed_largest_word16(largest) <= lastCode
+        return areCodesValid ? bucket : 0
     }
 }
