@@ -21,9 +21,9 @@ public protocol Codec: AnyObject {
     /// Whether the result of `encode` depends on the vectors that this instance encoded before. If not, one instance
     /// can be reused for unrelated vectors.
     var hasMemory: Bool { get }
-    /// Bytes of workspace that the instance holds. Page buffers need not be included. Default: 0.
+    /// Bytes of workspace that the instance holds. A `PageBuffer` is counted anyway, and may be left out. Default: 0.
     var memoryBytes: Int { get }
-    /// How workers average their vectors with this codec if the collective is set to `natural`.
+    /// The way of averaging vectors that suits this codec. Workers use it with `--collective natural`.
     var aggregation: CodecAggregation { get }
     /// A bound on alpha in E|Q(y) - y|^2 <= alpha |y|^2 for every y of this length (Remark 3.4.1); nil if there is
     /// none.

@@ -10,11 +10,12 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     package private(set) var tree: SettingTree?
     /// Whether the codec only leaves out the zeros, and loses nothing.
     package private(set) var omitsZeros = false
-    /// Whether its codecs know the shapes of a model's tensors.
+    /// Whether the codecs compress each tensor of a model separately: see `layered(_:)`.
     package internal(set) var isLayered = false
-    /// The seconds that the virtual clock charges for encoding or decoding a megabyte of floats; nil unless the codec is
-    /// built in.
+    /// The seconds that the virtual clock charges for encoding or decoding a megabyte of floats; nil unless the codec
+    /// is built in.
     package internal(set) var declaredSecondsPerMegabyte: Double?
+    /// The errors of the codec that have been measured so far, by vector length.
     let distortions = Distortion.Cache()
     /// The option that errors name, such as `--codec`.
     private let place: String
@@ -49,6 +50,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         factory = makeCodec
     }
 
+    /// How the text of a codec is parsed: `+` joins two codecs, and `keys` lists the settings of each built-in codec.
     package static let syntax = SettingSyntax(
         plus: .joinsParts,
         keys: CodecKind.builtIn.reduce(into: [:]) { $0[$1.facts.name] = $1.facts.settings.map(\.key) })
@@ -83,42 +85,48 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     private static func makeJoined(
         _ tree: SettingTree, at place: String, of kinds: [CodecKind], count: Int
     ) throws(InputError) -> any Codec {
-        let (first, firstNumber) = try makeCodec(tree, at: place, of: kinds, count: count)
-        guard let next = tree.joined.first else { return first }
+        let (first, firstNumber) = try makeSingle(tree, at: place, of: kinds, count: count)
+        guard let secondTree = tree.joined.first else { return first }
         guard tree.joined.count == 1 else {
             throw InputError(at: place, found: "\"\(tree)\"", expected: "at most two codecs")
         }
-        guard let first = first as? any Sparsifier else {
+        guard let sparsifier = first as? any Sparsifier else {
             throw InputError(
                 at: place, found: "\"\(tree)\"", expected: "a sparsifier, such as top-k, before the plus sign")
         }
-        let (second, secondNumber) = try makeCodec(next, at: place, of: kinds, count: first.largestKept)
-        guard first.keepsFixedNumber || second is any ResizableCodec else {
+        let (second, secondNumber) = try makeSingle(secondTree, at: place, of: kinds, count: sparsifier.keptCapacity)
+        guard sparsifier.keepsFixedNumber || second is any ResizableCodec else {
             throw InputError(
                 at: place, found: "\"\(tree)\"",
                 expected: "a second codec that takes any number of elements, or a first that keeps a fixed number")
         }
-        return CompositionCodec(first: first, second: second, numbers: (firstNumber, secondNumber))
+        return CompositionCodec(first: sparsifier, second: second, numbers: (firstNumber, secondNumber))
     }
 
-    private static func makeCodec(
+    /// Makes the first codec of `tree`. Also returns the number that identifies its kind in message headers.
+    private static func makeSingle(
         _ tree: SettingTree, at place: String, of kinds: [CodecKind], count: Int
     ) throws(InputError) -> (codec: any Codec, number: UInt8) {
         var settings = try NamedSettings(tree, at: place)
         guard let kind = kinds.first(where: { $0.facts.name == settings.name }) else {
-            let names = kinds.map(\.facts).filter { $0.number != CompositionCodec.facts.number }.map(\.name)
-            let listed = SettingTree.items(of: settings.name)
-            if listed.count > 1 && listed.allSatisfy(names.contains) {
-                throw InputError(
-                    at: place, found: "\"\(tree)\"",
-                    expected: "semicolons between codecs, in quotes for the shell: '\(listed.joined(separator: ";"))'")
-            }
-            throw InputError(
-                at: place, unknown: settings.name, expected: names, as: "FIRST+SECOND or a codec: ",
-                elsewhere: namesElsewhere)
+            throw unknownCodecError(settings.name, in: tree, at: place, of: kinds)
         }
         let codec = try kind.makeCodec(&settings, count)
         try settings.finish()
         return (codec, kind.facts.number)
+    }
+
+    private static func unknownCodecError(
+        _ name: String, in tree: SettingTree, at place: String, of kinds: [CodecKind]
+    ) -> InputError {
+        let knownNames = kinds.map(\.facts).filter { $0.number != CompositionCodec.facts.number }.map(\.name)
+        let items = SettingTree.items(of: name)  // splits at commas
+        if items.count > 1 && items.allSatisfy(knownNames.contains) {
+            return InputError(
+                at: place, found: "\"\(tree)\"",
+                expected: "semicolons between codecs, in quotes for the shell: '\(items.joined(separator: ";"))'")
+        }
+        return InputError(
+            at: place, unknown: name, expected: knownNames, as: "FIRST+SECOND or a codec: ", elsewhere: namesElsewhere)
     }
 }

@@ -26,6 +26,7 @@ extension CodecDraw {
     public func fillUniform(_ floats: inout MutableSpan<Float>) {
         let bits = bits
         var index = 0
+        // Each block of four random words serves four floats. A float takes the top 24 bits of its word.
         @inline(__always) func fill(lanes: Int, of floats: inout MutableSpan<Float>) {
             let words = bits.block(UInt64(truncatingIfNeeded: index / 4))
             for lane in 0..<lanes { floats[index + lane] = Float(Int32(words[lane] >> 8)) * 0x1p-24 }

@@ -40,8 +40,8 @@ public struct CodecFacts: Sendable {
 
     /// Message size, bias and error bound for one choice of settings.
     ///
-    /// Formulas use d (floats in a vector), n (floats in a bucket), k (elements kept), b = ceil(d / 65536), and the
-    /// settings by name. A space means multiplication.
+    /// Formulas use d (floats in a vector), n (floats in a bucket), k (elements kept), b = ceil(d / 65536) (blocks of
+    /// 16-bit indices in a sparse message), and the settings by name. A space means multiplication.
     public struct Form: Sendable {
         /// The settings that the form is for, as written on the command line; empty for the defaults.
         public let settings: String
@@ -70,7 +70,7 @@ public struct CodecFacts: Sendable {
         }
     }
 
-    /// The facts of all built-in codecs that have a name.
+    /// The facts of all built-in codecs except the composition `FIRST+SECOND`, which has no name of its own.
     public static var all: [CodecFacts] {
         CodecKind.builtIn.map(\.facts).filter { $0.number != CompositionCodec.facts.number }
     }

@@ -70,18 +70,18 @@ public struct CodecHeader: Sendable {
     }
 
     /// The error for a header that differs from this one.
-    @inline(never) private func difference(of word: UInt64) -> CodecError {
-        let version = UInt8(truncatingIfNeeded: word)
+    @inline(never) private func difference(of found: UInt64) -> CodecError {
+        let version = UInt8(truncatingIfNeeded: found)
         if version != Self.version { return .wrongVersion(found: version) }
-        let foundNumber = UInt8(truncatingIfNeeded: word >> 8)
+        let foundNumber = UInt8(truncatingIfNeeded: found >> 8)
         if foundNumber != number {
             let kind = CodecKind.builtIn.first { $0.facts.number == foundNumber }
             return .wrongCodec(found: kind?.facts.name ?? "\(foundNumber)", expected: name)
         }
-        let foundSetting = UInt16(truncatingIfNeeded: word >> 16)
+        let foundSetting = UInt16(truncatingIfNeeded: found >> 16)
         if foundSetting != setting {
             return .wrongCodec(found: "\(name) set to \(foundSetting)", expected: "\(name) set to \(setting)")
         }
-        return .wrongCount(found: Int(word >> 32), expected: count)
+        return .wrongCount(found: Int(found >> 32), expected: count)
     }
 }

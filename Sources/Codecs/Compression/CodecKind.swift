@@ -41,6 +41,7 @@ public struct CodecKind: Sendable {
             CodecKind(ThresholdCodec.facts, makeCodec: ThresholdCodec.init),
             CodecKind(LowRankCodec.facts, makeCodec: LowRankCodec.init),
             CodecKind(CountSketchCodec.facts, makeCodec: CountSketchCodec.init),
+            // Listed so that its number has a name. `CodecConfiguration` makes compositions from their two parts.
             CodecKind(CompositionCodec.facts) { settings, _ throws(InputError) in
                 throw InputError(at: settings.place, found: "\"composition\"", expected: "FIRST+SECOND, two codecs")
             },

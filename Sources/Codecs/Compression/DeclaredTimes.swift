@@ -8,7 +8,7 @@ internal import Platform
 /// The times are constants, so that simulated runs are the same on every machine. `Bench/Checks/codec-times` compares
 /// them with those of this machine.
 enum DeclaredTimes {
-    /// Microseconds by the name of the codec. An entry with a setting takes precedence.
+    /// Microseconds per megabyte, by the name of the codec. An entry with a setting takes precedence.
     private static let microseconds: [String: Double] = [
         "identity": 100, "mantissa-truncation": 100, "natural": 55, "ternary": 55, "sign": 70, "eden": 120,
         "fp16": 120, "fp16:rounding=stochastic": 70, "bf16": 120, "bf16:rounding=stochastic": 60,
@@ -21,11 +21,13 @@ enum DeclaredTimes {
     /// Nil unless the codec is built in. In a composition, the second codec sees only the few elements that the first
     /// one has kept, so the first one decides.
     static func secondsPerMegabyte(of tree: SettingTree) -> Double? {
-        guard tree.joined.allSatisfy({ microseconds[$0.name] != nil }) else { return nil }
+        let secondIsBuiltIn = tree.joined.allSatisfy { microseconds[$0.name] != nil }
+        guard secondIsBuiltIn else { return nil }
         let bySetting = tree.entries.compactMap { microseconds["\(tree.name):\($0.key)=\($0.value?.text ?? "")"] }
         guard let time = bySetting.max() ?? microseconds[tree.name] else { return nil }
-        // The time of low-rank is listed for its default rank. About half of it grows with the rank.
-        let factor = tree["rank"]?.number.map { max(1, 0.5 + $0 / 8) } ?? 1
-        return time * factor / 1e6
+        // The time of low-rank is listed for its default rank, 4. About half of it grows with the rank, which gives
+        // 1/2 + 1/2 * rank / 4. Lower ranks are charged like rank 4.
+        let rankFactor = tree["rank"]?.number.map { max(1, 0.5 + $0 / 8) } ?? 1
+        return time * rankFactor / 1e6
     }
 }

@@ -7,20 +7,21 @@ package import Platform
 /// Adds in float32, and rounds each sum as the codec rounds. With equal draws, a + b has the same bits as b + a.
 package final class HalfAdder {
     private let headerBytes: Int
-    private var halves: HalfFloats
+    private var coder: HalfFloats
     private let sums: PageBuffer<Float>
     private let rounding: Rounding
-    /// The draw of the next block, whose `rank` counts the blocks; nil to round to nearest.
+    /// The random numbers for the next block; nil to round to nearest. Its `rank` is incremented after each block, so
+    /// that the blocks get different numbers.
     private var draw: CodecDraw?
 
     /// The floats that are added at a time. They fit into the first-level cache.
-    private static let block = 2_048
+    private static let floatsPerBlock = 2_048
 
     package init(for codec: HalfCodec) throws(InputError) {
-        sums = try PageBuffer(count: Self.block)
+        sums = try PageBuffer(count: Self.floatsPerBlock)
         headerBytes = codec.headerBytes
         rounding = codec.rounding
-        halves = HalfFloats(codec.format, count: Self.block, instructions: .best)
+        coder = HalfFloats(codec.format, count: Self.floatsPerBlock, instructions: .best)
     }
 
     /// The bytes of the exponent that scales the floats; 0 if the format has none.
@@ -45,26 +46,25 @@ package final class HalfAdder {
         self.draw = rounding == .stochastic ? draw() : nil
     }
 
-    /// Replaces `count` floats of `target` by 2^`shift` times themselves, plus 2^`sourceShift` times those of `source`
-    /// if it is given. Returns false if a result exceeds the format.
+    /// Replaces `count` floats of `target` by 2^`targetShift` times themselves, plus 2^`sourceShift` times those of
+    /// `source` if it is given. Returns false if a result exceeds the format.
     package func add(
         _ source: UnsafeRawPointer?, shiftedBy sourceShift: Int, to target: UnsafeMutableRawPointer,
-        shiftedBy shift: Int, count: Int
+        shiftedBy targetShift: Int, count: Int
     ) -> Bool {
         let sums = unsafe sums.pointer
-        for start in stride(from: 0, to: count, by: Self.block) {
-            halves.count = min(Self.block, count - start)
+        for start in stride(from: 0, to: count, by: Self.floatsPerBlock) {
+            coder.count = min(Self.floatsPerBlock, count - start)
             let targetBlock = unsafe target + 2 * start
-            guard unsafe halves.decode(targetBlock, exponent: shift, adding: false, scale: 1, into: sums) == nil else {
-                return false
+            let nonFiniteInTarget = unsafe coder.decode(
+                targetBlock, exponent: targetShift, adding: false, scale: 1, into: sums)
+            guard nonFiniteInTarget == nil else { return false }
+            if let source = unsafe source {
+                let nonFiniteInSource = unsafe coder.decode(
+                    source + 2 * start, exponent: sourceShift, adding: true, scale: 1, into: sums)
+                guard nonFiniteInSource == nil else { return false }
             }
-            if let source = unsafe source,
-                unsafe halves.decode(source + 2 * start, exponent: sourceShift, adding: true, scale: 1, into: sums)
-                    != nil
-            {
-                return false
-            }
-            guard unsafe halves.encodeUnscaled(sums, draws: draw?.bits, into: targetBlock) else { return false }
+            guard unsafe coder.encodeUnscaled(sums, draws: draw?.bits, into: targetBlock) else { return false }
             draw?.rank &+= 1
         }
         return true

@@ -12,6 +12,7 @@ enum KeptQuantity {
         if let fraction = try settings.positiveNumber("fraction", upTo: 1) {
             self = .fraction(fraction)
         } else {
+            // 0 means that `k` was not given either.
             let k = try settings.integer("k", default: 0, in: 1...Int(UInt32.max))
             self = k == 0 ? .fraction(0.01) : .number(k)
         }

@@ -13,13 +13,15 @@ extension CodecConfiguration {
     /// Returns a configuration whose codecs compress a model with these tensor shapes layer by layer; nil if the shapes
     /// make no difference.
     package func layered(_ shapes: [[Int]]) throws(InputError) -> CodecConfiguration? {
-        let whole = shapes.reduce(0) { $0 + $1.reduce(1, *) }
-        guard (try? makeCodec(count: 1)) is any LayeredCodec,
-            try (makeCodec(count: whole) as? any LayeredCodec)?.layered(shapes) != nil
-        else { return nil }
+        let modelCount = shapes.reduce(0) { $0 + $1.reduce(1, *) }
+        let supportsLayers = (try? makeCodec(count: 1)) is any LayeredCodec
+        guard supportsLayers else { return nil }
+        let layeredCodec = try (makeCodec(count: modelCount) as? any LayeredCodec)?.layered(shapes)
+        guard layeredCodec != nil else { return nil }
         var layered = CodecConfiguration(description) { count throws(InputError) in
             let codec = try makeCodec(count: count)
-            guard count == whole else { return codec }
+            // The shapes describe only a vector of the whole model.
+            guard count == modelCount else { return codec }
             return try (codec as? any LayeredCodec)?.layered(shapes) ?? codec
         }
         layered.isLayered = true

@@ -9,8 +9,9 @@ internal import Platform
 struct LevelMessage: ~Copyable {
     private(set) var header: CodecHeader
     private(set) var quantizer: Quantizer
+    /// The bucket length as messages state it: 0 stands for the whole vector.
     private let bucket: UInt32
-    static let headerBytes = CodecHeader.byteCount + 4
+    static let headerBytes = CodecHeader.byteCount + 4  // with the bucket length
 
     /// Uses buckets of `bucket` floats; 0 stands for the whole vector.
     init(
@@ -30,16 +31,16 @@ struct LevelMessage: ~Copyable {
         quantizer.resize(count: count, bucket: max(1, bucket == 0 ? count : Int(bucket)))
     }
 
-    /// Bytes of a message in the dense layout.
+    /// Bytes of a message in the dense layout, in which every level takes the same number of bits.
     var byteCount: Int { Self.headerBytes + quantizer.encodedBytes }
 
-    /// Encodes the vector. The header goes to `bytes`. The encoded buckets go to `levels`; if `levels` is nil, they
+    /// Encodes the vector. The header goes to `bytes`. The encoded buckets go to `workspace`; if that is nil, they
     /// follow the header in `bytes`.
     func encode(
-        _ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan, levels: UnsafeMutableRawPointer?
+        _ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan, workspace: UnsafeMutableRawPointer?
     ) throws(CodecError) {
         let nonFiniteIndex = unsafe vector.withUnsafeBufferPointer { vector in
-            unsafe encode(vector, residual: nil, scale: 0, draw, &bytes, levels)
+            unsafe encode(vector, residual: nil, scale: 0, draw, &bytes, workspace)
         }
         if let nonFiniteIndex { throw .notFinite(in: vector, from: nonFiniteIndex) }
     }
@@ -47,11 +48,11 @@ struct LevelMessage: ~Copyable {
     /// Encodes v = vector + scale * residual in the same way, and leaves v - Q(v) in `residual`.
     func encode(
         _ vector: Span<Float>, feedback residual: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
-        into bytes: inout MutableRawSpan, levels: UnsafeMutableRawPointer?
+        into bytes: inout MutableRawSpan, workspace: UnsafeMutableRawPointer?
     ) throws(CodecError) {
         let nonFiniteIndex = unsafe vector.withUnsafeBufferPointer { vector in
             unsafe residual.withUnsafeMutableBufferPointer { residual in
-                unsafe encode(vector, residual: residual.baseAddress, scale: scale, draw, &bytes, levels)
+                unsafe encode(vector, residual: residual.baseAddress, scale: scale, draw, &bytes, workspace)
             }
         }
         // After a failure, `residual` holds the sum vector + scale * residual, so the error names an element of that
@@ -59,16 +60,17 @@ struct LevelMessage: ~Copyable {
         if let nonFiniteIndex { throw .notFinite(in: residual.span, from: nonFiniteIndex) }
     }
 
+    /// Returns nil on success. If a float is not finite, returns an index from which to search for it.
     private func encode(
         _ vector: UnsafeBufferPointer<Float>, residual: UnsafeMutablePointer<Float>?, scale: Float, _ draw: CodecDraw,
-        _ bytes: inout MutableRawSpan, _ levels: UnsafeMutableRawPointer?
+        _ bytes: inout MutableRawSpan, _ workspace: UnsafeMutableRawPointer?
     ) -> Int? {
         header.write(into: &bytes)
         bytes.storeBytes(of: bucket.littleEndian, toByteOffset: CodecHeader.byteCount, as: UInt32.self)
         guard let x = vector.baseAddress, quantizer.count > 0 else { return nil }
         let draws = DrawBits(seed: draw.seed, rank: draw.rank, step: draw.step)
         return unsafe bytes.withUnsafeMutableBytes { bytes in
-            let target = unsafe levels ?? bytes.baseAddress! + Self.headerBytes
+            let target = unsafe workspace ?? bytes.baseAddress! + Self.headerBytes
             return unsafe quantizer.encode(x, residual: residual, feedback: scale, draws: draws, into: target)
         }
     }

@@ -7,11 +7,12 @@ package enum Rounding: String, Sendable, CaseIterable {
     /// The nearer value.
     case nearest
 
-    /// The mean squared error, in squared steps, of a float that is `above` steps (0 ... 1) above the lower value.
-    func squaredError(above: Double) -> Double {
+    /// The mean squared error, in squared steps, of a float that lies this fraction (0 ... 1) of the way from the
+    /// lower value to the upper one. A step is the distance between these values.
+    func squaredError(atFraction fraction: Double) -> Double {
         switch self {
-        case .stochastic: above * (1 - above)
-        case .nearest: min(above, 1 - above) * min(above, 1 - above)
+        case .stochastic: fraction * (1 - fraction)
+        case .nearest: min(fraction, 1 - fraction) * min(fraction, 1 - fraction)
         }
     }
 }

@@ -7,9 +7,9 @@ protocol ScaledBucketCodec: ResizableCodec {
     var header: CodecHeader { get }
     var rounding: Rounding { get }
     /// The bytes after the header.
-    var bucketBytes: Int { get }
+    var payloadBytes: Int { get }
 
-    /// Encodes `count` floats, and returns whether all are finite.
+    /// Encodes `count` floats, and returns whether all are finite. `draws` is nil for nearest rounding.
     func encodeBuckets(_ x: UnsafePointer<Float>, draws: DrawBits?, into buckets: UnsafeMutableRawPointer) -> Bool
     /// Decodes `count` floats into y, or adds them times `scale`. Returns the error if the message is invalid.
     func decodeBuckets(_ buckets: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
@@ -17,11 +17,11 @@ protocol ScaledBucketCodec: ResizableCodec {
 }
 
 extension ScaledBucketCodec {
-    package var maximumEncodedBytes: Int { CodecHeader.byteCount + bucketBytes }
+    package var maximumEncodedBytes: Int { CodecHeader.byteCount + payloadBytes }
     package var hasFixedSize: Bool { true }
 
-    /// The bound is 1 for nearest rounding, because 0 is a level. Stochastic rounding has no bound, because a tiny
-    /// float may become the smallest level.
+    /// The bound is 1 for nearest rounding, because 0 is representable, so no error exceeds the float itself.
+    /// Stochastic rounding has no bound, because a tiny float may become the smallest nonzero value.
     package var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
     package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)

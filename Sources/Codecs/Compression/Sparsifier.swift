@@ -11,19 +11,19 @@ import Kernels
 protocol Sparsifier: Codec {
     var header: CodecHeader { get }
     /// The largest number of elements that a message keeps; exactly that number if `keepsFixedNumber`.
-    var largestKept: Int { get }
+    var keptCapacity: Int { get }
     var keepsFixedNumber: Bool { get }
     /// The factor by which the decoder multiplies kept values.
-    var factor: Float { get }
+    var decodingFactor: Float { get }
     /// Whether the choice of elements depends only on the vector, and kept elements are unchanged.
     var isDeterministic: Bool { get }
-    /// Memory for `largestKept` values.
-    var values: UnsafeMutablePointer<Float> { get }
+    /// Memory for the values of up to `keptCapacity` elements.
+    var keptValues: UnsafeMutablePointer<Float> { get }
 
     /// The bytes that encode the positions of `kept` elements in a message.
     func placeBytes(kept: Int) -> Int
-    /// Writes the kept elements to `values` and their positions to `bytes`. Returns the number of kept elements, or nil
-    /// if a non-finite element was found.
+    /// Writes the kept elements to `keptValues` and their positions to `bytes`. Returns the number of kept elements, or
+    /// nil if a non-finite element was found.
     ///
     /// A sparsifier that selects by value never overlooks a non-finite element: it either returns nil or keeps a
     /// non-finite element.
@@ -33,7 +33,7 @@ protocol Sparsifier: Codec {
     ///
     /// Throws if the positions are invalid. `offset` is where `bytes` begins in the message.
     func readPlaces(_ bytes: UnsafeRawBufferPointer, offset: Int) throws(CodecError) -> Int?
-    /// Sets y[i] to `factor` * value for every kept position i; with `adding`, adds scale * (`factor` * value) instead.
+    /// Sets y[i] to `decodingFactor` * value for every kept position i; with `adding`, adds `scale` times that instead.
     ///
     /// `readPlaces` must have accepted the positions. Returns false if a value is not finite, or if the numbers of
     /// positions and values differ.
@@ -52,16 +52,20 @@ extension Sparsifier {
         throws(CodecError) -> Int
     {
         let kept = unsafe vector.withUnsafeBufferPointer { vector in
-            unsafe select(vector.baseAddress ?? UnsafePointer(values), draw: draw, places: bytes)
+            // An empty vector may have no address. Any pointer will do, because nothing is read from it.
+            unsafe select(vector.baseAddress ?? UnsafePointer(keptValues), draw: draw, places: bytes)
         }
+        let factor = decodingFactor
+        // Up to this magnitude, a product cannot overflow. `nextUp` makes the limit slightly too low, never too high.
         let limit = factor == 1 ? Float.greatestFiniteMagnitude : Float.greatestFiniteMagnitude / factor.nextUp
-        if let kept, unsafe largestMagnitude(values, count: kept) <= limit { return kept }
+        if let kept, unsafe largestMagnitude(keptValues, count: kept) <= limit { return kept }
         for i in vector.indices {
             if vector[i].magnitude <= limit { continue }
             let value = vector[i].isFinite ? vector[i] * factor : vector[i]
             guard value.isFinite else { throw .notFinite(index: i, value: value) }
         }
-        // No product overflows. A value exceeded `limit` only because `limit` is slightly too low.
+        // No product overflows. A value exceeded `limit` only because `limit` is slightly too low. `kept` is
+        // not nil here, because the loop has thrown for any non-finite element.
         return kept ?? 0
     }
 
@@ -74,7 +78,7 @@ extension Sparsifier {
         return try unsafe bytes.withUnsafeMutableBytes { (bytes) throws(CodecError) -> Int in
             let places = unsafe bytes.baseAddress! + CodecHeader.byteCount
             let kept = try unsafe selectFinite(vector, draw: draw, places: places)
-            unsafe (places + placeBytes(kept: kept)).copyMemory(from: values, byteCount: 4 * kept)
+            unsafe (places + placeBytes(kept: kept)).copyMemory(from: keptValues, byteCount: 4 * kept)
             return encodedBytes(kept: kept)
         }
     }
@@ -88,17 +92,18 @@ extension Sparsifier {
         try unsafe bytes.withUnsafeBytes { (bytes) throws(CodecError) in
             let body = unsafe UnsafeRawBufferPointer(rebasing: bytes[CodecHeader.byteCount...])
             let listedCount = try unsafe readPlaces(body, offset: CodecHeader.byteCount)
-            let kept = listedCount ?? min(largestKept, max(0, body.count - placeBytes(kept: 0)) / 4)
+            // If the places do not tell the number of elements, the bytes after them do, at 4 bytes per value.
+            let kept = listedCount ?? min(keptCapacity, max(0, body.count - placeBytes(kept: 0)) / 4)
             let expected = encodedBytes(kept: kept)
             guard bytes.count == expected else { throw .wrongLength(found: bytes.count, expected: expected) }
             let values = unsafe body.baseAddress! + placeBytes(kept: kept)
-            try unsafe put(
+            try unsafe writeKept(
                 places: body.baseAddress!, values: values, kept: kept, adding: adding, scale: scale, into: &vector)
         }
     }
 
     /// Writes the kept values to their positions in the vector. Sets the vector to zero first, unless `adding`.
-    func put(
+    func writeKept(
         places: UnsafeRawPointer, values: UnsafeRawPointer, kept: Int, adding: Bool, scale: Float,
         into vector: inout MutableSpan<Float>
     ) throws(CodecError) {

@@ -22,16 +22,18 @@ extension ExactPayload {
     /// Afterwards rank 0 has the sum.
     func sumUpTree() throws(FabricError) {
         let rank = communicator.rank
-        for child in 0..<childCount { try receive(whole, from: rank + 1 << child, adding: true) }
+        for j in 0..<childCount { try receive(whole, from: rank + (1 << j), adding: true) }
         if rank == 0 { return }
-        _ = try post(whole, to: rank & (rank - 1))
+        let parent = rank & (rank - 1)
+        _ = try post(whole, to: parent)
         try communicator.completeAll()
     }
 
     func sendDownTree() throws(FabricError) {
         let rank = communicator.rank
-        if rank > 0 { try receive(whole, from: rank & (rank - 1), adding: false) }
-        for child in (0..<childCount).reversed() { _ = try post(whole, to: rank + 1 << child) }
+        let parent = rank & (rank - 1)
+        if rank > 0 { try receive(whole, from: parent, adding: false) }
+        for j in (0..<childCount).reversed() { _ = try post(whole, to: rank + (1 << j)) }
         try communicator.completeAll()
     }
 
@@ -39,7 +41,7 @@ extension ExactPayload {
     private var childCount: Int {
         let rank = communicator.rank
         var children = 0
-        while rank & (1 << children) == 0, rank + 1 << children < communicator.count { children += 1 }
+        while rank & (1 << children) == 0, rank + (1 << children) < communicator.count { children += 1 }
         return children
     }
 }

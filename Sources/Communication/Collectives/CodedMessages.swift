@@ -1,3 +1,5 @@
+// Holds what all compressed exchanges share: the timing of codecs, and the memory for encoded messages.
+
 internal import Compression
 internal import Kernels
 internal import Messaging
@@ -70,7 +72,8 @@ final class CodingClock {
         _ count: Int, _ seconds: inout Double, _ communicator: Communicator, _ body: () throws(CodecError) -> Void
     ) -> CodecError? {
         floats &+= count
-        let isShort = count < 16_384
+        let fewestAlwaysTimed = 16_384
+        let isShort = count < fewestAlwaysTimed
         if isShort && !timesAll {
             callsUntilTimed &-= 1
             if callsUntilTimed >= 0 { return Self.failure(of: body) }
@@ -98,8 +101,8 @@ final class CodingClock {
         } catch { return error }
     }
 
-    /// Charges the rank's modelled clock for encoding or decoding this many floats. `seconds` is the measured duration.
-    /// The straggler's factor applies.
+    /// Charges the rank's modelled clock for encoding or decoding this many floats. `seconds` is the measured duration,
+    /// which counts only with `CodecTime.measured`. If the rank is a straggler, its slowdown applies to this time, too.
     @inline(__always) func charge(_ floats: Int, _ seconds: Double, _ communicator: Communicator) throws {
         if codecTime == .none || !communicator.isModel { return }
         try communicator.compute(seconds: codecTime.seconds(floats: floats) ?? seconds, isStep: false) {}
@@ -108,6 +111,9 @@ final class CodingClock {
 
 /// The base class of compressed exchanges. It holds one rank's codecs, residuals and encoded messages, and counts their
 /// times and sizes.
+///
+/// A "site" is a point in the exchange at which the rank compresses a part of the vector. Each site has a codec, its
+/// own random draws and, with error feedback, a residual.
 public class CodedMessages {
     /// The number of elements of a vector, d.
     package let elements: Int
@@ -134,7 +140,8 @@ public class CodedMessages {
     /// The bytes of the floats that were encoded, divided by the bytes of their messages; nil before the first message.
     package var compressionRatio: Double? { encodedBytes > 0 ? Double(uncompressedBytes) / Double(encodedBytes) : nil }
 
-    /// Whether this rank's messages to neighbours decoded to zeros for more than the first half of its run.
+    /// Whether this rank's messages to neighbours decoded to zeros for more than the first half of its run. Only
+    /// `CompressedGossip` overrides the default.
     package var sentNothing: Bool { false }
 
     let seed: UInt64
@@ -153,17 +160,16 @@ public class CodedMessages {
         self.workers = workers
         self.hasFeedback = hasFeedback
         self.seed = seed
-        let delegates = sites.count > 0 && sites.codec(of: 0).codec is any DelegatingCodec
-        coding = CodingClock(codecTime, isOnThisThread: !delegates)
-        messages = try MessageSlots(
-            count: slots ?? sites.count,
-            capacity: (0..<sites.count).reduce(0) { max($0, sites.codec(of: $1).maximumEncodedBytes) })
+        let usesOtherThread = sites.count > 0 && sites.codec(of: 0).codec is any DelegatingCodec
+        coding = CodingClock(codecTime, isOnThisThread: !usesOtherThread)
+        let longestMessage = (0..<sites.count).reduce(0) { max($0, sites.codec(of: $1).maximumEncodedBytes) }
+        messages = try MessageSlots(count: slots ?? sites.count, capacity: longestMessage)
     }
 
     /// The size of a site's message in bytes.
     ///
-    /// If the size varies, this is the mean of all messages that this rank has sent and received. Before the first
-    /// message it is the largest possible size, or with `isTypical` the size for normally distributed numbers.
+    /// If the size varies, this is the rounded mean of all messages that this rank has sent and received. Before the
+    /// first message it is the largest possible size, or with `isTypical` the size for normally distributed numbers.
     func messageBytes(of site: Int, isTypical: Bool = false) -> Int {
         let codec = sites.codec(of: site)
         if codec.fixedBytes != nil { return codec.maximumEncodedBytes }
@@ -175,7 +181,7 @@ public class CodedMessages {
     func exchange(over communicator: Communicator, _ body: () throws -> Void) throws {
         let sent = communicator.sent
         let received = communicator.received
-        // On real threads, a timeline counts all coding as part of the transfer, but no work before or after it.
+        // Without a modelled clock, the rank's timeline shows the whole exchange as a transfer, including its coding.
         if !communicator.isModel { communicator.enter(.transfer) }
         defer { if !communicator.isModel { communicator.enter(.computing) } }
         do {
@@ -215,7 +221,8 @@ public class CodedMessages {
         encodedBytes += bytes
     }
 
-    /// Receives an encoded message, which `body` reads in place.
+    /// Receives an encoded message, which `body` reads in place. Throws the error that `body` returns. If `releasing`
+    /// is false, the caller must release the message to its sender later.
     @inline(__always) final func receive(
         by codec: SiteCodec, from peer: Int, _ communicator: Communicator, releasing: Bool,
         _ body: (UnsafeRawBufferPointer) -> CodecError?
@@ -264,6 +271,7 @@ final class MessageSlots {
         // Slots for long messages are aligned to pairs of cache lines, to avoid false sharing between their readers.
         // Short messages need no alignment, because peers get copies of them.
         let isLong = capacity > Self.longestCopied
+        // The length takes the first 8 bytes of a slot. A long message starts on the next cache line.
         offset = isLong ? 64 : 8
         let alignmentMask = isLong ? 127 : 7
         stride = (offset + capacity + alignmentMask) & ~alignmentMask

@@ -2,6 +2,9 @@ internal import Compression
 internal import Messaging
 
 /// The payload of one compressed average: each chunk of the vector is encoded before it is sent.
+///
+/// A collective calls the functions of `Payload`. `chunk.site` selects the chunk's codec and its slot in
+/// `average.messages`. An `Arrival` says whether a message is a term of the sum or the final result.
 @safe struct CodedPayload: Payload {
     typealias Failure = any Error
 
@@ -13,13 +16,14 @@ internal import Messaging
     let termScale: Float
     /// The factor that turns the sum into the mean; nil if the sum is already the mean.
     let resultScale: Float?
-    /// A vector to which a multiple of the result is added, instead of storing the result; nil to store it.
+    /// If set, `factor` times the result is added to this other vector. If nil, the result is stored in `vector`.
     var target: (vector: FloatVector, factor: Float)?
 
     var elements: Int { unsafe vector.count }
 
     private func floats(_ chunk: Chunk) -> FloatVector { unsafe FloatVector(rebasing: vector[chunk.range]) }
 
+    /// Encodes the chunk into its slot. `average.code` times the work, and charges it to the modelled clock.
     func pack(_ chunk: Chunk) throws {
         let floats = unsafe floats(chunk)
         try average.code(floats.count, communicator) { () throws(CodecError) in
@@ -31,7 +35,8 @@ internal import Messaging
         try unsafe communicator.post(average.messages[chunk.site], to: peer)
     }
 
-    /// Decodes the message without copying it. The decoding time is charged after the message's modelled arrival.
+    /// Decodes the message in place, and copies it only if this rank must forward it (`passedResult`). The decoding
+    /// time is charged after the message's modelled arrival.
     func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws {
         let floats = unsafe floats(chunk)
         let codec = average.sites.codec(of: chunk.site, count: floats.count)
@@ -45,6 +50,7 @@ internal import Messaging
         try average.coding.charge(floats.count, seconds, communicator)
     }
 
+    /// Decodes this rank's own message, so that the rank gets the same values as its receivers.
     func unpack(_ chunk: Chunk, as arrival: Arrival) throws {
         let floats = unsafe floats(chunk)
         let codec = average.sites.codec(of: chunk.site, count: floats.count)
@@ -81,6 +87,7 @@ struct GatheredPayload: Payload {
     /// 0, because the messages are not parts of the vector.
     var elements: Int { 0 }
 
+    /// The message slot of rank c - 1 (mod N), where c = `chunk.site` is the number of the chunk.
     private func slot(_ chunk: Chunk) -> Int { (chunk.site == 0 ? communicator.count : chunk.site) - 1 }
 
     func pack(_ chunk: Chunk) {}

@@ -42,8 +42,11 @@ package final class CompressedAverage: CodedMessages {
     /// The averaging algorithm. Each algorithm's file describes its sites and message slots.
     enum Scheme {
         case multiServer, parameterServer, ring
+        /// Every rank gets all encoded messages, and adds them up itself.
         case gathered
+        /// A plain AllReduce sums the floats of a linear codec.
         case sums(SummedAverage)
+        /// A plain AllReduce sums 16-bit floats.
         case halves(HalfAdder, SumCollective)
     }
 
@@ -63,11 +66,10 @@ package final class CompressedAverage: CodedMessages {
             rank: rank, workers: workers, seed: seed, codecTime: codecTime)
     }
 
-    /// Like the initialiser above, for any route.
+    /// Like the initialiser above, but `exchange` may also name the all-gather or a plain AllReduce.
     package init(
         _ exchange: CompressedExchange, elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
-        let configuration = exchange.codec
         let ranks = exchange.route.ranks(workers: workers)
         precondition(workers >= 1 && elements >= 0, "\(elements) elements, \(workers) workers")
         precondition((0..<ranks).contains(rank), "rank \(rank) of \(workers) workers")
@@ -75,69 +77,15 @@ package final class CompressedAverage: CodedMessages {
         rankCount = ranks
         // The server of a plain AllReduce contributes nothing, so it has no error to feed back.
         let hasFeedback = exchange.hasFeedback && (exchange.sum == nil || rank < workers)
-        func sites(_ places: CompressionSites.Elements) throws(InputError) -> CompressionSites {
-            try CompressionSites(
-                places, length: elements, codec: configuration, hasFeedback: hasFeedback, rank: rank, workers: workers,
-                seed: seed)
-        }
-        func sums(_ codec: any SummedCodec, over sum: SumCollective) throws(InputError) -> Scheme {
-            let shrink = exchange.hasFeedback ? try configuration.shrink(count: elements) : 1
-            return .sums(
-                try SummedAverage(codec, over: sum, hasFeedback: hasFeedback, shrink: shrink, workers: workers))
-        }
-        let share = 1 / Double(workers)
-        let schemeSites: CompressionSites
-        var slots: Int?
-        switch exchange.route {
-        case .coded(.multiServer):
-            scheme = .multiServer
-            schemeSites = try sites(.chunks(of: workers, sendsBack: true))
-        case .coded(.ring):
-            scheme = .ring
-            schemeSites = try sites(.chunks(of: workers, sendsBack: false))
-        case .coded(.parameterServer):
-            scheme = .parameterServer
-            schemeSites = try sites(.whole(weight: rank == workers ? 1 : share))
-        case .summed, .hierarchical:
-            let codec = try configuration.makeCodec(count: elements)
-            if let sum = exchange.sum, let halves = codec as? HalfCodec {
-                scheme = .halves(try HalfAdder(for: halves), sum)
-                // The site gets the vector after its division by N.
-                schemeSites = try sites(.whole(weight: 1))
-                (schemeSites.codec(of: 0).codec as? HalfCodec)?.leaveRoom(forTerms: workers)
-            } else if let sum = exchange.sum, case .sums(let linear) = codec.aggregation {
-                scheme = try sums(linear, over: sum)
-                schemeSites = try sites(.chunks(of: 0, sendsBack: false))
-            } else {
-                throw InputError(
-                    at: .collective, found: "\(exchange.route.name) with the codec \(configuration)",
-                    expected: """
-                        a codec whose messages can be added: fp16, bf16, low-rank, count-sketch or random-k; \
-                        multi-server, parameter-server and all-gather take any codec
-                        """)
-            }
-        case .coded(.natural), .allGather:
-            switch exchange.route == .allGather ? .gathered : try configuration.makeCodec(count: elements).aggregation {
-            case .sums(let codec):
-                scheme = try sums(codec, over: .flat(.ring))
-                schemeSites = try sites(.chunks(of: 0, sendsBack: false))
-            case .gathered:
-                scheme = .gathered
-                schemeSites = try sites(.whole(weight: share))
-                slots = workers
-            case .none:
-                throw InputError(
-                    at: .collective, found: "natural with the codec \(configuration)",
-                    expected: """
-                        a codec with an aggregation of its own: low-rank, count-sketch, random-k, sparsify, top-k, threshold, \
-                        nonzeros, or two codecs joined by +; all-gather takes any codec
-                        """)
-            }
-        }
+        let maker = SchemeMaker(
+            exchange: exchange, hasFeedback: hasFeedback, elements: elements, rank: rank, workers: workers, seed: seed)
+        let parts = try maker.make()
+        scheme = parts.scheme
+        // An all-gather holds one message for each worker. The other schemes hold one for each site.
+        let slots = if case .gathered = parts.scheme { workers } else { parts.sites.count }
         try super.init(
-            sites: schemeSites, slots: slots, elements: elements, rank: rank, workers: workers,
-            hasFeedback: hasFeedback,
-            seed: seed, codecTime: codecTime)
+            sites: parts.sites, slots: slots, elements: elements, rank: rank, workers: workers,
+            hasFeedback: hasFeedback, seed: seed, codecTime: codecTime)
     }
 
     /// The largest possible size of one worker's encoded vector: all its messages together.
@@ -189,11 +137,12 @@ package final class CompressedAverage: CodedMessages {
         }
     }
 
-    /// Whether `descend` can be used. With `sign`, adding a decoded message rounds like adding its floats.
+    /// Whether `descend` can be used. It needs servers and the codec `sign`, with which decoding and adding in one pass
+    /// gives the same bits as in two.
     package var canDescend: Bool { collective.hasServers && sites.codec(of: 0).codec is SignCodec }
 
-    /// Like `average`, but subtracts `stepSize` times the mean from `x`. That saves two passes over memory. The vector
-    /// is useless afterwards.
+    /// Like `average`, but subtracts `stepSize` times the mean from `x`. That saves two passes over memory. The content
+    /// of `vector` is undefined afterwards.
     package func descend(
         _ x: FloatVector, alongMeanOf vector: FloatVector, step: UInt64, stepSize: Float,
         over communicator: Communicator
@@ -265,6 +214,80 @@ package final class CompressedAverage: CodedMessages {
         unsafe CodedPayload(
             average: self, vector: vector, step: iteration.step, communicator: communicator,
             termScale: collective == .ring ? 1 : share, resultScale: collective == .ring ? share : nil)
+    }
+}
+
+/// Chooses the scheme for an exchange, and creates the sites that one rank needs for it.
+private struct SchemeMaker {
+    typealias Parts = (scheme: CompressedAverage.Scheme, sites: CompressionSites)
+
+    let exchange: CompressedExchange
+    /// Whether this rank keeps residuals.
+    let hasFeedback: Bool
+    let elements, rank, workers: Int
+    let seed: UInt64
+
+    /// The weight of a worker's residual in the total residual. That of a server is 1.
+    private var workerWeight: Double { 1 / Double(workers) }
+
+    func make() throws(InputError) -> Parts {
+        switch exchange.route {
+        case .coded(.multiServer): return (.multiServer, try sites(.chunks(of: workers, sendsBack: true)))
+        case .coded(.ring): return (.ring, try sites(.chunks(of: workers, sendsBack: false)))
+        case .coded(.parameterServer):
+            let isServer = rank == workers
+            return (.parameterServer, try sites(.whole(weight: isServer ? 1 : workerWeight)))
+        case .coded(.natural): return try natural()
+        case .allGather: return try gathered()
+        case .summed, .hierarchical: return try plainAllReduce()
+        }
+    }
+
+    private func natural() throws(InputError) -> Parts {
+        switch try exchange.codec.makeCodec(count: elements).aggregation {
+        case .sums(let codec): return try summed(codec, over: .flat(.ring))
+        case .gathered: return try gathered()
+        case .none:
+            throw InputError(
+                at: .collective, found: "natural with the codec \(exchange.codec)",
+                expected: """
+                    a codec with an aggregation of its own: low-rank, count-sketch, random-k, sparsify, top-k, \
+                    threshold, nonzeros, or two codecs joined by +; all-gather takes any codec
+                    """)
+        }
+    }
+
+    private func plainAllReduce() throws(InputError) -> Parts {
+        let codec = try exchange.codec.makeCodec(count: elements)
+        if let sum = exchange.sum, let halves = codec as? HalfCodec {
+            let adder = try HalfAdder(for: halves)
+            // The weight is 1, because the site gets the vector after its division by N.
+            let halfSites = try sites(.whole(weight: 1))
+            (halfSites.codec(of: 0).codec as? HalfCodec)?.leaveRoom(forTerms: workers)
+            return (.halves(adder, sum), halfSites)
+        }
+        if let sum = exchange.sum, case .sums(let linear) = codec.aggregation { return try summed(linear, over: sum) }
+        throw InputError(
+            at: .collective, found: "\(exchange.route.name) with the codec \(exchange.codec)",
+            expected: """
+                a codec whose messages can be added: fp16, bf16, low-rank, count-sketch or random-k; \
+                multi-server, parameter-server and all-gather take any codec
+                """)
+    }
+
+    private func gathered() throws(InputError) -> Parts { (.gathered, try sites(.whole(weight: workerWeight))) }
+
+    private func summed(_ codec: any SummedCodec, over sum: SumCollective) throws(InputError) -> Parts {
+        let shrink = exchange.hasFeedback ? try exchange.codec.shrink(count: elements) : 1
+        let average = try SummedAverage(codec, over: sum, hasFeedback: hasFeedback, shrink: shrink, workers: workers)
+        // A `SummedAverage` holds its own codec and residual, so there are no sites.
+        return (.sums(average), try sites(.chunks(of: 0, sendsBack: false)))
+    }
+
+    private func sites(_ layout: CompressionSites.Elements) throws(InputError) -> CompressionSites {
+        try CompressionSites(
+            layout, length: elements, codec: exchange.codec, hasFeedback: hasFeedback, rank: rank, workers: workers,
+            seed: seed)
     }
 }
 

@@ -1,5 +1,5 @@
 // Encodes floats as one bit each with a scale per bucket, and decodes them. Each thread runs this code on its own
-// memory.
+// memory. `Floats` and `Words` are SIMD vectors of 16 lanes, and `relaxed_` functions are intrinsics from C.
 //
 // Sums are accumulated in 32 lanes, so that enough additions are in flight. At the end, the upper half of the lanes is
 // repeatedly added to the lower half. The order of additions is the same on every machine. Blocks of 512 floats are
@@ -21,6 +21,7 @@ package func wideEncodeSigns(
     factor: Float, into out: UnsafeMutableRawPointer
 ) -> Int {
     guard let feedback = unsafe feedback else {
+        // With `.nothing`, the feedback is never written, and the vector to encode is x itself. So x stands in for it.
         return unsafe encodeBuckets(x, count, bucket, l2, UnsafeMutablePointer(mutating: x), .nothing, factor, out)
     }
     return unsafe factor == 1
@@ -28,8 +29,8 @@ package func wideEncodeSigns(
         : encodeBuckets(x, count, bucket, l2, feedback, .scaledResidual, factor, out)
 }
 
-/// The term that error feedback adds to x: none, the residual itself (factor 1), or the residual times a factor.
-private enum Added { case nothing, residual, scaledResidual }
+/// What error feedback adds to x: nothing, the residual itself (factor 1), or the residual times a factor.
+private enum AddendKind { case nothing, residual, scaledResidual }
 
 /// Converts the state of error feedback to the residual itself: `count` floats, followed by scales of zero.
 package func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int) {
@@ -43,24 +44,25 @@ package func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int
     }
 }
 
+/// The loop of `wideEncodeSigns`. It is inlined once for each `kind`, so that the tests of `kind` cost nothing.
 @inline(__always)
 private func encodeBuckets(
     _ x: UnsafePointer<Float>, _ count: Int, _ bucket: Int, _ l2: Bool, _ feedback: UnsafeMutablePointer<Float>,
-    _ added: Added, _ factor: Float, _ out: UnsafeMutableRawPointer
+    _ kind: AddendKind, _ factor: Float, _ out: UnsafeMutableRawPointer
 ) -> Int {
     var out = unsafe out
     var storedScale = unsafe feedback + count
     var start = 0
     while start < count {
         let size = count &- start < bucket ? count &- start : bucket
-        let addend = unsafe Addend(added: added, scale: added == .nothing ? 0 : storedScale.pointee, factor: factor)
+        let addend = unsafe Addend(kind: kind, scale: kind == .nothing ? 0 : storedScale.pointee, factor: factor)
         let scale = unsafe encodeBucket(x + start, size, l2, feedback + start, addend, out)
         guard scale >= 0 else { return start }
-        if added != .nothing {
+        if kind != .nothing {
             unsafe storedScale.pointee = scale
             unsafe storedScale += 1
         }
-        unsafe out += 4 &+ (size &+ 7) &>> 3
+        unsafe out += 4 &+ ((size &+ 7) &>> 3)  // the scale, and ceil(size / 8) bytes of signs
         start &+= size
     }
     return -1
@@ -68,7 +70,7 @@ private func encodeBuckets(
 
 /// The term that error feedback adds to x: factor * (u - scale * sign(u)).
 private struct Addend {
-    let added: Added
+    let kind: AddendKind
     let scale, factor: Float
 }
 
@@ -78,17 +80,19 @@ private func encodeBucket(
     _ x: UnsafePointer<Float>, _ count: Int, _ l2: Bool, _ feedback: UnsafeMutablePointer<Float>, _ addend: Addend,
     _ out: UnsafeMutableRawPointer
 ) -> Float {
-    var total = 0.0
+    let floatsPerBlock = 512
+    var total = 0.0  // the sum of v^2 for `l2`, otherwise of |v|
     var start = 0
     while start < count {
-        let size = count &- start < 512 ? count &- start : 512
+        let size = count &- start < floatsPerBlock ? count &- start : floatsPerBlock
+        // The floats that are encoded. With error feedback, `packSigns` writes them there.
         let v = unsafe UnsafePointer(feedback + start)
-        let sum = unsafe packSigns(x + start, size, feedback + start, addend, out + (4 &+ start &>> 3))
+        let sum = unsafe packSigns(x + start, size, feedback + start, addend, out + (4 &+ (start &>> 3)))
         if l2 {
-            total += unsafe squares(v, count: size)
+            total += unsafe sumSquares(v, count: size)
         } else {
             // The float32 sum may overflow although all floats are finite. It is then recomputed in double precision.
-            total += sum < .infinity ? Double(sum) : unsafe magnitudes(v, size)
+            total += sum < .infinity ? Double(sum) : unsafe sumMagnitudes(v, size)
         }
         start &+= size
     }
@@ -106,18 +110,19 @@ private func packSigns(
     _ x: UnsafePointer<Float>, _ count: Int, _ feedback: UnsafeMutablePointer<Float>, _ addend: Addend,
     _ out: UnsafeMutableRawPointer
 ) -> Float {
-    let hasFeedback = addend.added != .nothing
-    let scale = unsafe unsafeBitCast(Floats(repeating: addend.scale), to: Words.self)
+    let hasFeedback = addend.kind != .nothing
+    let scaleBits = unsafe unsafeBitCast(Floats(repeating: addend.scale), to: Words.self)
     let factor = Floats(repeating: addend.factor)
     var sum0 = Floats()
     var sum1 = Floats()
-    @inline(__always) func take(_ i: Int, _ sum: inout Floats) -> Words {
+    /// Adds the magnitudes of the 16 floats at `i` to `sum`. Returns words whose top bits are set where v < 0.
+    @inline(__always) func signWords(_ i: Int, _ sum: inout Floats) -> Words {
         var v = unsafe load(x + i)
         if hasFeedback {
-            v = unsafe relaxed_fma16(lessSigns(load(feedback + i), scale), factor, v)
+            v = unsafe relaxed_fma16(residualOf(load(feedback + i), scaleBits), factor, v)
             // The code uses the sign bit of v, so v must not be -0.0. A sum is -0.0 only if both terms are, and a
             // residual never is. But a negative product may underflow to -0.0; adding zero turns that into 0.0.
-            if addend.added == .scaledResidual { v = v + Floats() }
+            if addend.kind == .scaledResidual { v = v + Floats() }
             unsafe storeFloats(v, to: feedback + i)
         }
         let word = unsafe unsafeBitCast(v, to: Words.self)
@@ -126,7 +131,8 @@ private func packSigns(
     }
     var i = 0
     while i &+ 64 <= count {
-        let bits = relaxed_top_bits64(take(i, &sum0), take(i &+ 16, &sum1), take(i &+ 32, &sum0), take(i &+ 48, &sum1))
+        let bits = relaxed_top_bits64(
+            signWords(i, &sum0), signWords(i &+ 16, &sum1), signWords(i &+ 32, &sum0), signWords(i &+ 48, &sum1))
         unsafe out.storeBytes(of: bits, toByteOffset: i &>> 3, as: UInt64.self)
         i &+= 64
     }
@@ -152,18 +158,18 @@ private func packSigns(
     return sum
 }
 
-/// u - scale * sign(u), where u is not -0.0.
-@inline(__always) private func lessSigns(_ u: Floats, _ scale: Words) -> Floats {
-    let signed = unsafe unsafeBitCast(u, to: Words.self) & 0x8000_0000 | scale
-    return unsafe u - unsafeBitCast(signed, to: Floats.self)
+/// u - scale * sign(u), where u is not -0.0. `scaleBits` is the bit pattern of the scale, which is not negative.
+@inline(__always) private func residualOf(_ u: Floats, _ scaleBits: Words) -> Floats {
+    let signedScale = unsafe (unsafeBitCast(u, to: Words.self) & 0x8000_0000) | scaleBits
+    return unsafe u - unsafeBitCast(signedScale, to: Floats.self)
 }
 
 /// Replaces u by u - scale * sign(u).
 @inline(__always) private func subtractSigns(_ u: UnsafeMutablePointer<Float>, _ count: Int, _ scale: Float) {
-    let word = unsafe unsafeBitCast(Floats(repeating: scale), to: Words.self)
+    let scaleBits = unsafe unsafeBitCast(Floats(repeating: scale), to: Words.self)
     var i = 0
     while i &+ 16 <= count {
-        unsafe storeFloats(lessSigns(load(u + i), word), to: u + i)
+        unsafe storeFloats(residualOf(load(u + i), scaleBits), to: u + i)
         i &+= 16
     }
     while i < count {
@@ -173,7 +179,7 @@ private func packSigns(
 }
 
 /// The sum of the squares of `count` floats in double precision, which does not overflow for finite floats.
-@inline(never) private func squares(_ x: UnsafePointer<Float>, count: Int) -> Double {
+@inline(never) private func sumSquares(_ x: UnsafePointer<Float>, count: Int) -> Double {
     var a = SIMD8<Double>()
     var b = SIMD8<Double>()
     var i = 0
@@ -195,7 +201,7 @@ private func packSigns(
 }
 
 /// The sum of |x| in double precision.
-@inline(never) private func magnitudes(_ x: UnsafePointer<Float>, _ count: Int) -> Double {
+@inline(never) private func sumMagnitudes(_ x: UnsafePointer<Float>, _ count: Int) -> Double {
     var sum = 0.0
     var i = 0
     while i < count {
@@ -205,14 +211,14 @@ private func packSigns(
     return sum
 }
 
-/// Decodes buckets: y = Q(x) or, if `adding`, y += scale * Q(x).
+/// Decodes buckets: y = Q(x) or, if `adding`, y += multiplier * Q(x). Q(x) is the bucket's scale times sign(x).
 ///
 /// Returns the offset in `from` of the first invalid byte, or -1.
 ///
 /// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
 package func wideDecodeSigns(
-    _ from: UnsafeRawPointer, count: Int, bucket: Int, streaming: Bool, adding: Bool, scale: Float,
+    _ from: UnsafeRawPointer, count: Int, bucket: Int, streaming: Bool, adding: Bool, scale multiplier: Float,
     into y: UnsafeMutablePointer<Float>
 ) -> Int {
     let sink = Sink(streaming: streaming, adding: adding)
@@ -220,20 +226,22 @@ package func wideDecodeSigns(
     var start = 0
     while start < count {
         let size = count &- start < bucket ? count &- start : bucket
-        let magnitude = unsafe from.loadUnaligned(fromByteOffset: offset, as: UInt32.self)
-        guard magnitude < 0x7F80_0000 else { return offset }
-        let plus = Float(bitPattern: magnitude)
+        let scaleBits = unsafe from.loadUnaligned(fromByteOffset: offset, as: UInt32.self)
+        // The bit patterns of negative floats and of NaNs lie above that of infinity.
+        let infinityBits: UInt32 = 0x7F80_0000
+        guard scaleBits < infinityBits else { return offset }
+        let scale = Float(bitPattern: scaleBits)
         let bits = unsafe from + (offset &+ 4)
-        offset &+= 4 &+ (size &+ 7) &>> 3
+        offset &+= 4 &+ ((size &+ 7) &>> 3)
         if size & 7 != 0 {
-            guard unsafe (from + (offset &- 1)).load(as: UInt8.self) &>> UInt8(truncatingIfNeeded: size & 7) == 0 else {
-                return offset &- 1
-            }
+            let lastByte = unsafe (from + (offset &- 1)).load(as: UInt8.self)
+            let paddingBits = lastByte &>> UInt8(truncatingIfNeeded: size & 7)
+            guard paddingBits == 0 else { return offset &- 1 }
         }
         switch sink {
-        case .store: unsafe unpackSigns(bits, size, plus, .store, scale, y + start)
-        case .stream: unsafe unpackSigns(bits, size, plus, .stream, scale, y + start)
-        case .add: unsafe unpackSigns(bits, size, plus, .add, scale, y + start)
+        case .store: unsafe unpackSigns(bits, size, scale, .store, multiplier, y + start)
+        case .stream: unsafe unpackSigns(bits, size, scale, .stream, multiplier, y + start)
+        case .add: unsafe unpackSigns(bits, size, scale, .add, multiplier, y + start)
         }
         start &+= size
     }
@@ -243,22 +251,23 @@ package func wideDecodeSigns(
 /// Decodes one bucket: -`magnitude` for a set bit, and `magnitude` otherwise.
 @inline(__always)
 private func unpackSigns(
-    _ bits: UnsafeRawPointer, _ count: Int, _ magnitude: Float, _ sink: Sink, _ scale: Float,
+    _ bits: UnsafeRawPointer, _ count: Int, _ magnitude: Float, _ sink: Sink, _ multiplier: Float,
     _ y: UnsafeMutablePointer<Float>
 ) {
     let plus = Floats(repeating: magnitude)
     let minus = Floats(repeating: -magnitude)
-    let factor = Floats(repeating: scale)
+    let multipliers = Floats(repeating: multiplier)
     var i = 0
     while i &+ 16 <= count {
         let word = unsafe bits.loadUnaligned(fromByteOffset: i &>> 3, as: UInt16.self)
-        unsafe sink.put(relaxed_choose16(UInt32(word), minus, plus), at: y + i, scale: factor)
+        unsafe sink.put(relaxed_choose16(UInt32(word), minus, plus), at: y + i, scale: multipliers)
         i &+= 16
     }
     while i < count {
         let byte = unsafe bits.load(fromByteOffset: i &>> 3, as: UInt8.self)
-        let value = byte &>> UInt8(truncatingIfNeeded: i & 7) & 1 == 0 ? magnitude : -magnitude
-        unsafe y[i] = sink == .add ? y[i].addingProduct(value, scale) : value
+        let signBit = (byte &>> UInt8(truncatingIfNeeded: i & 7)) & 1
+        let value = signBit == 0 ? magnitude : -magnitude
+        unsafe y[i] = sink == .add ? y[i].addingProduct(value, multiplier) : value
         i &+= 1
     }
 }

@@ -1,7 +1,8 @@
 // Loads, stores and packs the vectors of the codecs' "wide" (SIMD) kernels, and draws random words for them.
 //
 // This folder is compiled twice, into CodecKernels and into KernelsAVX512. The rules in Kernels/Wide/Registers.swift
-// apply to all its files. In all of them, a "row" is 16 floats or words, one in each lane.
+// apply to all its files. In all of them, a "row" is 16 floats or words, one in each lane: `Floats` or `Words`.
+// A "part" is the slice of a row that fills one register, `LaneWords`. A row has two parts with AVX2, one with AVX-512.
 
 internal import CPlatformShims
 
@@ -60,12 +61,14 @@ enum Sink {
     }
 }
 
-/// Random words for rows of 16 lanes. Row r uses the blocks 4 r ..< 4 r + 4 of a `DrawBits`. With AVX2, part 0 of the
-/// row uses the first two blocks and part 1 the last two.
+/// Random words for one part of successive rows. They equal those of `DrawBits`, which makes blocks of four words.
+/// Block i is three rounds of AES, applied to the 128-bit counter base + i * increment.
+///
+/// Row r uses the blocks 4 r ..< 4 r + 4. With AVX2, part 0 uses the first two of them and part 1 the last two.
 struct RandomRows {
-    // The increments of the Weyl sequence for one block, as in `DrawBits`.
-    private static var low: UInt64 { @inline(__always) get { 0x9E37_79B9_7F4A_7C15 } }
-    private static var high: UInt64 { @inline(__always) get { 0xBB67_AE85_84CA_A73B } }
+    // The two halves of the increment from one block's counter to the next, as in `DrawBits`.
+    private static var lowIncrement: UInt64 { @inline(__always) get { 0x9E37_79B9_7F4A_7C15 } }
+    private static var highIncrement: UInt64 { @inline(__always) get { 0xBB67_AE85_84CA_A73B } }
 
     #if KERNELS_AVX512
         private var counter: SIMD8<UInt64>
@@ -88,11 +91,12 @@ struct RandomRows {
             #endif
             return
         }
-        let index = block &+ UInt64(truncatingIfNeeded: 2 &* part)
-        let low = Self.low
-        let high = Self.high
-        let a = unsafe state[0] &+ index &* low
-        let b = unsafe state[1] &+ index &* high
+        let firstBlock = block &+ UInt64(truncatingIfNeeded: 2 &* part)
+        let low = Self.lowIncrement
+        let high = Self.highIncrement
+        // (a, b) is the counter of the first block, and (k, l) is the key.
+        let a = unsafe state[0] &+ firstBlock &* low
+        let b = unsafe state[1] &+ firstBlock &* high
         let k = unsafe state[2]
         let l = unsafe state[3]
         #if KERNELS_AVX512
@@ -110,8 +114,9 @@ struct RandomRows {
 
     @inline(__always) mutating func next<R: Rounds>(_: R.Type) -> LaneWords {
         if R.drawsNothing { return LaneWords(repeating: 0x8000_8000) }
-        let low = 4 &* Self.low
-        let high = 4 &* Self.high
+        // Each row advances the counters by four blocks.
+        let low = 4 &* Self.lowIncrement
+        let high = 4 &* Self.highIncrement
         #if KERNELS_AVX512
             let words = relaxed_aes_round4(relaxed_aes_round4(relaxed_aes_round4(counter, key), key), key)
             counter = counter &+ SIMD8(low, high, low, high, low, high, low, high)
@@ -123,8 +128,8 @@ struct RandomRows {
     }
 }
 
-/// A way to compute two random blocks of a `DrawBits`. Each way is a type and not a value, so that the compiler
-/// generates a separate loop for each. One loop with all of them would be too large to be inlined.
+/// A way to run the AES rounds for two random blocks of a `DrawBits`. Each way is a type and not a value, so that the
+/// compiler generates a separate loop for each. One loop with all of them would be too large to be inlined.
 protocol Rounds {
     /// Whether nothing is drawn. Both 16-bit halves of each word are then 0x8000, which stands for 1/2, so that values
     /// are rounded to the nearest.
@@ -190,10 +195,11 @@ struct RandomWords {
 /// interleaved.
 @unsafe struct LanePacker {
     private var to: UnsafeMutableRawPointer
+    /// Each lane's unfinished word, whose low `filled` bits hold codes.
     private var word = LaneWords()
     private var filled: UInt32 = 0
 
-    /// Starts writing at `out`. `part` selects which register-sized slice of every 64 bytes this packer fills.
+    /// Starts writing at `out`. The output consists of rows of 64 bytes, and this packer fills one `part` of each.
     @inline(__always) init(_ out: UnsafeMutableRawPointer, part: Int) {
         unsafe to = out + 4 &* part &* LaneWords.scalarCount
     }
@@ -206,6 +212,7 @@ struct RandomWords {
         unsafe to.storeBytes(of: word, as: LaneWords.self)
         unsafe to += 64
         unsafe filled &-= 32
+        // The next word begins with the high bits of the code that did not fit.
         unsafe word = filled == 0 ? LaneWords() : right(code, bits &- filled)
     }
 }
@@ -213,6 +220,7 @@ struct RandomWords {
 /// Unpacks the codes that a `LanePacker` has written, all lanes at once.
 @unsafe struct LaneReader {
     private var from: UnsafeRawPointer
+    /// Each lane's current word, shifted so that its `bitsLeft` unread bits are the lowest.
     private var word = Words()
     private var bitsLeft: UInt32 = 0
 
@@ -220,17 +228,17 @@ struct RandomWords {
 
     /// The next code of 1 ... 32 bits of each lane, in the low bits. The caller must mask the bits above it.
     @inline(__always) mutating func next(bits: UInt32) -> Words {
-        let first = unsafe word
+        let unread = unsafe word
         guard unsafe bitsLeft < bits else {
             unsafe word = relaxed_shift_right16(word, bits)
             unsafe bitsLeft &-= bits
-            return first
+            return unread
         }
-        let next = unsafe from.loadUnaligned(as: Words.self)
+        let nextWord = unsafe from.loadUnaligned(as: Words.self)
         unsafe from += 64
-        let code = unsafe first | relaxed_shift_left16(next, bitsLeft)
-        let taken = unsafe bits &- bitsLeft
-        unsafe word = taken == 32 ? Words() : relaxed_shift_right16(next, taken)
+        let code = unsafe unread | relaxed_shift_left16(nextWord, bitsLeft)
+        let bitsOfNextWord = unsafe bits &- bitsLeft
+        unsafe word = bitsOfNextWord == 32 ? Words() : relaxed_shift_right16(nextWord, bitsOfNextWord)
         unsafe bitsLeft &+= 32 &- bits
         return code
     }

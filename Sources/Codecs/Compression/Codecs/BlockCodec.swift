@@ -5,7 +5,8 @@ package import CodecKernels
 internal import Kernels
 package import Platform
 
-/// Divides each short bucket by a scale, and rounds the quotients to the levels of a `BlockFormat`.
+/// Divides each short bucket by a scale, and rounds the quotients to the levels of a `BlockFormat`: the numbers that
+/// this format of 4 or 8 bits can represent.
 ///
 /// The Microscaling (MX) formats have a power of two as their scale. The specification rounds it down, and clips floats
 /// beyond the largest level. That makes stochastic rounding biased, unless `scale=ceil` rounds the scale up. The other
@@ -36,12 +37,11 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
             SettingFacts("rounding", default: "nearest", "`nearest` or `stochastic`"),
         ]
         let bytes = "\(format.scaleBytes) + " + (format.bits == 4 ? "ceil(n / 2)" : "n")
-        // The settings with which the codec is unbiased.
-        var unbiased = "rounding=stochastic"
+        var unbiasedSettings = "rounding=stochastic"
         if format.isMicroscaling {
-            let scale = "`floor` as specified, which can clip the largest floats, or `ceil`, which does not"
-            settings.insert(SettingFacts("scale", default: "floor", scale), at: 0)
-            unbiased = "scale=ceil," + unbiased
+            let scaleHelp = "`floor` as specified, which can clip the largest floats, or `ceil`, which does not"
+            settings.insert(SettingFacts("scale", default: "floor", scaleHelp), at: 0)
+            unbiasedSettings = "scale=ceil," + unbiasedSettings
         }
         if hasFormatSetting(format) {
             settings.insert(SettingFacts("format", default: "e4m3", "`e4m3` or `e5m2`"), at: 0)
@@ -50,7 +50,7 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
             name: name, number: number, summary: summary, section: section, settings: settings,
             forms: [
                 .init("rounding=nearest", bytes: "0", perBucket: bytes, isUnbiased: false, alpha: "1"),
-                .init(unbiased, bytes: "0", perBucket: bytes, isUnbiased: true, alpha: nil),
+                .init(unbiasedSettings, bytes: "0", perBucket: bytes, isUnbiased: true, alpha: nil),
             ], examples: [name.description])
     }
 
@@ -71,7 +71,8 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
         coder = BlockCoder(
             format, count: count, bucket: bucket, roundsScaleUp: scale == .ceil, isStochastic: rounding == .stochastic,
             instructions: instructions)
-        let setting = UInt16(bucket / BlockCoder.group) | (format == .e5m2 ? 0x8000 : 0)
+        let e5m2Flag: UInt16 = format == .e5m2 ? 0x8000 : 0
+        let setting = UInt16(bucket / BlockCoder.group) | e5m2Flag
         header = CodecHeader(of: Self.facts(of: format), setting: setting, count: count)
     }
 
@@ -96,6 +97,7 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
     }
 
     var rounding: Rounding { coder.isStochastic ? .stochastic : .nearest }
+    /// Whether the scale is rounded down, so that a quotient can exceed the largest level.
     private var clips: Bool { coder.format.isMicroscaling && !coder.roundsScaleUp }
 
     package var name: String {
@@ -108,14 +110,14 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
     }
 
     package var count: Int { coder.count }
-    var bucketBytes: Int { coder.encodedBytes }
+    var payloadBytes: Int { coder.encodedBytes }
     package var isUnbiased: Bool { rounding == .stochastic && !clips }
 
     /// The levels in ascending order.
     private var sortedLevels: [Double] { Set(coder.format.levels.filter { !$0.isNaN }).map(Double.init).sorted() }
 
-    /// The expected squared error for this vector, plus a margin for the rounding of float32. Returns nil if a float is
-    /// not finite.
+    /// The expected squared error for this vector, plus margins for rounding: 2^-22 of each float, and 2^-10 of the
+    /// sum. Returns nil if a float is not finite.
     package func errorBound(for vector: Span<Float>) -> Double? {
         let levels = sortedLevels
         var sum = 0.0
@@ -126,7 +128,7 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
             for i in bucket where vector[i] != 0 {
                 let x = Double(vector[i])
                 let error = scale == 0 ? abs(x) : scale * squaredError(of: x / scale, among: levels).squareRoot()
-                let bound = error + 0x1p-22 * abs(x) + 0x1p-149
+                let bound = error + 0x1p-22 * abs(x) + 0x1p-149  // 2^-149 is the smallest float32
                 sum += bound * bound
             }
         }
@@ -136,25 +138,28 @@ package final class BlockCodec: ResizableCodec, ScaledBucketCodec {
     /// The mean squared error of rounding x to one of the ascending `levels`.
     private func squaredError(of x: Double, among levels: [Double]) -> Double {
         var (lower, upper) = (0, levels.count - 1)
-        let excess = abs(x) - levels[upper]
-        guard excess < 0 else { return excess * excess }
+        let clipped = abs(x) - levels[upper]
+        guard clipped < 0 else { return clipped * clipped }
         while upper - lower > 1 {
             let middle = (lower + upper) / 2
             if levels[middle] <= x { lower = middle } else { upper = middle }
         }
         let gap = levels[upper] - levels[lower]
-        return rounding.squaredError(above: (x - levels[lower]) / gap) * gap * gap
+        return rounding.squaredError(atFraction: (x - levels[lower]) / gap) * gap * gap
     }
 
-    /// The largest gap between neighbouring levels at the scale of `limit`, or half of it for nearest rounding. If a
-    /// scale that is rounded down can clip more than that, the result is what it clips.
+    /// The largest gap between neighbouring levels at the scale of `limit`, or half of it for nearest rounding. If
+    /// clipping can cause a larger error, returns that error. Returns nil if `limit` is above 2^127.
     package func largestError(within limit: Double) -> Double? {
         guard limit <= 0x1p127 else { return nil }
         let levels = sortedLevels
-        let gap = zip(levels.dropFirst(), levels).reduce(0) { max($0, $1.0 - $1.1) }
+        let widestGap = zip(levels.dropFirst(), levels).reduce(0) { max($0, $1.0 - $1.1) }
+        let roundingError = rounding == .nearest ? widestGap / 2 : widestGap
+        // If the scale is rounded down, a quotient can reach the next power of two above the largest level.
         let largest = Double(coder.format.largestLevel)
-        let error = max(rounding == .nearest ? gap / 2 : gap, clips ? 2 * largest.binade - largest : 0)
-        // The last term covers subnormal scales, which have few significant bits.
+        let clippingError = clips ? 2 * largest.binade - largest : 0
+        let error = max(roundingError, clippingError)
+        // The second term covers the rounding of float32. The last covers subnormal scales, which have few bits.
         return error * Double(coder.scale(forMagnitude: Float(limit))) + 0x1p-22 * limit + 0x1p-142
     }
 

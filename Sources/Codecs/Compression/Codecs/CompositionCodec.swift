@@ -26,29 +26,30 @@ package final class CompositionCodec: Codec {
     private let first: any Sparsifier
     private let second: any Codec
     private let header: CodecHeader
+    /// The composition's header and the first codec's header.
     private static let headerBytes = 2 * CodecHeader.byteCount
 
     /// `second` must be sized for the largest number of elements that `first` can keep. If that number varies, `second`
-    /// must be a `ResizableCodec`.
+    /// must be a `ResizableCodec`. `numbers` are the `CodecFacts.number` of the two codecs.
     init(first: any Sparsifier, second: any Codec, numbers: (UInt8, UInt8)) {
-        precondition(second.count == first.largestKept, "\(second.count) elements for \(first.largestKept)")
+        precondition(second.count == first.keptCapacity, "\(second.count) elements for \(first.keptCapacity)")
         precondition(first.keepsFixedNumber || second is any ResizableCodec, "\(second.name) cannot vary its length")
         count = first.count
         self.first = first
         self.second = second
         header = CodecHeader(
             of: Self.facts, setting: UInt16(numbers.0) | UInt16(numbers.1) << 8, count: count)
-        largestSecond = second.maximumEncodedBytes
+        secondMaximumBytes = second.maximumEncodedBytes
         secondBound = second.relativeErrorBound
     }
 
     // The second codec's message size and error bound when the sparsifier keeps as many elements as it can.
-    private let largestSecond: Int
+    private let secondMaximumBytes: Int
     private let secondBound: Double?
 
     package var name: String { "\(first.name)+\(second.name)" }
     package var maximumEncodedBytes: Int {
-        Self.headerBytes + first.placeBytes(kept: first.largestKept) + largestSecond
+        Self.headerBytes + first.placeBytes(kept: first.keptCapacity) + secondMaximumBytes
     }
     package var hasFixedSize: Bool { first.keepsFixedNumber && second.hasFixedSize }
     package var aggregation: CodecAggregation { .gathered }
@@ -69,8 +70,9 @@ package final class CompositionCodec: Codec {
     /// A bound on the squared error. With a deterministic sparsifier, it is the error of the dropped elements plus the
     /// second codec's bound for the kept ones. Otherwise it is `relativeErrorBound` * |y|^2.
     package func errorBound(for vector: Span<Float>) -> Double? {
+        // `selectFinite` writes the positions of the kept elements here. They are not used.
         let places = UnsafeMutableRawPointer.allocate(
-            byteCount: max(1, first.placeBytes(kept: first.largestKept)), alignment: 8)
+            byteCount: max(1, first.placeBytes(kept: first.keptCapacity)), alignment: 8)
         defer { unsafe places.deallocate() }
         var squares = 0.0
         for i in vector.indices { squares += Double(vector[i]) * Double(vector[i]) }
@@ -78,9 +80,9 @@ package final class CompositionCodec: Codec {
             let kept = try? unsafe first.selectFinite(vector, draw: CodecDraw(seed: 0), places: places)
         else { return relativeErrorBound.map { $0 * squares } }
         resizeSecond(to: kept)
-        let values = unsafe Span(_unsafeStart: UnsafePointer(first.values), count: kept)
+        let values = unsafe Span(_unsafeStart: UnsafePointer(first.keptValues), count: kept)
         guard let bound = second.errorBound(for: values) else { return nil }
-        return max(0, squares - (unsafe sumOfSquares(first.values, count: kept))) + bound
+        return max(0, squares - (unsafe sumOfSquares(first.keptValues, count: kept))) + bound
     }
 
     package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
@@ -89,34 +91,35 @@ package final class CompositionCodec: Codec {
         try check(vector, bytes)
         header.write(into: &bytes)
         var secondDraw = draw
+        // A scrambled seed keeps the second codec's random numbers independent of the first codec's.
         secondDraw.seed = ~draw.seed &* 0x9E37_79B9_7F4A_7C15
         return try unsafe bytes.withUnsafeMutableBytes { (bytes) throws(CodecError) -> Int in
             let start = bytes.baseAddress!
-            var headers = unsafe MutableRawSpan(
+            var firstHeaderSpace = unsafe MutableRawSpan(
                 _unsafeStart: start + CodecHeader.byteCount, byteCount: CodecHeader.byteCount)
-            first.header.write(into: &headers)
+            first.header.write(into: &firstHeaderSpace)
             let kept = try unsafe first.selectFinite(vector, draw: draw, places: start + Self.headerBytes)
             resizeSecond(to: kept)
             let secondOffset = Self.headerBytes + first.placeBytes(kept: kept)
             var secondMessage = unsafe MutableRawSpan(
                 _unsafeStart: start + secondOffset, byteCount: bytes.count - secondOffset)
-            let values = unsafe Span(_unsafeStart: UnsafePointer(first.values), count: kept)
+            let values = unsafe Span(_unsafeStart: UnsafePointer(first.keptValues), count: kept)
             let length = try second.encode(values, draw: secondDraw, into: &secondMessage)
-            if first.factor != 1 { try checkScaled(secondMessage.bytes.extracting(first: length), kept: kept) }
+            if first.decodingFactor != 1 { try checkRange(secondMessage.bytes.extracting(first: length), kept: kept) }
             return secondOffset + length
         }
     }
 
     /// Throws if a value that the second codec decodes would overflow when multiplied by the first codec's factor.
-    private func checkScaled(_ message: RawSpan, kept: Int) throws(CodecError) {
-        // A decoded element never exceeds the sum of the magnitudes of all kept values. If even that sum cannot
-        // overflow, the message need not be decoded. This is the usual case.
-        let sum = unsafe largestMagnitude(first.values, count: kept) * Float(kept) * first.factor
-        guard sum > .greatestFiniteMagnitude / 4 else { return }
-        var values = unsafe MutableSpan(_unsafeStart: first.values, count: kept)
+    private func checkRange(_ message: RawSpan, kept: Int) throws(CodecError) {
+        // A decoded element never exceeds the sum of the magnitudes of all kept values. If even that sum stays
+        // well below the largest float, the message need not be decoded. This is the usual case.
+        let decodedBound = unsafe largestMagnitude(first.keptValues, count: kept) * Float(kept) * first.decodingFactor
+        guard decodedBound > .greatestFiniteMagnitude / 4 else { return }
+        var values = unsafe MutableSpan(_unsafeStart: first.keptValues, count: kept)
         try second.decode(message, into: &values)
-        let limit = Float.greatestFiniteMagnitude / first.factor.nextUp
-        guard unsafe largestMagnitude(first.values, count: kept) <= limit else { throw .tooLarge }
+        let limit = Float.greatestFiniteMagnitude / first.decodingFactor.nextUp
+        guard unsafe largestMagnitude(first.keptValues, count: kept) <= limit else { throw .tooLarge }
     }
 
     package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
@@ -137,18 +140,18 @@ package final class CompositionCodec: Codec {
             let places = unsafe UnsafeRawBufferPointer(rebasing: bytes[Self.headerBytes...])
             return try unsafe first.readPlaces(places, offset: Self.headerBytes)
         }
-        // If `readPlaces` returned no element count, `placeBytes` does not depend on `kept`.
+        // `listedCount` is nil if the positions do not tell how many elements were kept. Then `placeBytes` does
+        // not depend on `kept`, and the second codec's header has the number of elements.
         let secondOffset = Self.headerBytes + first.placeBytes(kept: listedCount ?? 0)
         let secondMessage = bytes.extracting(secondOffset..<bytes.byteCount)
-        var kept = 0
-        if let listedCount { kept = listedCount } else { kept = try CodecHeader.count(of: secondMessage) }
-        guard kept <= first.largestKept else { throw .wrongCount(found: kept, expected: first.largestKept) }
+        let kept = if let listedCount { listedCount } else { try CodecHeader.count(of: secondMessage) }
+        guard kept <= first.keptCapacity else { throw .wrongCount(found: kept, expected: first.keptCapacity) }
         resizeSecond(to: kept)
-        var values = unsafe MutableSpan(_unsafeStart: first.values, count: kept)
+        var values = unsafe MutableSpan(_unsafeStart: first.keptValues, count: kept)
         try second.decode(secondMessage, into: &values)
         let places = unsafe bytes.withUnsafeBytes { unsafe $0.baseAddress! + Self.headerBytes }
-        try unsafe first.put(
-            places: places, values: first.values, kept: kept, adding: adding, scale: scale, into: &vector)
+        try unsafe first.writeKept(
+            places: places, values: first.keptValues, kept: kept, adding: adding, scale: scale, into: &vector)
     }
 
     private func resizeSecond(to kept: Int) {

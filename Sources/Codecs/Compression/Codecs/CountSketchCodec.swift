@@ -17,8 +17,9 @@ package import Platform
 /// unbiased, and its variance is at most |y|^2 / width. The median is unbiased too, because the errors are symmetric:
 /// flipping the element's signs negates the errors of all rows and leaves their distribution unchanged.
 ///
-/// Half of the rows have an error at least as large as the median's, so E|Q(y) - y|^2 <= rows / ceil(rows / 2) * (d -
-/// 1) / width * |y|^2. This bound is at most twice the bound for one row, and large errors are rare.
+/// Half of the rows have an error at least as large as the median's, so the estimate Q(y) of d floats y satisfies
+/// E|Q(y) - y|^2 <= rows / ceil(rows / 2) * (d - 1) / width * |y|^2. This bound is at most twice the bound for one row,
+/// and large errors are rare.
 ///
 /// With `recover=top-k` only the k largest estimates are kept; ties go to the lowest index. This variant is biased, and
 /// no error bound holds for every y. It is useful if a few elements dominate the vector.
@@ -65,10 +66,11 @@ package final class CountSketchCodec: SummedCodec {
     private let header: CodecHeader
     private let table: PageBuffer<Float>
     private let hashes: PageBuffer<SketchHash>
-    /// Workspace for the estimates of each row, for one block of elements.
-    private let space: PageBuffer<Float>
+    /// Workspace for the estimates of each row, for the `sketchBlock` elements that are decoded at a time.
+    private let rowEstimates: PageBuffer<Float>
+    /// The final estimates: of one such block or, with `topK`, of the whole vector.
     private let estimates: PageBuffer<Float>
-    /// Workspace for `largestMagnitudes`.
+    /// The 2,048 counters that `largestMagnitudes` needs for its radix selection.
     private let histogram: PageBuffer<UInt32>
 
     /// - Parameters:
@@ -93,7 +95,7 @@ package final class CountSketchCodec: SummedCodec {
         header = CodecHeader(of: Self.facts, setting: UInt16(rows), count: count)
         table = try PageBuffer(count: rows * width, hugePages: true)
         hashes = try PageBuffer(count: rows)
-        space = try PageBuffer(count: rows * sketchBlock)
+        rowEstimates = try PageBuffer(count: rows * sketchBlock)
         estimates = try PageBuffer(count: recovery == .topK ? count : sketchBlock, hugePages: true)
         histogram = try PageBuffer(count: 2_048)
     }
@@ -110,6 +112,7 @@ package final class CountSketchCodec: SummedCodec {
     }
 
     package var name: String {
+        // k is 0 for an empty vector, but the setting must be at least 1.
         let recover = recovery == .topK ? ",recover=top-k,k=\(max(1, k))" : ",recover=all"
         return "count-sketch:rows=\(rows),width=\(width)" + recover
     }
@@ -161,25 +164,25 @@ package final class CountSketchCodec: SummedCodec {
         }
     }
 
-    /// Throws `wrongCount` if the vector or the table has the wrong length, and `tooLarge` if the table has a NaN or an
-    /// infinity.
+    /// Estimates the vector from the sum of the workers' tables, times `share`. Throws `wrongCount` if the vector or
+    /// the sum has the wrong length, and `tooLarge` if the sum has a NaN or an infinity.
     package func recover(
-        from table: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
+        from sum: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
         try check(vector)
-        try checkRounds(table)
-        let isFinite = unsafe table.withUnsafeMutableBufferPointer { source in
-            unsafe self.table.pointer.update(from: source.baseAddress!, count: tableCount)
-            unsafe scale(self.table.pointer, by: share, count: tableCount)
-            return unsafe firstNonFinite(self.table.pointer, count: tableCount) == tableCount
+        try checkRounds(sum)
+        let isFinite = unsafe sum.withUnsafeMutableBufferPointer { source in
+            unsafe table.pointer.update(from: source.baseAddress!, count: tableCount)
+            unsafe scale(table.pointer, by: share, count: tableCount)
+            return unsafe firstNonFinite(table.pointer, count: tableCount) == tableCount
         }
         guard isFinite else { throw .tooLarge }
-        recover(seed: draw.seed, step: draw.step, &vector, adding: nil)
+        estimate(seed: draw.seed, step: draw.step, &vector, adding: nil)
     }
 
     // MARK: The steps
 
-    /// Where the table starts in a message.
+    /// Where the table starts in a message: after the header, the seed and the step.
     private static let tableOffset = CodecHeader.byteCount + 16
 
     private func sketch(
@@ -216,11 +219,11 @@ package final class CountSketchCodec: SummedCodec {
             let value = unsafe table.pointer[nonFiniteIndex]
             throw .corrupt(byte: Self.tableOffset + 4 * nonFiniteIndex, found: "\(value)", expected: "a finite float")
         }
-        recover(seed: seed, step: step, &vector, adding: scale)
+        estimate(seed: seed, step: step, &vector, adding: scale)
     }
 
-    /// Writes the estimates from `table` to the vector, or adds them to it.
-    private func recover(seed: UInt64, step: UInt64, _ vector: inout MutableSpan<Float>, adding scale: Float?) {
+    /// Writes the estimates from `table` to the vector. If there is a `scale`, adds them times that scale instead.
+    private func estimate(seed: UInt64, step: UInt64, _ vector: inout MutableSpan<Float>, adding scale: Float?) {
         for r in 0..<rows {
             unsafe hashes.pointer[r] = SketchHash(seed: seed, step: step, row: r, width: width)
         }
@@ -229,31 +232,33 @@ package final class CountSketchCodec: SummedCodec {
             let target = unsafe estimates.pointer + (recovery == .topK ? start : 0)
             unsafe sketchEstimates(
                 table: table.pointer, width: width, hashes: UnsafeBufferPointer(start: hashes.pointer, count: rows),
-                start: start, count: size, space: space.pointer, into: target)
-            if recovery == .all { unsafe put(target, &vector, start, size, adding: scale) }
+                start: start, count: size, space: rowEstimates.pointer, into: target)
+            if recovery == .all { unsafe write(target, &vector, start, size, adding: scale) }
         }
         if recovery == .topK && count > 0 {
             keepLargest()
-            unsafe put(estimates.pointer, &vector, 0, count, adding: scale)
+            unsafe write(estimates.pointer, &vector, 0, count, adding: scale)
         }
     }
 
     /// Sets all but the k largest estimates to zero.
     private func keepLargest() {
-        var (threshold, ties) = unsafe largestMagnitudes(
+        // The threshold is the k-th largest magnitude. Of the estimates that equal it, only the first ones are kept.
+        var (threshold, tiesToKeep) = unsafe largestMagnitudes(
             estimates.pointer, count: count, k: k, histogram: histogram.pointer)
         for i in 0..<count {
             let magnitude = unsafe abs(estimates.pointer[i])
             if magnitude == threshold {
-                ties -= 1
-                if ties < 0 { unsafe estimates.pointer[i] = 0 }
+                tiesToKeep -= 1
+                if tiesToKeep < 0 { unsafe estimates.pointer[i] = 0 }
             } else if magnitude < threshold {
                 unsafe estimates.pointer[i] = 0
             }
         }
     }
 
-    private func put(
+    /// Copies `size` floats to the vector from index `start` on, or adds them times `scale`.
+    private func write(
         _ source: UnsafePointer<Float>, _ vector: inout MutableSpan<Float>, _ start: Int, _ size: Int,
         adding scale: Float?
     ) {

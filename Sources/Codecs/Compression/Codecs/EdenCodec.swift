@@ -23,6 +23,7 @@ package final class EdenCodec: ResizableCodec {
             SettingFacts("bits", default: "4", "bits per float, 1 to 8"),
             SettingFacts("bucket", default: "1024", "floats that are rotated together: a power of two, 64 to 65,536"),
         ],
+        // A bucket is padded to a multiple of 64 floats, and cut into powers of two. Each piece has a 4-byte scale.
         forms: [
             .init(
                 bytes: "8", perBucket: "4 popcount(ceil(n / 64)) + 8 bits ceil(n / 64)", isUnbiased: true, alpha: nil)
@@ -30,7 +31,7 @@ package final class EdenCodec: ResizableCodec {
 
     private var coder: EdenCoder
     private var header: CodecHeader
-    private static let headerBytes = CodecHeader.byteCount + 8
+    private static let headerBytes = CodecHeader.byteCount + 8  // with the seed
 
     /// `bits` is 1 ... 8, and `bucket` a power of two of at least 64.
     package init(count: Int, bits: Int, bucket: Int, instructions: InstructionSet = .best) {

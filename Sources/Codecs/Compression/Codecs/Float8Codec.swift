@@ -34,7 +34,7 @@ package final class Float8Codec: ResizableCodec, ScaledBucketCodec {
     let rounding: Rounding
     private var coder: Float8Coder
     private(set) var header: CodecHeader
-    /// The header has 14 bits for the number of groups in a bucket.
+    /// The header has 14 bits for the length of a bucket, in groups of 32 floats.
     private static let largestBucket = Float8Coder.group * 0x3FFF
 
     package init(
@@ -91,10 +91,10 @@ package final class Float8Codec: ResizableCodec, ScaledBucketCodec {
     }
 
     package var count: Int { coder.count }
-    var bucketBytes: Int { coder.encodedBytes }
+    var payloadBytes: Int { coder.encodedBytes }
     package var isUnbiased: Bool { rounding == .stochastic && coder.scaling != .unscaled }
 
-    /// The expected squared error for this vector, plus a margin for the rounding of float32.
+    /// The expected squared error for this vector, plus margins for rounding: 2^-22 of each float, 2^-10 of the sum.
     package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         for start in stride(from: 0, to: vector.count, by: coder.bucket) {
@@ -103,9 +103,9 @@ package final class Float8Codec: ResizableCodec, ScaledBucketCodec {
             for i in bucket where vector[i] != 0 {
                 let x = Double(abs(vector[i])) / scale
                 let step = step(at: x)
-                let excess = x - Double(coder.format.largest)
-                let above = x / step - (x / step).rounded(.down)
-                let error = excess > 0 ? excess : rounding.squaredError(above: above).squareRoot() * step
+                let clipped = x - Double(coder.format.largest)
+                let fraction = x / step - (x / step).rounded(.down)
+                let error = clipped > 0 ? clipped : rounding.squaredError(atFraction: fraction).squareRoot() * step
                 let bound = (error + 0x1p-22 * x) * scale
                 sum += bound * bound
             }
@@ -116,19 +116,18 @@ package final class Float8Codec: ResizableCodec, ScaledBucketCodec {
     /// The largest gap between neighbouring numbers of the format, for magnitudes up to `limit`. For nearest rounding,
     /// the result is half that gap. Returns nil if `limit` is so large that floats would be clipped.
     package func largestError(within limit: Double) -> Double? {
-        let largest = Double(coder.format.largest)
-        guard limit <= (coder.scaling == .unscaled ? largest : Double(Float.greatestFiniteMagnitude)) else {
-            return nil
-        }
+        let largestUnclipped = coder.scaling == .unscaled ? coder.format.largest : Float.greatestFiniteMagnitude
+        guard limit <= Double(largestUnclipped) else { return nil }
         let scale = scale(forMagnitude: Float(limit))
-        return step(at: limit / scale) * scale * (rounding == .nearest ? 0.5 : 1) + 0x1p-22 * limit
+        let float32Margin = 0x1p-22 * limit
+        return step(at: limit / scale) * scale * (rounding == .nearest ? 0.5 : 1) + float32Margin
     }
 
     private func scale(forMagnitude magnitude: Float) -> Double {
         coder.scaling == .unscaled ? 1 : Double(coder.format.scale(forMagnitude: magnitude))
     }
 
-    /// The distance between the two numbers of the format on either side of x.
+    /// The distance between the two numbers of the format on either side of x. Subnormal numbers are `smallest` apart.
     private func step(at x: Double) -> Double {
         max(Double(coder.format.smallest), x.binade / Double(1 << coder.format.fractionBits))
     }

@@ -7,14 +7,14 @@ package import Platform
 
 /// IEEE float16 (`fp16`) or bfloat16 (`bf16`), 2 bytes per float.
 ///
-/// Encoded form: `CodecHeader` (setting 0); for `fp16` an exponent e as Int16, -126 ... 112; then d 16-bit floats, where
-/// h represents h * 2^e. If a magnitude exceeds 65504, the largest float16, e is the smallest exponent that makes all
-/// floats fit. If all magnitudes are below 2^-8, e scales the largest one to between 1/2 and 1. Otherwise e is 0. The
-/// message does not say how floats were rounded.
+/// Encoded form: `CodecHeader` (setting 0); for `fp16` an exponent e as Int16, -126 ... 112; then d 16-bit floats,
+/// where h represents h * 2^e. If a magnitude exceeds 65504, the largest float16, e is the smallest exponent that makes
+/// all floats fit. If all magnitudes are below 2^-8, e scales the largest one to between 1/2 and 1. Otherwise e is 0.
+/// The message does not say how floats were rounded.
 ///
 /// Stochastic rounding is unbiased with two exceptions. With `fp16`, magnitudes below 2^(e-14) have a bias of at most
-/// 2^-14 of a step. A float beyond the largest number of the format times 2^e becomes that number; only floats within
-/// 1/128 of the largest float32 are that large.
+/// 2^-14 of their spacing. A float beyond the largest number of the format times 2^e becomes that number; only floats
+/// within 1/128 of the largest float32 are that large.
 package final class HalfCodec: ResizableCodec {
     /// The facts of `fp16` or of `bf16`.
     static func facts(of format: HalfFormat) -> CodecFacts {
@@ -33,7 +33,7 @@ package final class HalfCodec: ResizableCodec {
     package private(set) var count: Int
     let format: HalfFormat
     let rounding: Rounding
-    private var halves: HalfFloats
+    private var coder: HalfFloats
     private var header: CodecHeader
 
     package init(
@@ -42,20 +42,20 @@ package final class HalfCodec: ResizableCodec {
         self.count = count
         self.format = format
         self.rounding = rounding
-        halves = HalfFloats(format, count: count, instructions: instructions)
+        coder = HalfFloats(format, count: count, instructions: instructions)
         header = CodecHeader(of: Self.facts(of: format), count: count)
     }
 
     package func resize(to count: Int) {
         self.count = count
-        halves.count = count
+        coder.count = count
         header = header.resized(to: count)
     }
 
-    /// Makes the scale of later messages leave room for a sum of this many of them.
+    /// Makes later `fp16` messages choose their exponent so that a sum of `terms` such vectors still fits into float16.
     package func leaveRoom(forTerms terms: Int) {
         // The factor 2 covers the rounding errors of the partial sums.
-        if format == .fp16 { halves.headroom = Float(2 * terms) }
+        if format == .fp16 { coder.headroom = Float(2 * terms) }
     }
 
     /// Reads the setting `rounding`: `nearest` or `stochastic`.
@@ -77,17 +77,19 @@ package final class HalfCodec: ResizableCodec {
 
     /// The expected squared error for this vector, plus a margin of about 0.1%.
     package func errorBound(for vector: Span<Float>) -> Double? {
-        let magnitude = vector.indices.reduce(Float(0)) { max($0, abs(vector[$1])) }
-        let power = Double(sign: .plus, exponent: halves.exponent(forMagnitude: magnitude), significand: 1)
-        let largest = Double(format.largest) * power
+        let maximum = vector.indices.reduce(Float(0)) { max($0, abs(vector[$1])) }
+        let scale = Double(sign: .plus, exponent: coder.exponent(forMagnitude: maximum), significand: 1)
+        let largest = Double(format.largest) * scale
+        let subnormalStep = format.smallest * scale
         var sum = 0.0
         for i in vector.indices where vector[i] != 0 {
             let x = Double(abs(vector[i]))
-            let step = max(
-                format.smallest * power, Double(sign: .plus, exponent: x.exponent - format.fractionBits, significand: 1)
-            )
-            let above = (x / step) - (x / step).rounded(.down)
-            sum += x > largest ? (x - largest) * (x - largest) : rounding.squaredError(above: above) * step * step
+            // A step is the distance between the two numbers of the format on either side of x.
+            let normalStep = Double(sign: .plus, exponent: x.exponent - format.fractionBits, significand: 1)
+            let step = max(subnormalStep, normalStep)
+            let fraction = (x / step) - (x / step).rounded(.down)
+            let clipped = x - largest
+            sum += x > largest ? clipped * clipped : rounding.squaredError(atFraction: fraction) * step * step
         }
         // Add a margin, because stochastic rounding is slightly biased for some floats.
         return sum * (1 + 0x1p-10)
@@ -108,7 +110,7 @@ package final class HalfCodec: ResizableCodec {
         let exponent: Int? = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 guard let x = vector.baseAddress, count > 0 else { return 0 }
-                return unsafe halves.encode(x, draws: draws, into: bytes.baseAddress! + headerBytes)
+                return unsafe coder.encode(x, draws: draws, into: bytes.baseAddress! + headerBytes)
             }
         }
         guard let exponent else { throw .notFinite(in: vector) }
@@ -143,7 +145,7 @@ package final class HalfCodec: ResizableCodec {
         let nonFiniteIndex: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return nil }
-                return unsafe halves.decode(
+                return unsafe coder.decode(
                     bytes.baseAddress! + headerBytes, exponent: exponent, adding: adding, scale: scale, into: y)
             }
         }

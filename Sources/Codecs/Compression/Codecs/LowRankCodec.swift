@@ -7,21 +7,24 @@ package import Platform
 
 /// Arranges the vector as a matrix, and approximates it with rank r by one step of subspace iteration.
 ///
-/// M is the vector as a matrix of `rows` x `columns`, row by row and padded with zeros. With Q from an earlier step, P
-/// = orthonormalised M Q. Then the new Q = transposed(M) P, and the result is P transposed(Q).
+/// M is the vector as a matrix of `rows` x `columns`, row by row and padded with zeros. P and Q are its two factors,
+/// with r columns each. Starting from an earlier Q, a step computes P = orthonormalised(M Q), and then the new
+/// Q = transposed(M) P. The result is P transposed(Q).
 ///
-/// The codec is biased. The result is the projection of M on the span of P, so E|Q(y) - y|^2 <= |y|^2, and there is no
-/// better bound for every y. The codec works well with `ErrorFeedback`, and if M is near a matrix of low rank.
+/// The codec is biased. The result is the projection of M on the span of P, so its squared error is at most |M|^2, and
+/// no better bound holds for every M. The codec works well with `ErrorFeedback`, and if M is nearly of low rank.
 ///
 /// With `start=warm`, Q starts from the previous call. An encoding then depends on all vectors that this instance
 /// encoded before, and two instances agree only if they encoded the same ones. With `start=random` it depends on the
-/// vector and on the draw's seed and step. The draw's rank is ignored, so that workers with the same seed start alike.
+/// vector and on the draw's seed and step. The worker's number is ignored, so workers with the same seed start alike.
 ///
 /// **Aggregation.** Both products are linear in M, so workers sum them instead of compressed vectors: P in the first
 /// round, and Q for the mean P in the second. Afterwards all workers have the same approximation of the mean vector and
-/// the same start for the next step. This takes 4 r (rows + columns) bytes in two rounds, for any N. The residual of
-/// worker n is v_n - P transposed(Q_n) with its own Q_n. The mean of these residuals is the mean of the v_n minus the
-/// result, as in PowerSGD, but the differences between the workers' data do not accumulate in the residuals.
+/// the same start for the next step. This takes 4 r (rows + columns) bytes in two rounds, for any number of workers.
+///
+/// For error feedback, worker n with the vector v_n keeps the residual v_n - P transposed(Q_n), with its own Q_n. The
+/// mean of these residuals is the mean of the v_n minus the result, as in PowerSGD, but the differences between the
+/// workers' data do not accumulate in the residuals.
 ///
 /// Encoded form: `CodecHeader` (setting r), then P and Q in float32, vector by vector: 4 r rows and 4 r columns bytes.
 package final class LowRankCodec: SummedCodec {
@@ -64,13 +67,14 @@ package final class LowRankCodec: SummedCodec {
     ///   - start: whether an encoding continues from the previous one.
     package init(count: Int, rank: Int = 4, rows: Int? = nil, start: Start = .warm) throws(InputError) {
         precondition(rank >= 1 && rank <= UInt16.max, "rank \(rank)")
-        precondition(rows.map { $0 >= 1 } ?? true, "rows \(rows ?? 0)")
+        if let rows { precondition(rows >= 1, "rows \(rows)") }
         self.count = count
         self.start = start
         request = (rank, rows)
         let requestedRows = rows ?? Int(Double(count).squareRoot().rounded(.up))
         let targetRows = min(max(1, requestedRows), max(1, count))
         columns = (count + targetRows - 1) / targetRows
+        // With that many columns, fewer rows may suffice.
         self.rows = columns == 0 ? 0 : (count + columns - 1) / columns
         self.rank = min(rank, self.rows, columns)
         header = CodecHeader(of: Self.facts, setting: UInt16(self.rank), count: count)
@@ -85,6 +89,7 @@ package final class LowRankCodec: SummedCodec {
     /// Reads the settings `rank`, `rows` and `start`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
         let rank = try settings.integer("rank", default: 4, in: 1...Int(UInt16.max))
+        // 0 means that the setting was not given.
         let rows = try settings.integer("rows", default: 0, in: 1...Int(UInt32.max))
         try self.init(count: count, rank: rank, rows: rows == 0 ? nil : rows, start: try settings.choice("start"))
     }
@@ -114,11 +119,11 @@ package final class LowRankCodec: SummedCodec {
     }
 
     package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
-        try expand(bytes, into: &vector, adding: nil)
+        try decodeFactors(bytes, into: &vector, adding: nil)
     }
 
     package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
-        try expand(bytes, into: &vector, adding: scale)
+        try decodeFactors(bytes, into: &vector, adding: scale)
     }
 
     // MARK: Aggregation
@@ -128,6 +133,7 @@ package final class LowRankCodec: SummedCodec {
     package var roundCounts: [Int] { [rows * rank, columns * rank] }
     package var feedsBackOwnContribution: Bool { true }
 
+    /// Round 0 writes this worker's P. Round 1 turns the summed P into the mean, and writes this worker's Q after it.
     package func contribute(
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
     ) throws(CodecError) {
@@ -197,12 +203,13 @@ package final class LowRankCodec: SummedCodec {
             for j in 0..<columns {
                 let element = k * columns + j
                 let word = bits.block(UInt64(element / 4))[element % 4]
+                // Uniform in -1 ... 1. Each block of random bits has four words.
                 unsafe vector[j] = Float(Int32(bitPattern: word)) * 0x1p-31
             }
         }
     }
 
-    private func expand(_ bytes: RawSpan, into vector: inout MutableSpan<Float>, adding scale: Float?)
+    private func decodeFactors(_ bytes: RawSpan, into vector: inout MutableSpan<Float>, adding scale: Float?)
         throws(CodecError)
     {
         try check(vector)
@@ -213,20 +220,22 @@ package final class LowRankCodec: SummedCodec {
             unsafe UnsafeMutableRawPointer(p.pointer).copyMemory(from: source, byteCount: 4 * p.count)
             unsafe UnsafeMutableRawPointer(q.pointer).copyMemory(from: source + 4 * p.count, byteCount: 4 * q.count)
         }
-        try unsafe checkFinite(p.pointer, p.count, from: CodecHeader.byteCount)
-        try unsafe checkFinite(q.pointer, q.count, from: CodecHeader.byteCount + 4 * p.count)
+        try unsafe checkReceived(p.pointer, p.count, from: CodecHeader.byteCount)
+        try unsafe checkReceived(q.pointer, q.count, from: CodecHeader.byteCount + 4 * p.count)
         unsafe expand(p: p.pointer, q: q.pointer, into: &vector, adding: scale)
     }
 
+    /// Writes P transposed(Q) to the vector. If there is a `scale`, adds the product times that scale instead.
     private func expand(
         p: UnsafePointer<Float>, q: UnsafePointer<Float>, into vector: inout MutableSpan<Float>, adding scale: Float?
     ) {
-        let largest =
+        // Each element of the product is a sum of `rank` terms.
+        let largestTerm =
             unsafe Double(largestMagnitude(p, count: rows * rank)) * Double(largestMagnitude(q, count: columns * rank))
-        let mayOverflow = Double(rank) * largest >= Double(Float.greatestFiniteMagnitude)
+        let mayOverflow = Double(rank) * largestTerm >= Double(Float.greatestFiniteMagnitude)
         unsafe vector.withUnsafeMutableBufferPointer { vector in
-            let expand = unsafe mayOverflow ? expandLargeFactors : expandFactors
-            unsafe expand(p, q, rank, rows, columns, vector.baseAddress!, count, scale)
+            let kernel = unsafe mayOverflow ? expandLargeFactors : expandFactors
+            unsafe kernel(p, q, rank, rows, columns, vector.baseAddress!, count, scale)
         }
     }
 
@@ -248,7 +257,8 @@ package final class LowRankCodec: SummedCodec {
         throw .tooLarge
     }
 
-    private func checkFinite(_ factor: UnsafePointer<Float>, _ length: Int, from byte: Int) throws(CodecError) {
+    /// Throws `corrupt` if a factor is not finite. `byte` is the factor's offset in the message.
+    private func checkReceived(_ factor: UnsafePointer<Float>, _ length: Int, from byte: Int) throws(CodecError) {
         let index = unsafe firstNonFinite(factor, count: length)
         guard index < length else { return }
         throw unsafe .corrupt(byte: byte + 4 * index, found: "\(factor[index])", expected: "a finite float")
@@ -258,26 +268,30 @@ package final class LowRankCodec: SummedCodec {
 extension LowRankCodec: ShapedCodec, LayeredCodec {
     /// Returns the codec for a tensor of this shape. As in PowerSGD, the first axis longer than 1 becomes the rows, and
     /// all later axes the columns. Returns nil for a one-dimensional tensor, or if the user has set `rows`.
-    private func ofMatrix(_ shape: [Int]) throws(InputError) -> LowRankCodec? {
+    private func matrixCodec(_ shape: [Int]) throws(InputError) -> LowRankCodec? {
         let extents = shape.filter { $0 > 1 }
         guard request.rows == nil, extents.count > 1 else { return nil }
         return try LowRankCodec(count: shape.reduce(1, *), rank: request.rank, rows: extents[0], start: start)
     }
 
-    func shaped(_ shape: [Int]) throws(InputError) -> any Codec { try ofMatrix(shape) ?? self }
+    func shaped(_ shape: [Int]) throws(InputError) -> any Codec { try matrixCodec(shape) ?? self }
 
     /// Returns a codec that factors each matrix of a model separately; nil if the model has no matrix.
     /// Biases are sent uncompressed, and so are matrices whose factors would not be smaller.
     package func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)? {
-        let matrices = try shapes.map(ofMatrix)
-        if matrices.allSatisfy({ $0 == nil }) { return nil }
-        let shorter = matrices.map { $0.flatMap { $0.roundFloats < $0.count ? $0 : nil } }
-        return try LowRankLayers(zip(shapes, shorter).map { ($0.reduce(1, *), $1) }, like: self)
+        let codecs = try shapes.map(matrixCodec)
+        if codecs.allSatisfy({ $0 == nil }) { return nil }
+        var parts: [(count: Int, factors: LowRankCodec?)] = []
+        for (shape, codec) in zip(shapes, codecs) {
+            let factorsAreSmaller = if let codec { codec.roundFloats < codec.count } else { false }
+            parts.append((count: shape.reduce(1, *), factors: factorsAreSmaller ? codec : nil))
+        }
+        return try LowRankLayers(parts, like: self)
     }
 }
 
 /// Several arrays of floats in one allocation. A large allocation gets its own pages. A small allocation comes from the
-/// heap, because there may be many of them: a codec that `hasMemory` needs one instance for each vector that a rank
+/// heap, because there may be many of them: a codec that `hasMemory` needs one instance for each vector that a worker
 /// compresses.
 @safe private final class FactorMemory {
     @safe struct Factor {
@@ -289,12 +303,12 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
     private let base: UnsafeMutablePointer<Float>
     private let counts: [Int]
     /// Smaller allocations use the heap, because their pages would be mostly empty.
-    private static let fewestInPages = 16_384
+    private static let fewestFloatsInPages = 16_384
 
     init(_ counts: [Int]) throws(InputError) {
         let count = counts.reduce(0, +)
         self.counts = counts
-        if count >= Self.fewestInPages {
+        if count >= Self.fewestFloatsInPages {
             let pages = try PageBuffer<Float>(count: count, hugePages: true)
             unsafe base = pages.pointer
             self.pages = consume pages

@@ -14,12 +14,13 @@ final class LowRankLayers: SummedCodec {
         let factors: LowRankCodec?
         /// The tensor's range in the vector, and its range in a message.
         let floats, bytes: Range<Int>
-        /// The tensor's ranges in the first and in the second round of an aggregation.
-        let p, q: Range<Int>
+        /// The tensor's ranges within the floats of each round. An uncompressed tensor is empty in the first round.
+        let firstRound, secondRound: Range<Int>
     }
 
     let name: String
     let count, maximumEncodedBytes: Int
+    /// The floats in each of the two rounds. In the buffer of an aggregation, the second round follows the first.
     let roundCounts: [Int]
     let hasMemory: Bool
     private let tensors: [Tensor]
@@ -27,8 +28,8 @@ final class LowRankLayers: SummedCodec {
     private let pair: PageBuffer<Float>
 
     /// Each entry of `parts` describes a tensor: its length, and the codec that factors it, or nil to send it
-    /// uncompressed. `parts` must not be empty.
-    init(_ parts: [(count: Int, factors: LowRankCodec?)], like folded: LowRankCodec) throws(InputError) {
+    /// uncompressed. `parts` must not be empty. `whole` is the codec for the whole vector as one matrix.
+    init(_ parts: [(count: Int, factors: LowRankCodec?)], like whole: LowRankCodec) throws(InputError) {
         func next(_ count: Int, after range: Range<Int>?) -> Range<Int> {
             let start = range?.upperBound ?? 0
             return start..<start + count
@@ -36,20 +37,20 @@ final class LowRankLayers: SummedCodec {
         tensors = parts.reduce(into: []) { tensors, part in
             let codec: any Codec = part.factors ?? IdentityCodec(count: part.count)
             let previous = tensors.last
-            let rounds = part.factors?.roundCounts ?? [0, part.count]
+            let floatsByRound = part.factors?.roundCounts ?? [0, part.count]
             tensors.append(
                 Tensor(
                     codec: codec, factors: part.factors, floats: next(part.count, after: previous?.floats),
                     bytes: next(codec.maximumEncodedBytes, after: previous?.bytes),
-                    p: next(rounds[0], after: previous?.p),
-                    q: next(rounds[1], after: previous?.q)))
+                    firstRound: next(floatsByRound[0], after: previous?.firstRound),
+                    secondRound: next(floatsByRound[1], after: previous?.secondRound)))
         }
         let last = tensors[tensors.count - 1]
         name = "low-rank by layer"
-        count = folded.count
-        hasMemory = folded.hasMemory
+        count = whole.count
+        hasMemory = whole.hasMemory
         maximumEncodedBytes = last.bytes.upperBound
-        roundCounts = [last.p.upperBound, last.q.upperBound]
+        roundCounts = [last.firstRound.upperBound, last.secondRound.upperBound]
         pair = try PageBuffer(count: parts.compactMap(\.factors?.roundFloats).max() ?? 0)
     }
 
@@ -63,7 +64,7 @@ final class LowRankLayers: SummedCodec {
         for tensor in tensors {
             var message = bytes._mutatingExtracting(tensor.bytes)
             do { _ = try tensor.codec.encode(vector.extracting(tensor.floats), draw: draw, into: &message) } catch {
-                throw Self.placed(error, in: tensor)
+                throw Self.withIndexInVector(error, in: tensor)
             }
         }
         return maximumEncodedBytes
@@ -97,7 +98,7 @@ final class LowRankLayers: SummedCodec {
                         vector.extracting(tensor.floats), to: round, share: share, draw: draw, floats: &pair)
                 }
             } else if round == 1 {
-                for (from, to) in zip(tensor.floats, tensor.q) {
+                for (from, to) in zip(tensor.floats, tensor.secondRound) {
                     guard vector[from].isFinite else { throw .notFinite(index: from, value: vector[from]) }
                     floats[roundCounts[0] + to] = vector[from]
                 }
@@ -117,7 +118,9 @@ final class LowRankLayers: SummedCodec {
                     try factors.recover(from: &pair, share: share, draw: draw, into: &target)
                 }
             } else {
-                for (to, from) in zip(tensor.floats, tensor.q) { vector[to] = share * floats[roundCounts[0] + from] }
+                for (to, from) in zip(tensor.floats, tensor.secondRound) {
+                    vector[to] = share * floats[roundCounts[0] + from]
+                }
             }
         }
     }
@@ -127,18 +130,18 @@ final class LowRankLayers: SummedCodec {
         of tensor: Tensor, in floats: inout MutableSpan<Float>,
         _ body: (inout MutableSpan<Float>) throws(CodecError) -> Void
     ) throws(CodecError) {
-        // Element i of the pair is at p + i in `floats` if it belongs to P, and at q + i if it belongs to Q.
-        let p = tensor.p.lowerBound
-        let split = tensor.p.count
-        let q = roundCounts[0] + tensor.q.lowerBound - split
-        var joined = unsafe MutableSpan(_unsafeStart: pair.pointer, count: split + tensor.q.count)
-        for i in joined.indices { joined[i] = floats[i + (i < split ? p : q)] }
-        do { try body(&joined) } catch { throw Self.placed(error, in: tensor) }
-        for i in joined.indices { floats[i + (i < split ? p : q)] = joined[i] }
+        // Element i of the pair is at pOffset + i in `floats` if it is part of P, and otherwise at qOffset + i.
+        let pOffset = tensor.firstRound.lowerBound
+        let pCount = tensor.firstRound.count
+        let qOffset = roundCounts[0] + tensor.secondRound.lowerBound - pCount
+        var joined = unsafe MutableSpan(_unsafeStart: pair.pointer, count: pCount + tensor.secondRound.count)
+        for i in joined.indices { joined[i] = floats[i + (i < pCount ? pOffset : qOffset)] }
+        do { try body(&joined) } catch { throw Self.withIndexInVector(error, in: tensor) }
+        for i in joined.indices { floats[i + (i < pCount ? pOffset : qOffset)] = joined[i] }
     }
 
     /// Converts the index in a tensor's error to an index in the whole vector.
-    private static func placed(_ error: CodecError, in tensor: Tensor) -> CodecError {
+    private static func withIndexInVector(_ error: CodecError, in tensor: Tensor) -> CodecError {
         guard case .notFinite(let index, let value) = error else { return error }
         return .notFinite(index: tensor.floats.lowerBound + index, value: value)
     }

@@ -57,9 +57,10 @@ public final class MantissaTruncationCodec: ResizableCodec {
 
     /// The exact squared error for this vector.
     public func errorBound(for vector: Span<Float>) -> Double? {
+        let droppedMask: UInt32 = (1 << UInt32(droppedBits)) - 1
         var sum = 0.0
         for i in vector.indices {
-            let kept = Float(bitPattern: vector[i].bitPattern & ~(1 << UInt32(droppedBits) - 1))
+            let kept = Float(bitPattern: vector[i].bitPattern & ~droppedMask)
             sum += (Double(vector[i]) - Double(kept)) * (Double(vector[i]) - Double(kept))
         }
         return sum
@@ -93,19 +94,20 @@ public final class MantissaTruncationCodec: ResizableCodec {
     {
         try check(vector)
         try header.check(bytes, length: maximumEncodedBytes)
-        let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let badIndex: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return nil }
                 return unsafe highBits.unpack(
                     bytes.baseAddress! + CodecHeader.byteCount, adding: adding, scale: scale, into: y)
             }
         }
-        guard let bad else { return }
-        if bad == count {
+        guard let badIndex else { return }
+        // The index after the last float stands for the padding bits.
+        if badIndex == count {
             throw .corrupt(
                 byte: maximumEncodedBytes - 1, found: "nonzero bits after the last code", expected: "zeros")
         }
         throw .corrupt(
-            byte: CodecHeader.byteCount, found: "an infinity or a NaN as float \(bad)", expected: "finite floats")
+            byte: CodecHeader.byteCount, found: "an infinity or a NaN as float \(badIndex)", expected: "finite floats")
     }
 }

@@ -39,22 +39,23 @@ package final class NonzerosCodec: PlaceListSparsifier {
     package var isUnbiased: Bool { true }
     package var relativeErrorBound: Double? { 0 }
 
-    var largestKept: Int { count }
+    // For `Sparsifier`. It calls the positions of the kept elements "places".
+    var keptCapacity: Int { count }
     var keepsFixedNumber: Bool { false }
-    var factor: Float { 1 }
+    var decodingFactor: Float { 1 }
     var isDeterministic: Bool { true }
-    var values: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
+    var keptValues: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
 
     /// The largest number of nonzeros for which the sparse form is shorter than the dense form. Negative if the sparse
     /// form is never shorter.
-    private static func largestSparse(count: Int) -> Int {
-        // The largest k with 4 b + 6 k < 4 d.
+    private static func mostNonzerosWhenSparse(count: Int) -> Int {
+        // The largest k with 4 b + 6 k < 4 d is ceil((4 d - 4 b) / 6) - 1. For no elements, `placeBytes` is 4 b.
         (4 * count - SparseSelection.placeBytes(count: count, kept: 0) + 5) / 6 - 1
     }
 
     /// The size of the message for a vector of `count` elements with this many nonzeros.
     package static func encodedBytes(count: Int, nonzeros: Int) -> Int {
-        guard nonzeros <= largestSparse(count: count) else { return CodecHeader.byteCount + 4 * count }
+        guard nonzeros <= mostNonzerosWhenSparse(count: count) else { return CodecHeader.byteCount + 4 * count }
         return CodecHeader.byteCount + SparseSelection.placeBytes(count: count, kept: nonzeros) + 4 * nonzeros
     }
 
@@ -62,7 +63,7 @@ package final class NonzerosCodec: PlaceListSparsifier {
         -> Int
     {
         try check(vector, bytes)
-        let limit = Self.largestSparse(count: count)
+        let limit = Self.mostNonzerosWhenSparse(count: count)
         let isSparse = unsafe vector.withUnsafeBufferPointer { vector in
             guard let x = vector.baseAddress else { return false }
             return unsafe hasNonzeros(x, count: count, atMost: limit)
@@ -81,7 +82,7 @@ package final class NonzerosCodec: PlaceListSparsifier {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 
-    /// Whether a message has the sparse form.
+    /// Whether a message has the sparse form. Throws if such a message is not shorter than the dense form.
     private func isSparse(_ bytes: RawSpan) throws(CodecError) -> Bool {
         // The header's setting, in bytes 2 and 3, is 1 for the dense form.
         if bytes.byteCount >= CodecHeader.byteCount, bytes.littleEndian(at: 2, as: UInt16.self) == 1 { return false }

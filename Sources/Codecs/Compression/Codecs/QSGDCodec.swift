@@ -53,9 +53,10 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     /// Floats in a bucket; 0 for the whole vector.
     package let bucket: Int
     let layout: Layout
-    private var message: LevelMessage
-    /// Workspace for the Elias layout: a message in the dense layout, and the unpacked levels of part of a bucket.
-    private let dense: PageBuffer<UInt8>
+    /// Rounds the floats to levels, and writes and reads the dense layout.
+    private var coder: LevelMessage
+    /// Workspace for the Elias layout: the buckets in the dense layout, and the unpacked levels of part of a bucket.
+    private let denseBuckets: PageBuffer<UInt8>
     private let unpackedLevels: PageBuffer<Float>
     private let tables = EliasTables()
 
@@ -69,16 +70,17 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         self.levels = levels
         self.bucket = bucket
         self.layout = layout
-        message = LevelMessage(
-            of: Self.facts, setting: UInt16(levels) | (layout == .elias ? 1 << 15 : 0), count: count, bucket: bucket,
+        let eliasFlag: UInt16 = layout == .elias ? 1 << 15 : 0
+        coder = LevelMessage(
+            of: Self.facts, setting: UInt16(levels) | eliasFlag, count: count, bucket: bucket,
             scaling: .norm(levels: levels), instructions: instructions)
-        dense = try PageBuffer(count: layout == .elias ? message.quantizer.encodedBytes : 0, hugePages: true)
+        denseBuckets = try PageBuffer(count: layout == .elias ? coder.quantizer.encodedBytes : 0, hugePages: true)
         unpackedLevels = try PageBuffer(count: layout == .elias ? Self.levelsPerBatch : 0)
     }
 
     package func resize(to count: Int) {
-        message.resize(to: count)
-        precondition(layout == .dense || message.quantizer.encodedBytes <= dense.count, "\(count) elements")
+        coder.resize(to: count)
+        precondition(layout == .dense || coder.quantizer.encodedBytes <= denseBuckets.count, "\(count) elements")
         self.count = count
     }
 
@@ -96,27 +98,27 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     }
     package var hasFixedSize: Bool { layout == .dense }
     package var isUnbiased: Bool { true }
-    package var relativeErrorBound: Double? { bound(min(message.quantizer.bucket, count)) }
+    package var relativeErrorBound: Double? { relativeBound(floats: min(coder.quantizer.bucket, count)) }
 
     /// The size of a message, exact for the dense layout. For the Elias layout it is the worst case, to within a few
     /// bits: no level is 0, and the levels are as large as the norm allows.
     package var maximumEncodedBytes: Int {
-        layout == .dense ? message.byteCount : bitsOffset + (maximumBits + 7) / 8
+        layout == .dense ? coder.byteCount : bitsOffset + (maximumBits + 7) / 8
     }
 
     package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
-        for start in stride(from: 0, to: vector.count, by: message.quantizer.bucket) {
-            let range = start..<min(vector.count, start + message.quantizer.bucket)
+        for start in stride(from: 0, to: vector.count, by: coder.quantizer.bucket) {
+            let range = start..<min(vector.count, start + coder.quantizer.bucket)
             var squares = 0.0
             for i in range { squares += Double(vector[i]) * Double(vector[i]) }
-            sum += bound(range.count) * squares
+            sum += relativeBound(floats: range.count) * squares
         }
         return sum
     }
 
     /// The bound on the relative squared error of a bucket of `count` floats.
-    private func bound(_ count: Int) -> Double {
+    private func relativeBound(floats count: Int) -> Double {
         let n = Double(count)
         let s = Double(levels)
         return min(n / (s * s), n.squareRoot() / s)
@@ -126,8 +128,8 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         -> Int
     {
         try check(vector, bytes)
-        let target = layout == .dense ? nil : unsafe UnsafeMutableRawPointer(dense.pointer)
-        try unsafe message.encode(vector, draw: draw, into: &bytes, levels: target)
+        let workspace = layout == .dense ? nil : unsafe UnsafeMutableRawPointer(denseBuckets.pointer)
+        try unsafe coder.encode(vector, draw: draw, into: &bytes, workspace: workspace)
         return layout == .dense ? maximumEncodedBytes : try writeElias(into: &bytes)
     }
 
@@ -137,70 +139,72 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     ) throws(CodecError) -> Int {
         try check(vector, bytes)
         try checkFeedback(residual)
-        let target = layout == .dense ? nil : unsafe UnsafeMutableRawPointer(dense.pointer)
-        try unsafe message.encode(
-            vector, feedback: &residual, scale: scale, draw: draw, into: &bytes, levels: target)
+        let workspace = layout == .dense ? nil : unsafe UnsafeMutableRawPointer(denseBuckets.pointer)
+        try unsafe coder.encode(
+            vector, feedback: &residual, scale: scale, draw: draw, into: &bytes, workspace: workspace)
         return layout == .dense ? maximumEncodedBytes : try writeElias(into: &bytes)
     }
 
     package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         guard layout == .dense else { return try readElias(bytes, adding: nil, into: &vector) }
-        try message.decode(bytes, adding: false, scale: 1, into: &vector)
+        try coder.decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
     package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         guard layout == .dense else { return try readElias(bytes, adding: scale, into: &vector) }
-        try message.decode(bytes, adding: true, scale: scale, into: &vector)
+        try coder.decode(bytes, adding: true, scale: scale, into: &vector)
     }
 
     // MARK: The Elias layout
 
     /// Number of floats whose levels are unpacked at once.
     private static let levelsPerBatch = 512
-    /// Where the string of bits starts.
+    /// Where the string of bits starts: after the header and the steps of all buckets.
     private var bitsOffset: Int { LevelMessage.headerBytes + 4 * bucketCount }
-    private var bucketCount: Int { (count + message.quantizer.bucket - 1) / message.quantizer.bucket }
+    private var bucketCount: Int { (count + coder.quantizer.bucket - 1) / coder.quantizer.bucket }
 
     private var maximumBits: Int {
-        let size = message.quantizer.bucket
+        let size = coder.quantizer.bucket
         let rest = count % size
         return count / size * EliasLevels.maximumBits(count: size, levels: levels)
             + (rest == 0 ? 0 : EliasLevels.maximumBits(count: rest, levels: levels))
     }
 
-    /// Converts the message from the dense layout to the Elias layout, and returns its length.
+    /// Writes `denseBuckets` in the Elias layout after the header in `bytes`, and returns the length of the message.
     private func writeElias(into bytes: inout MutableRawSpan) throws(CodecError) -> Int {
         // A bucket's quantization step reaches this limit only if the bucket's norm overflowed and was clipped. The
         // size bound `maximumBits` does not hold for those buckets, so they are refused.
-        let limit = (Float.greatestFiniteMagnitude / Float(levels)).nextDown
+        let stepLimit = (Float.greatestFiniteMagnitude / Float(levels)).nextDown
         let length: Int? = unsafe bytes.withUnsafeMutableBytes { bytes in
             let start = bytes.baseAddress!
-            var steps = unsafe start + LevelMessage.headerBytes
+            var nextStep = unsafe start + LevelMessage.headerBytes
             var writer = unsafe BitWriter(to: start + bitsOffset)
-            var from = unsafe UnsafeRawPointer(dense.pointer)
-            for first in stride(from: 0, to: count, by: message.quantizer.bucket) {
-                let size = min(message.quantizer.bucket, count - first)
-                let step = unsafe from.loadUnaligned(as: Float.self)
-                guard step < limit else { return nil }
-                unsafe steps.storeBytes(of: step, as: Float.self)
-                unsafe steps += 4
-                unsafe from += 4
+            var source = unsafe UnsafeRawPointer(denseBuckets.pointer)
+            for bucketStart in stride(from: 0, to: count, by: coder.quantizer.bucket) {
+                let size = min(coder.quantizer.bucket, count - bucketStart)
+                let step = unsafe source.loadUnaligned(as: Float.self)
+                guard step < stepLimit else { return nil }
+                unsafe nextStep.storeBytes(of: step, as: Float.self)
+                unsafe nextStep += 4
+                unsafe source += 4
+                // The distance of the next position from the bucket's last nonzero level.
                 var distance: UInt64 = 1
                 if step > 0 {
-                    for place in stride(from: 0, to: size, by: Self.levelsPerBatch) {
-                        let length = min(Self.levelsPerBatch, size - place)
-                        unsafe message.quantizer.levels(
-                            from, bucket: size, from: place, count: length, into: unpackedLevels.pointer)
+                    for batchStart in stride(from: 0, to: size, by: Self.levelsPerBatch) {
+                        let batchCount = min(Self.levelsPerBatch, size - batchStart)
+                        unsafe coder.quantizer.levels(
+                            source, bucket: size, from: batchStart, count: batchCount, into: unpackedLevels.pointer)
                         unsafe EliasLevels.write(
-                            unpackedLevels.pointer, count: length, distance: &distance, tables: tables, to: &writer)
+                            unpackedLevels.pointer, count: batchCount, distance: &distance, tables: tables, to: &writer)
                     }
                 } else {
+                    // A bucket with the step 0 has only zeros.
                     distance += UInt64(size)
                 }
                 unsafe writer.appendElias(distance)
-                unsafe from += (message.quantizer.bits * size + 7) / 8
+                unsafe source += (coder.quantizer.bits * size + 7) / 8
             }
             return unsafe writer.finish() - UnsafeMutableRawPointer(start)
         }
@@ -208,26 +212,28 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         return length
     }
 
+    /// Decodes the Elias layout. Overwrites the vector if `scale` is nil, and otherwise adds the floats times `scale`.
     private func readElias(
         _ bytes: RawSpan, adding scale: Float?, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
-        try message.checkHeader(bytes)
+        try coder.checkHeader(bytes)
         guard bytes.byteCount >= bitsOffset else { throw .wrongLength(found: bytes.byteCount, expected: bitsOffset) }
         let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 let start = bytes.baseAddress!
                 var reader = unsafe BitReader(from: start + bitsOffset, byteCount: bytes.count - bitsOffset)
                 if scale == nil { unsafe vector.update(repeating: 0) }
-                for (index, first) in stride(from: 0, to: count, by: message.quantizer.bucket).enumerated() {
-                    let size = min(message.quantizer.bucket, count - first)
+                for (index, bucketStart) in stride(from: 0, to: count, by: coder.quantizer.bucket).enumerated() {
+                    let size = min(coder.quantizer.bucket, count - bucketStart)
                     let stepOffset = LevelMessage.headerBytes + 4 * index
                     let step = unsafe start.loadUnaligned(fromByteOffset: stepOffset, as: Float.self)
                     guard step >= 0, (step * Float(levels)).isFinite else { return stepOffset }
-                    let target = unsafe vector.baseAddress! + first
-                    let isRead = unsafe EliasLevels.read(
-                        &reader, count: size, limit: step > 0 ? levels : 0, step: step, tables: tables,
+                    let target = unsafe vector.baseAddress! + bucketStart
+                    let largestLevel = step > 0 ? levels : 0
+                    let isValid = unsafe EliasLevels.read(
+                        &reader, count: size, limit: largestLevel, step: step, tables: tables,
                         adding: scale, into: target)
-                    guard isRead else { return unsafe bitsOffset + reader.position / 8 }
+                    guard isValid else { return unsafe bitsOffset + reader.position / 8 }
                 }
                 return unsafe reader.isAtEnd() ? nil : bitsOffset + reader.position / 8
             }

@@ -42,7 +42,7 @@ package final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     package let rounding: Rounding
     private var quantizer: Quantizer
     private var header: CodecHeader
-    static let headerBytes = CodecHeader.byteCount + 4
+    static let headerBytes = CodecHeader.byteCount + 4  // with the bucket length
 
     /// `bits` per float must be in 1 ... 16. `bucket` is the number of floats that share a minimum and a maximum: 1 ...
     /// 2^32 - 1, or 0 for the whole vector. Multiples of 512 are fastest.
@@ -85,15 +85,16 @@ package final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     package var hasFixedSize: Bool { true }
     package var isUnbiased: Bool { rounding == .stochastic }
 
-    /// The bound is (B - 2) / (2 (2^bits - 1)^2) for buckets of B floats.
+    /// The bound is (n - 2) / (2 (2^bits - 1)^2) for buckets of n floats.
     ///
     /// A float's mean squared error is at most Delta^2/4, where Delta is the distance between knobs (the quantization
     /// values). (max - min)^2 is at most 2 |y|^2, and the smallest and the largest float have no error. For denormals
     /// the error may be four times as large, because their step is rounded up to a multiple of the smallest float.
     package var relativeErrorBound: Double? {
-        let size = Double(min(quantizer.bucket, count))
-        let levels = Double(1 << bits - 1)
-        return Self.addingFloatRounding((max(0, size - 2) / (2 * levels * levels)), squares: size)
+        let n = Double(min(quantizer.bucket, count))
+        let intervals = Double((1 << bits) - 1)
+        // The square of the largest magnitude is at most |y|^2, so `squares` is at most n |y|^2.
+        return Self.addingFloatRounding(max(0, n - 2) / (2 * intervals * intervals), squares: n)
     }
 
     /// The expected squared error: the sum of (x - c)(c' - x) over all floats x, where c and c' are the quantization
@@ -105,27 +106,29 @@ package final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
             let range = start..<min(vector.count, start + quantizer.bucket)
             let values = range.map { Double(vector[$0]) }
             guard let low = values.min(), let high = values.max(), low < high else { continue }
-            let levels = Double(1 << bits - 1)
-            var step = (high - low) / levels
+            let intervals = Double((1 << bits) - 1)
+            var step = (high - low) / intervals
+            // As in the encoder, a denormal step is rounded up to a multiple of the smallest float, 2^-149.
             if step < 0x1p-126 { step = (step * 0x1p149).rounded(.up) * 0x1p-149 }
             for value in values {
                 let position = (value - low) / step
-                let above = position - min(levels - 1, position.rounded(.down))
-                sum += rounding.squaredError(above: above) * step * step
+                let lowerKnob = min(intervals - 1, position.rounded(.down))
+                sum += rounding.squaredError(atFraction: position - lowerKnob) * step * step
             }
             squares += Double(values.count) * max(high * high, low * low)
         }
         return Self.addingFloatRounding(sum, squares: squares)
     }
 
-    /// The distance between quantization values, or half of it for nearest rounding, plus the rounding error of
-    /// float32.
+    /// The distance between quantization values, or half of it for nearest rounding, plus the two inaccuracies that
+    /// the class's documentation states: 2^-16 of a step, and 2^-22 of the largest magnitude.
     package func largestError(within limit: Double) -> Double? {
-        let step = 2 * limit / Double(1 << bits - 1)
+        let step = 2 * limit / Double((1 << bits) - 1)
         return (rounding == .nearest ? step / 2 : step) + 0x1p-16 * step + 0x1p-22 * limit
     }
 
     /// Adds float32 rounding error to a sum of squared errors: (sqrt(sum) + 2^-22 sqrt(squares))^2.
+    /// For each float, `squares` includes the square of the largest magnitude in its bucket.
     static func addingFloatRounding(_ sum: Double, squares: Double) -> Double {
         let root = sum.squareRoot() + 0x1p-22 * squares.squareRoot()
         return root * root
@@ -178,6 +181,7 @@ package final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         bytes.storeBytes(of: UInt32(bucket).littleEndian, toByteOffset: CodecHeader.byteCount, as: UInt32.self)
     }
 
+    /// Returns nil on success. If a float is not finite, returns an index from which to search for it.
     private func encode(
         _ vector: UnsafeBufferPointer<Float>, residual: UnsafeMutablePointer<Float>?, scale: Float, draw: CodecDraw,
         into bytes: UnsafeMutableRawBufferPointer

@@ -4,12 +4,13 @@ internal import CodecKernels
 package import Platform
 
 /// Keeps exactly k elements, each with probability k/d, and multiplies them by d/k, which makes the codec unbiased.
-/// Messages contain only the values and the draw.
+/// Messages contain only the values and the `CodecDraw`, from which the receiver computes the same random indices.
 ///
-/// E|Q(y) - y|^2 = (d/k - 1) |y|^2. With the scale `none`, kept elements are not multiplied; that is biased, and E|Q(y)
-/// - y|^2 = (1 - k/d) |y|^2. k is a given number or ceil(fraction * d), at least 1 and at most d. The indices are
-/// stratified (see `StratifiedPlaces`). The codec reads only the elements that it draws, so it does not notice others
-/// that are not finite.
+/// E|Q(y) - y|^2 = (d/k - 1) |y|^2. With the scale `none`, kept elements are not multiplied; that is biased, and
+/// E|Q(y) - y|^2 = (1 - k/d) |y|^2. k is a given number or ceil(fraction * d), at least 1 and at most d.
+///
+/// The vector is cut into k nearly equal ranges, and one element is drawn from each (see `StratifiedPlaces`). The codec
+/// reads only these elements, so it does not notice others that are not finite.
 ///
 /// Encoded form, 28 + 4 k bytes: `CodecHeader` (setting 0, or 1 for the scale `none`), the draw's seed (UInt64), rank
 /// (UInt32) and step (UInt64), then the kept float32, before scaling, in the order of the draw.
@@ -35,11 +36,11 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
     package let count: Int
     /// Number of elements kept.
     let kept: Int
-    let scale: Scale
+    private let scaling: Scale
     /// The setting `k` or `fraction` as it appears in `name`.
     private let quantity: String
     let header: CodecHeader
-    private let space: PageBuffer<Float>
+    private let keptBuffer: PageBuffer<Float>
 
     /// Keeps `kept` elements, or all if there are fewer.
     package convenience init(count: Int, kept: Int, scale: Scale = .unbiased) throws(InputError) {
@@ -49,7 +50,7 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
 
     /// Keeps ceil(fraction * count) elements. The fraction is above 0 and at most 1.
     convenience init(count: Int, fraction: Double = 0.01, scale: Scale = .unbiased) throws(InputError) {
-        let kept = elements(fraction, of: count)
+        let kept = keptCount(fraction: fraction, of: count)
         try self.init(count: count, kept: kept, quantity: "fraction=\(fraction)", scale: scale)
     }
 
@@ -66,27 +67,28 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
         self.count = count
         self.kept = kept
         self.quantity = quantity
-        self.scale = scale
+        scaling = scale
         header = CodecHeader(of: Self.facts, setting: scale == .none ? 1 : 0, count: count)
-        space = try PageBuffer(count: kept, hugePages: true)
+        keptBuffer = try PageBuffer(count: kept, hugePages: true)
     }
 
-    package var name: String { "random-k:\(quantity),scale=\(scale)" }
+    package var name: String { "random-k:\(quantity),scale=\(scaling)" }
     package var maximumEncodedBytes: Int { encodedBytes(kept: kept) }
     package var hasFixedSize: Bool { true }
-    package var isUnbiased: Bool { scale == .unbiased }
+    package var isUnbiased: Bool { scaling == .unbiased }
     package var checksEveryElement: Bool { false }
     package var relativeErrorBound: Double? {
         guard count > 0 else { return 0 }
         let ratio = Double(count) / Double(kept)
-        return scale == .unbiased ? ratio - 1 : 1 - 1 / ratio
+        return scaling == .unbiased ? ratio - 1 : 1 - 1 / ratio
     }
 
-    var largestKept: Int { kept }
+    // For `Sparsifier`. It calls the positions of the kept elements "places".
+    var keptCapacity: Int { kept }
     var keepsFixedNumber: Bool { true }
-    var factor: Float { scale == .none || count == 0 ? 1 : Float(Double(count) / Double(kept)) }
+    var decodingFactor: Float { scaling == .none || count == 0 ? 1 : Float(Double(count) / Double(kept)) }
     var isDeterministic: Bool { false }
-    var values: UnsafeMutablePointer<Float> { unsafe space.pointer }
+    var keptValues: UnsafeMutablePointer<Float> { unsafe keptBuffer.pointer }
 
     package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
@@ -113,13 +115,14 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
         guard vector.count == count else { throw .wrongCount(found: vector.count, expected: count) }
         try checkRounds(floats)
         // Room for the draw (`CodecDraw.byteCount`), which `selectFinite` writes but an aggregation does not send.
-        var places = InlineArray<20, UInt8>(repeating: 0)
-        _ = try unsafe withUnsafeMutableBytes(of: &places) { (bytes) throws(CodecError) in
+        var unusedDraw = InlineArray<20, UInt8>(repeating: 0)
+        _ = try unsafe withUnsafeMutableBytes(of: &unusedDraw) { (bytes) throws(CodecError) in
             try unsafe selectFinite(vector, draw: draw, places: bytes.baseAddress!)
         }
-        unsafe floats.withUnsafeMutableBufferPointer { unsafe $0.baseAddress?.update(from: values, count: kept) }
+        unsafe floats.withUnsafeMutableBufferPointer { unsafe $0.baseAddress?.update(from: keptValues, count: kept) }
     }
 
+    /// Decodes the sum of the workers' kept values, times `share`, which is 1 / N for N workers.
     package func recover(
         from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
@@ -129,7 +132,7 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, let floats = floats.baseAddress else { return true }
                 unsafe y.update(repeating: 0, count: count)
-                return unsafe places(draw).scatter(floats, factor: factor, adding: share, to: y)
+                return unsafe places(draw).scatter(floats, factor: decodingFactor, adding: share, to: y)
             }
         }
         guard isFinite else { throw .tooLarge }
@@ -145,7 +148,7 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
 
     func select(_ x: UnsafePointer<Float>, draw: CodecDraw, places bytes: UnsafeMutableRawPointer) -> Int? {
         unsafe draw.write(to: bytes)
-        unsafe places(draw).gather(x, into: values)
+        unsafe places(draw).gather(x, into: keptValues)
         return kept
     }
 
@@ -162,7 +165,7 @@ package final class RandomKCodec: Sparsifier, SummedCodec {
     ) -> Bool {
         let places = unsafe places(CodecDraw(reading: bytes))
         return unsafe adding
-            ? places.scatter(values, factor: factor, adding: scale, to: y)
-            : places.scatter(values, factor: factor, into: y)
+            ? places.scatter(values, factor: decodingFactor, adding: scale, to: y)
+            : places.scatter(values, factor: decodingFactor, into: y)
     }
 }

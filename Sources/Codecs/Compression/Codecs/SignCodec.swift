@@ -39,14 +39,15 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
 
     /// Uses buckets of `bucket` elements, a multiple of 8 from 8 to 262,136; nil for one bucket.
     package init(count: Int, bucket: Int? = 512, norm: Norm = .l1, instructions: InstructionSet = .best) {
-        precondition(
-            bucket.map { $0 >= 8 && $0 <= Self.largestBucket && $0 % 8 == 0 } ?? true, "a bucket of \(bucket!)")
+        if let bucket {
+            precondition(bucket >= 8 && bucket <= Self.largestBucket && bucket % 8 == 0, "a bucket of \(bucket)")
+        }
         self.count = count
         self.norm = norm
         self.bucket = bucket
         self.instructions = instructions
-        header = CodecHeader(
-            of: Self.facts, setting: UInt16((bucket ?? 0) / 8) | (norm == .l2 ? 0x8000 : 0), count: count)
+        let l2Flag: UInt16 = norm == .l2 ? 0x8000 : 0
+        header = CodecHeader(of: Self.facts, setting: UInt16((bucket ?? 0) / 8) | l2Flag, count: count)
     }
 
     /// Reads the settings `bucket` (a multiple of 8, or `whole`) and `norm` (`l1` or `l2`).
@@ -67,17 +68,17 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         header = header.resized(to: count)
     }
 
-    /// Elements in a full bucket.
-    private var size: Int { bucket ?? max(8, (count + 7) / 8 * 8) }
-    private var buckets: Int { (count + size - 1) / size }
+    /// Elements in a full bucket. A single bucket is rounded up to a multiple of 8, as the kernels require.
+    private var bucketLength: Int { bucket ?? max(8, (count + 7) / 8 * 8) }
+    private var bucketCount: Int { (count + bucketLength - 1) / bucketLength }
 
     package var name: String { "sign:bucket=\(bucket.map(String.init) ?? "whole"),norm=\(norm)" }
-    package var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * buckets + (count + 7) / 8 }
+    package var maximumEncodedBytes: Int { CodecHeader.byteCount + 4 * bucketCount + (count + 7) / 8 }
     package var hasFixedSize: Bool { true }
     package var isUnbiased: Bool { false }
     package var relativeErrorBound: Double? {
-        let largest = Double(max(1, min(size, count)))
-        return norm == .l1 ? 1 - 1 / largest : largest - 1
+        let n = Double(max(1, min(bucketLength, count)))
+        return norm == .l1 ? 1 - 1 / n : n - 1
     }
 
     package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
@@ -85,18 +86,18 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     {
         try check(vector, bytes)
         header.write(into: &bytes)
-        let failedStart = unsafe bytes.withUnsafeMutableBytes { bytes in
+        let nonFiniteBucketStart = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 unsafe encode(vector, feedback: nil, factor: 0, into: bytes)
             }
         }
-        if let failedStart { throw .notFinite(in: vector, from: failedStart) }
+        if let nonFiniteBucketStart { throw .notFinite(in: vector, from: nonFiniteBucketStart) }
         return maximumEncodedBytes
     }
 
     /// The feedback buffer holds v = gradient + residual, followed by the scale of each bucket. The new residual is
     /// computed from v and the scales only when it is needed, because computing it right away would take a second pass.
-    package var feedbackCount: Int { count + buckets }
+    package var feedbackCount: Int { count + bucketCount }
 
     package func encode(
         _ vector: Span<Float>, feedback memory: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
@@ -105,14 +106,14 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         try check(vector, bytes)
         try checkFeedback(memory)
         header.write(into: &bytes)
-        let failedStart = unsafe bytes.withUnsafeMutableBytes { bytes in
+        let nonFiniteBucketStart = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 unsafe memory.withUnsafeMutableBufferPointer { memory in
                     unsafe encode(vector, feedback: memory.baseAddress, factor: scale, into: bytes)
                 }
             }
         }
-        if let failedStart { throw .notFinite(in: memory.span, from: failedStart) }
+        if let nonFiniteBucketStart { throw .notFinite(in: memory.span, from: nonFiniteBucketStart) }
         return maximumEncodedBytes
     }
 
@@ -120,7 +121,7 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         precondition(memory.count == feedbackCount, "\(memory.count) floats for the feedback of \(count)")
         unsafe memory.withUnsafeMutableBufferPointer { memory in
             guard let memory = memory.baseAddress else { return }
-            unsafe Signs.settle(memory, count: count, bucket: size, instructions: instructions)
+            unsafe Signs.settle(memory, count: count, bucket: bucketLength, instructions: instructions)
         }
     }
 
@@ -132,13 +133,14 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         try decode(bytes, adding: true, scale: scale, into: &vector)
     }
 
+    /// Returns nil on success, or the start of the first bucket with a float that is not finite.
     private func encode(
         _ vector: UnsafeBufferPointer<Float>, feedback: UnsafeMutablePointer<Float>?, factor: Float,
         into bytes: UnsafeMutableRawBufferPointer
     ) -> Int? {
         guard let x = vector.baseAddress, count > 0 else { return nil }
         return unsafe Signs.encode(
-            x, count: count, bucket: size, l2: norm == .l2, feedback: feedback, factor: factor,
+            x, count: count, bucket: bucketLength, l2: norm == .l2, feedback: feedback, factor: factor,
             into: bytes.baseAddress! + CodecHeader.byteCount, instructions: instructions)
     }
 
@@ -151,7 +153,7 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return nil }
                 return unsafe Signs.decode(
-                    bytes.baseAddress! + CodecHeader.byteCount, count: count, bucket: size, adding: adding,
+                    bytes.baseAddress! + CodecHeader.byteCount, count: count, bucket: bucketLength, adding: adding,
                     scale: scale, into: y, instructions: instructions)
             }
         }

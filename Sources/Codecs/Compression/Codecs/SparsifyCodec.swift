@@ -52,7 +52,8 @@ package final class SparsifyCodec: Sparsifier {
     let header: CodecHeader
     /// The kept values, if all elements have the same probability. There is room for all elements, but the system
     /// provides memory only as it is used.
-    private let space: PageBuffer<Float>
+    private let keptBuffer: PageBuffer<Float>
+    /// Chooses the elements with `optimal` probabilities, and holds their values.
     private var sampler: OptimalSampler
 
     package init(
@@ -64,12 +65,12 @@ package final class SparsifyCodec: Sparsifier {
         case .uniform(let p):
             precondition(p >= Self.leastProbability && p <= 1, "a probability of \(p)")
             header = CodecHeader(of: Self.facts, count: count)
-            space = try PageBuffer(count: count, hugePages: true)
+            keptBuffer = try PageBuffer(count: count, hugePages: true)
             sampler = try OptimalSampler(count: 0)
         case .optimal(let density):
             precondition(density > 0 && density <= 1, "a density of \(density)")
             header = CodecHeader(of: Self.facts, setting: 1, count: count)
-            space = try PageBuffer(count: 0)
+            keptBuffer = try PageBuffer(count: 0)
             sampler = try OptimalSampler(count: count, instructions: instructions)
         }
     }
@@ -101,7 +102,7 @@ package final class SparsifyCodec: Sparsifier {
     package var hasFixedSize: Bool { false }
     package var aggregation: CodecAggregation { .gathered }
     package var isUnbiased: Bool { true }
-    package var checksEveryElement: Bool { uniform == nil }
+    package var checksEveryElement: Bool { uniformP == nil }
     package var relativeErrorBound: Double? {
         switch probability {
         case .uniform(let p): (1 - p) / p
@@ -109,16 +110,20 @@ package final class SparsifyCodec: Sparsifier {
         }
     }
 
-    private var uniform: Double? {
+    /// The probability that all elements share; nil with `optimal` probabilities.
+    private var uniformP: Double? {
         guard case .uniform(let p) = probability else { return nil }
         return p
     }
 
-    var largestKept: Int { count }
+    // For `Sparsifier`. It calls the positions of the kept elements "places".
+    var keptCapacity: Int { count }
     var keepsFixedNumber: Bool { false }
-    var factor: Float { uniform.map { Float(1 / $0) } ?? 1 }
+    var decodingFactor: Float { uniformP.map { Float(1 / $0) } ?? 1 }
     var isDeterministic: Bool { false }
-    var values: UnsafeMutablePointer<Float> { unsafe uniform == nil ? sampler.selection.values : space.pointer }
+    var keptValues: UnsafeMutablePointer<Float> {
+        unsafe uniformP == nil ? sampler.selection.values : keptBuffer.pointer
+    }
 
     /// For `optimal`, the exact variance: the sum of |y| (s - |y|) over the elements with |y| < s.
     package func errorBound(for vector: Span<Float>) -> Double? {
@@ -127,14 +132,13 @@ package final class SparsifyCodec: Sparsifier {
         case .uniform(let p):
             for i in vector.indices { sum += (1 - p) / p * Double(vector[i]) * Double(vector[i]) }
         case .optimal(let density):
-            let scale = Double(
-                unsafe vector.withUnsafeBufferPointer { vector in
-                    unsafe vector.baseAddress.map { unsafe sampler.scale(of: $0, expected: density * Double(count)) }
-                        ?? 0
-                })
+            let s: Float = unsafe vector.withUnsafeBufferPointer { vector in
+                guard let x = vector.baseAddress else { return 0 }
+                return unsafe sampler.scale(of: x, expected: density * Double(count))
+            }
             for i in vector.indices {
                 let magnitude = Double(vector[i].magnitude)
-                sum += magnitude * max(0, scale - magnitude)
+                sum += magnitude * max(0, Double(s) - magnitude)
             }
         }
         return sum
@@ -154,8 +158,9 @@ package final class SparsifyCodec: Sparsifier {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 
+    /// The bytes of a list of indices or, with one probability for all, of the draw and of p as a float64.
     func placeBytes(kept: Int) -> Int {
-        uniform == nil ? SparseSelection.placeBytes(count: count, kept: kept) : CodecDraw.byteCount + 8
+        uniformP == nil ? SparseSelection.placeBytes(count: count, kept: kept) : CodecDraw.byteCount + 8
     }
 
     func select(_ x: UnsafePointer<Float>, draw: CodecDraw, places bytes: UnsafeMutableRawPointer) -> Int? {
@@ -163,40 +168,40 @@ package final class SparsifyCodec: Sparsifier {
         case .uniform(let p):
             unsafe draw.write(to: bytes)
             unsafe bytes.storeBytes(of: p.bitPattern.littleEndian, toByteOffset: CodecDraw.byteCount, as: UInt64.self)
-            return unsafe BernoulliPlaces(count: count, probability: p, bits: draw.bits).gather(x, into: values)
+            return unsafe BernoulliPlaces(count: count, probability: p, bits: draw.bits).gather(x, into: keptValues)
         case .optimal(let density):
             guard count > 0 else { return 0 }
-            let scale = unsafe sampler.scale(of: x, expected: density * Double(count))
-            guard !scale.isNaN else { return nil }
-            unsafe sampler.sample(x, scale: scale, bits: draw.bits)
+            let s = unsafe sampler.scale(of: x, expected: density * Double(count))
+            guard !s.isNaN else { return nil }  // an element is not finite
+            unsafe sampler.sample(x, scale: s, bits: draw.bits)
             unsafe sampler.selection.writePlaces(to: bytes)
             return sampler.selection.kept
         }
     }
 
     func readPlaces(_ bytes: UnsafeRawBufferPointer, offset: Int) throws(CodecError) -> Int? {
-        guard let uniform else { return try unsafe readSparsePlaces(bytes, offset: offset, count: count) }
+        guard let uniformP else { return try unsafe readSparsePlaces(bytes, offset: offset, count: count) }
         let length = placeBytes(kept: 0)
         guard bytes.count >= length else { throw .wrongLength(found: offset + bytes.count, expected: offset + length) }
         let found = unsafe Double(
             bitPattern: UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: CodecDraw.byteCount, as: UInt64.self)))
-        guard found == uniform else {
-            throw .wrongCodec(found: "sparsify with probability \(found)", expected: "\(uniform)")
+        guard found == uniformP else {
+            throw .wrongCodec(found: "sparsify with probability \(found)", expected: "\(uniformP)")
         }
-        return nil
+        return nil  // The number of kept elements follows from the length of the message.
     }
 
     func scatter(
         places bytes: UnsafeRawPointer, values: UnsafeRawPointer, kept: Int, adding: Bool, scale: Float,
         into y: UnsafeMutablePointer<Float>
     ) -> Bool {
-        guard let uniform else {
+        guard let uniformP else {
             return unsafe SparseSelection.scatter(
                 places: bytes, values: values, count: count, adding: adding, scale: scale, into: y)
         }
-        let places = unsafe BernoulliPlaces(count: count, probability: uniform, bits: CodecDraw(reading: bytes).bits)
+        let places = unsafe BernoulliPlaces(count: count, probability: uniformP, bits: CodecDraw(reading: bytes).bits)
         return unsafe adding
-            ? places.scatter(values, kept: kept, factor: factor, adding: scale, to: y)
-            : places.scatter(values, kept: kept, factor: factor, into: y)
+            ? places.scatter(values, kept: kept, factor: decodingFactor, adding: scale, to: y)
+            : places.scatter(values, kept: kept, factor: decodingFactor, into: y)
     }
 }

@@ -24,20 +24,20 @@ package final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     package private(set) var count: Int
     /// Floats in a bucket; 0 for the whole vector.
     let bucket: Int
-    private var message: LevelMessage
+    private var coder: LevelMessage
 
     /// `bucket` is the number of floats that share a scale: 1 ... 2^32 - 1, or 0 for the whole vector. Multiples of 512
     /// are fastest.
     package init(count: Int, bucket: Int = 512, instructions: InstructionSet = .best) {
         self.count = count
         self.bucket = bucket
-        message = LevelMessage(
+        coder = LevelMessage(
             of: Self.facts, setting: 0, count: count, bucket: bucket, scaling: .maximum, instructions: instructions)
     }
 
     package func resize(to count: Int) {
         self.count = count
-        message.resize(to: count)
+        coder.resize(to: count)
     }
 
     /// Reads the setting `bucket`.
@@ -49,21 +49,21 @@ package final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     }
 
     package var name: String { "ternary:bucket=\(bucket == 0 ? "whole" : "\(bucket)")" }
-    package var maximumEncodedBytes: Int { message.byteCount }
+    package var maximumEncodedBytes: Int { coder.byteCount }
     package var hasFixedSize: Bool { true }
     package var isUnbiased: Bool { true }
 
     /// The bound is (sqrt(n) - 1) / 2 for buckets of n floats. In the worst case, one float has the largest magnitude
     /// m, and the other n - 1 floats have the magnitude m / (sqrt(n) + 1).
     package var relativeErrorBound: Double? {
-        (max(1, Double(min(message.quantizer.bucket, count)).squareRoot()) - 1) / 2
+        (max(1, Double(min(coder.quantizer.bucket, count)).squareRoot()) - 1) / 2
     }
 
     /// The expected squared error for this vector.
     package func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
-        for start in stride(from: 0, to: vector.count, by: message.quantizer.bucket) {
-            let range = start..<min(vector.count, start + message.quantizer.bucket)
+        for start in stride(from: 0, to: vector.count, by: coder.quantizer.bucket) {
+            let range = start..<min(vector.count, start + coder.quantizer.bucket)
             let largest = range.reduce(0.0) { max($0, Double(abs(vector[$1]))) }
             for i in range { sum += Double(abs(vector[i])) * (largest - Double(abs(vector[i]))) }
         }
@@ -74,7 +74,7 @@ package final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
         -> Int
     {
         try check(vector, bytes)
-        try unsafe message.encode(vector, draw: draw, into: &bytes, levels: nil)
+        try unsafe coder.encode(vector, draw: draw, into: &bytes, workspace: nil)
         return maximumEncodedBytes
     }
 
@@ -84,17 +84,17 @@ package final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     ) throws(CodecError) -> Int {
         try check(vector, bytes)
         try checkFeedback(residual)
-        try unsafe message.encode(vector, feedback: &residual, scale: scale, draw: draw, into: &bytes, levels: nil)
+        try unsafe coder.encode(vector, feedback: &residual, scale: scale, draw: draw, into: &bytes, workspace: nil)
         return maximumEncodedBytes
     }
 
     package func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
-        try message.decode(bytes, adding: false, scale: 1, into: &vector)
+        try coder.decode(bytes, adding: false, scale: 1, into: &vector)
     }
 
     package func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
-        try message.decode(bytes, adding: true, scale: scale, into: &vector)
+        try coder.decode(bytes, adding: true, scale: scale, into: &vector)
     }
 }

@@ -8,7 +8,7 @@ package import Platform
 ///
 /// The threshold is a number, or a multiple of the root mean square. Zeros are never kept. With a threshold of c times
 /// the root mean square, |Q(y) - y|^2 <= c^2 |y|^2; it is always <= |y|^2. If no element reaches such a multiple,
-/// the largest ones are kept, because error feedback would never send anything of an evenly spread vector.
+/// the largest ones are kept. Otherwise, nothing of a vector of similar magnitudes would be sent, even with feedback.
 ///
 /// Encoded form, 8 + 4 b + 6 k bytes for k elements kept and b = ceil(d/65536) blocks: the same as for `top-k`.
 package final class ThresholdCodec: PlaceListSparsifier {
@@ -26,6 +26,7 @@ package final class ThresholdCodec: PlaceListSparsifier {
     /// The magnitude that an element must reach to be kept.
     package enum Threshold: Sendable, Hashable {
         case magnitude(Float)
+        /// This multiple of the vector's root mean square.
         case rootMeanSquares(Double)
     }
 
@@ -46,9 +47,14 @@ package final class ThresholdCodec: PlaceListSparsifier {
 
     /// Reads the setting `value` or `rms`.
     convenience init(_ settings: inout NamedSettings, count: Int) throws(InputError) {
-        let value = try settings.positiveFloat("value")
-        let multiple = try value == nil ? settings.positiveNumber("rms") ?? 2 : 0
-        try self.init(count: count, threshold: value.map { .magnitude($0) } ?? .rootMeanSquares(multiple))
+        let threshold: Threshold
+        if let value = try settings.positiveFloat("value") {
+            threshold = .magnitude(value)
+        } else {
+            let multiple = try settings.positiveNumber("rms") ?? 2
+            threshold = .rootMeanSquares(multiple)
+        }
+        try self.init(count: count, threshold: threshold)
     }
 
     package var name: String {
@@ -66,11 +72,12 @@ package final class ThresholdCodec: PlaceListSparsifier {
         return min(1, multiple * multiple)
     }
 
-    var largestKept: Int { count }
+    // For `Sparsifier`. It calls the positions of the kept elements "places".
+    var keptCapacity: Int { count }
     var keepsFixedNumber: Bool { false }
-    var factor: Float { 1 }
+    var decodingFactor: Float { 1 }
     var isDeterministic: Bool { true }
-    var values: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
+    var keptValues: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
 
     /// The sum of the squares of the elements below the threshold.
     package func errorBound(for vector: Span<Float>) -> Double? {
@@ -98,7 +105,7 @@ package final class ThresholdCodec: PlaceListSparsifier {
     }
 
     /// The magnitude that elements of x must reach to be kept. If x has a non-finite element, the result is infinite,
-    /// so that only such elements are selected.
+    /// so that only such elements are selected. It is never 0, so that zeros are never kept.
     private func limit(for x: UnsafePointer<Float>) -> Float {
         switch threshold {
         case .magnitude(let value): return max(value, .leastNonzeroMagnitude)

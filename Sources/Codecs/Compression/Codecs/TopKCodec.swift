@@ -34,7 +34,7 @@ package final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     package convenience init(count: Int, fraction: Double = 0.01, instructions: InstructionSet = .best)
         throws(InputError)
     {
-        let kept = elements(fraction, of: count)
+        let kept = keptCount(fraction: fraction, of: count)
         try self.init(count: count, kept: kept, name: "top-k:fraction=\(fraction)", instructions: instructions)
     }
 
@@ -60,11 +60,12 @@ package final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     package var isUnbiased: Bool { false }
     package var relativeErrorBound: Double? { count == 0 ? 0 : 1 - Double(kept) / Double(count) }
 
-    var largestKept: Int { kept }
+    // For `Sparsifier`. It calls the positions of the kept elements "places".
+    var keptCapacity: Int { kept }
     var keepsFixedNumber: Bool { true }
-    var factor: Float { 1 }
+    var decodingFactor: Float { 1 }
     var isDeterministic: Bool { true }
-    var values: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
+    var keptValues: UnsafeMutablePointer<Float> { unsafe selector.selection.values }
 
     package func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
@@ -89,10 +90,11 @@ package final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
                 unsafe memory.withUnsafeMutableBufferPointer { memory in
                     guard let x = vector.baseAddress, count > 0 else { return true }
                     unsafe selector.chooseLargest(kept, of: x, feedback: memory.baseAddress, factor: scale)
-                    guard unsafe largestMagnitude(values, count: kept) < .infinity else { return false }
+                    // If v has a non-finite element, one is among those kept. So the others need no check.
+                    guard unsafe largestMagnitude(keptValues, count: kept) < .infinity else { return false }
                     let places = unsafe bytes.baseAddress! + CodecHeader.byteCount
                     unsafe selector.selection.writePlaces(to: places)
-                    unsafe (places + placeBytes(kept: kept)).copyMemory(from: values, byteCount: 4 * kept)
+                    unsafe (places + placeBytes(kept: kept)).copyMemory(from: keptValues, byteCount: 4 * kept)
                     return true
                 }
             }
@@ -133,7 +135,7 @@ package final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
 }
 
 /// Returns ceil(fraction * count), at least 1 unless `count` is 0.
-func elements(_ fraction: Double, of count: Int) -> Int {
+func keptCount(fraction: Double, of count: Int) -> Int {
     precondition(fraction > 0 && fraction <= 1, "a fraction of \(fraction)")
     // 0.07 * 100 must give 7, although the product of the doubles is slightly larger.
     let product = fraction * Double(count)
@@ -141,10 +143,10 @@ func elements(_ fraction: Double, of count: Int) -> Int {
 }
 
 /// Returns the number of indices listed at the start of `bytes`, in the format of `SparseSelection`. Throws if the list
-/// is invalid.
+/// is invalid. `offset` is where `bytes` begins in the message, and `count` is the length of the vector.
 func readSparsePlaces(_ bytes: UnsafeRawBufferPointer, offset: Int, count: Int) throws(CodecError) -> Int {
     guard count > 0 else { return 0 }
-    let head = SparseSelection.placeBytes(count: count, kept: 0)
+    let head = SparseSelection.placeBytes(count: count, kept: 0)  // the bytes that count each block's indices
     guard bytes.count >= head else { throw .wrongLength(found: offset + bytes.count, expected: offset + head) }
     guard let kept = unsafe SparseSelection.kept(inPlaces: bytes.baseAddress!, byteCount: bytes.count, count: count)
     else {
@@ -154,9 +156,9 @@ func readSparsePlaces(_ bytes: UnsafeRawBufferPointer, offset: Int, count: Int) 
     }
     let length = SparseSelection.placeBytes(count: count, kept: kept)
     guard bytes.count >= length else { throw .wrongLength(found: offset + bytes.count, expected: offset + length) }
-    if let bad = unsafe SparseSelection.firstBadPlace(in: bytes.baseAddress!, count: count) {
+    if let badByte = unsafe SparseSelection.firstBadPlace(in: bytes.baseAddress!, count: count) {
         throw .corrupt(
-            byte: offset + bad, found: "places out of order or outside the vector", expected: "ascending places")
+            byte: offset + badByte, found: "places out of order or outside the vector", expected: "ascending places")
     }
     return kept
 }

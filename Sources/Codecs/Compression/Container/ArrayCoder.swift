@@ -11,13 +11,14 @@ package final class ArrayCoder {
 
     private let configuration: CodecConfiguration
     private let hasFeedback: Bool
-    /// The codec for the most recent shape, and the name to store in containers; an empty array has none.
+    /// The codec for the most recent shape, and the name to store in containers, which is nil for an empty array.
     private var encoder: (shape: [Int], codec: any Codec, name: String?)?
     /// The state of error feedback, created by the first encoding. After that, the shape cannot change.
     private var feedback: ErrorFeedback?
     private var decoder: (name: String, codec: any Codec)?
 
     package init(_ configuration: CodecConfiguration, hasFeedback: Bool) {
+        // `contracting` scales vectors down if error feedback would otherwise amplify the codec's error.
         self.configuration = hasFeedback ? configuration.contracting : configuration
         self.hasFeedback = hasFeedback
     }
@@ -33,6 +34,7 @@ package final class ArrayCoder {
 
     /// The number of floats in an array of this shape. Throws if an extent is negative, or if the array is too large.
     package static func count(of shape: [Int]) throws(InputError) -> Int {
+        // `multiplied` saturates. Extents of 0 count as 1, so that the check also covers every partial product.
         guard shape.allSatisfy({ $0 >= 0 }), shape.reduce(1, { $0.multiplied(by: max(1, $1)) }) <= UInt32.max else {
             throw InputError(at: "the array", found: "the shape \(shape)", expected: "0 to \(UInt32.max) floats")
         }
@@ -42,7 +44,8 @@ package final class ArrayCoder {
     /// The size of the buffer that `encode` needs for an array of this shape, in bytes.
     package func maximumBytes(shape: [Int]) throws(InputError) -> Int {
         let codec = try codec(for: shape)
-        return head(payloadBytes: 0).count + codec.maximumEncodedBytes + TensorContainer.end(CRC32()).count
+        let checksumBytes = TensorContainer.end(CRC32()).count
+        return head(payloadBytes: 0).count + codec.maximumEncodedBytes + checksumBytes
     }
 
     /// Writes the container of a row-major array, and returns its length. `stepSize` is used by error feedback, and
@@ -59,7 +62,8 @@ package final class ArrayCoder {
             throw InputError(at: "the buffer", found: "\(bytes.count) bytes", expected: "at least \(needed)")
         }
         let codec = try codec(for: shape)
-        let start = head(payloadBytes: 0).count
+        // The length of the head does not depend on the payload's length, so the head can be written afterwards.
+        let payloadStart = head(payloadBytes: 0).count
         if hasFeedback && feedback == nil { feedback = try ErrorFeedback(codec) }
         // Some codecs read only the elements that they sample. A non-finite value among the others would stay in the
         // residual.
@@ -67,20 +71,21 @@ package final class ArrayCoder {
             feedback?.reset()
             throw CodecError.notFinite(index: i, value: values[i])
         }
-        var length = 0
+        var payloadBytes = 0
         if !values.isEmpty {
             var room = unsafe MutableRawSpan(
-                _unsafeStart: bytes.baseAddress! + start, byteCount: codec.maximumEncodedBytes)
-            length =
+                _unsafeStart: bytes.baseAddress! + payloadStart, byteCount: codec.maximumEncodedBytes)
+            payloadBytes =
                 try feedback?.encode(values, stepSize: stepSize, draw: draw, into: &room)
                 ?? codec.encode(values, draw: draw, into: &room)
         }
-        unsafe bytes.copyBytes(from: head(payloadBytes: length))
+        let payloadEnd = payloadStart + payloadBytes
+        unsafe bytes.copyBytes(from: head(payloadBytes: payloadBytes))
         var checksum = CRC32()
-        unsafe checksum.add(RawSpan(_unsafeBytes: bytes).extracting(first: start + length))
+        unsafe checksum.add(RawSpan(_unsafeBytes: bytes).extracting(first: payloadEnd))
         let end = TensorContainer.end(checksum)
-        unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[(start + length)...]).copyBytes(from: end)
-        return start + length + end.count
+        unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[payloadEnd...]).copyBytes(from: end)
+        return payloadEnd + end.count
     }
 
     /// Copies the residual, which error feedback will add to the next array. Throws if there is no residual of that
@@ -115,7 +120,7 @@ package final class ArrayCoder {
     private static func requireMemory(floats: Int) throws(InputError) {
         guard floats >= 1 << 24 else { return }
         var estimate = MemoryEstimate()
-        estimate.add(4, times: floats)
+        estimate.add(MemoryLayout<Float>.size, times: floats)
         try estimate.requireFit(at: "the array", "a workspace for \(floats) floats")
     }
 
@@ -148,8 +153,10 @@ package final class ArrayCoder {
         guard values.count == entry.count else {
             throw InputError(at: "the buffer", found: "\(values.count) floats", expected: "\(entry.count)")
         }
+        // Only an empty array can lack a codec, and then there is nothing to decode.
         guard let name = entry.codec, entry.count > 0 else { return }
-        if decoder?.name != name || decoder?.codec.count != entry.count {
+        let canReuseDecoder = decoder?.name == name && decoder?.codec.count == entry.count
+        if !canReuseDecoder {
             decoder = nil
             try Self.requireMemory(floats: entry.count)
             decoder = (name, try CodecConfiguration(parsing: name, option: Self.place).makeCodec(count: entry.count))

@@ -10,24 +10,24 @@ package struct CRC32 {
     package init() {}
 
     package mutating func add(_ bytes: RawSpan) {
-        // zlib's CRC alone would take longer than most codecs. So a long input is first folded into 256 bytes that give
-        // the same checksum.
+        // zlib's CRC alone would take longer than most codecs. So a prefix of a long input is first folded into 256
+        // bytes that give the same checksum. The prefix is empty if the input is short or the processor cannot fold.
         var folded = InlineArray<256, UInt8>(repeating: 0)
-        let start = value
-        let foldedCount = unsafe withUnsafeMutableBytes(of: &folded) { folded in
+        let checksumSoFar = value
+        let prefixLength = unsafe withUnsafeMutableBytes(of: &folded) { folded in
             unsafe bytes.withUnsafeBytes {
-                unsafe relaxed_fold_crc32(start, $0.baseAddress, $0.count, folded.baseAddress)
+                unsafe relaxed_fold_crc32(checksumSoFar, $0.baseAddress, $0.count, folded.baseAddress)
             }
         }
-        if foldedCount > 0 {
-            // The folded bytes include the checksum so far. zlib inverts this value, so it starts from zero.
+        if prefixLength > 0 {
+            // The folded bytes include the checksum so far. zlib inverts the initial value, so `.max` stands for zero.
             value = .max
-            unsafe addByTable(folded.span.bytes)
+            unsafe addWithZlib(folded.span.bytes)
         }
-        addByTable(bytes.extracting(droppingFirst: foldedCount))
+        addWithZlib(bytes.extracting(droppingFirst: prefixLength))
     }
 
-    private mutating func addByTable(_ bytes: RawSpan) {
+    private mutating func addWithZlib(_ bytes: RawSpan) {
         // zlib resets the checksum if it gets a null pointer.
         guard !bytes.isEmpty else { return }
         value = unsafe bytes.withUnsafeBytes {

@@ -30,6 +30,7 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
         self.sink = sink
         self.tensorCount = tensorCount
         self.metadata = metadata
+        // The metadata is stored as one more tensor.
         try write(TensorContainer.start(tensorCount: tensorCount + (metadata == nil ? 0 : 1)))
     }
 
@@ -51,7 +52,7 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
         var space = unsafe MutableRawSpan(_unsafeStart: message.pointer, byteCount: message.count)
         let length = try codec.encode(values, draw: draw, into: &space)
         try append(space.bytes.extracting(first: length), name: name, type: type, shape: shape, codec: codec.name)
-        _ = consume message
+        _ = consume message  // keeps the memory behind `space` alive until here
     }
 
     /// Stores the little-endian, row-major elements of a tensor as they are.
@@ -89,17 +90,18 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
 }
 
 extension TensorContainer {
-    static func start(tensorCount: Int) -> [UInt8] { magic + integer(version) + integer(tensorCount) }
+    static func start(tensorCount: Int) -> [UInt8] { magic + littleEndian(version) + littleEndian(tensorCount) }
 
     /// The part of a tensor before its payload of `bytes` bytes.
     static func head(name: String, type: String, codec: String?, shape: [Int], bytes: Int) -> [UInt8] {
-        [name, type, codec ?? ""].flatMap { integer($0.utf8.count) + $0.utf8 }
-            + ([shape.count] + shape + [bytes]).flatMap { integer($0) }
+        let texts: [String] = [name, type, codec ?? ""]
+        let numbers: [Int] = [shape.count] + shape + [bytes]
+        return texts.flatMap { littleEndian($0.utf8.count) + $0.utf8 } + numbers.flatMap { littleEndian($0) }
     }
 
-    static func end(_ checksum: CRC32) -> [UInt8] { integer(Int(checksum.value), bytes: 4) }
+    static func end(_ checksum: CRC32) -> [UInt8] { littleEndian(Int(checksum.value), bytes: 4) }
 
-    private static func integer(_ value: Int, bytes: Int = 8) -> [UInt8] {
+    private static func littleEndian(_ value: Int, bytes: Int = 8) -> [UInt8] {
         (0..<bytes).map { UInt8(truncatingIfNeeded: value >> (8 * $0)) }
     }
 }

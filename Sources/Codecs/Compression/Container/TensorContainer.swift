@@ -9,8 +9,7 @@ package import Platform
 /// | part | holds |
 /// | --- | --- |
 /// | start | the 8 bytes `RLXCODEC`, the version, the number of tensors |
-/// | each tensor | the strings name, type and codec; the number of extents, and each extent; the payload's length, and
-/// the payload |
+/// | each tensor | name, type and codec as strings; the number of axes; their extents; payload length; payload |
 /// | end | the CRC-32 of all earlier bytes, in 4 bytes |
 ///
 /// The payload is the codec's message. If the codec's name is empty, the payload is the unencoded elements. If the last
@@ -39,39 +38,44 @@ package struct TensorContainer: Sendable {
     static let magic = Array("RLXCODEC".utf8)
     package static let version = 1
     static let metadataType = "JSON"
+    /// What an error says was expected, if the bytes are not a container.
     package static let expectedFile = "a file that relaxed codecs \(Setting("encode-file")) wrote"
 
     /// Lists the tensors of `bytes`. Throws if the bytes are not a container, or if they are cut off or damaged.
     /// Without `comparesChecksum`, some damage is not noticed.
     package init(parsing bytes: RawSpan, name: String, comparesChecksum: Bool = true) throws(InputError) {
         let head = (0..<min(8, bytes.byteCount)).map { bytes.littleEndian(at: $0, as: UInt8.self) }
+        // A file that ends within the magic bytes passes this test, and is reported as cut off below.
         guard !head.isEmpty, Self.magic.starts(with: head) else {
             throw InputError(
                 at: name, found: head.isEmpty ? "no bytes" : "another kind of file", expected: Self.expectedFile)
         }
-        var fields = Fields(name: name)
-        _ = try fields.skip(Self.magic.count, in: bytes)
-        let version = try fields.integer(in: bytes)
+        var reader = FieldReader(name: name)
+        _ = try reader.skip(Self.magic.count, in: bytes)
+        let version = try reader.integer(in: bytes)
         guard version == Self.version else {
             throw InputError(at: name, found: "format version \(version)", expected: "version \(Self.version)")
         }
-        let count = try fields.integer(in: bytes)
+        let count = try reader.integer(in: bytes)
         var entries: [Entry] = []
         while entries.count < count {
-            fields.part = "tensor \(entries.count + 1) of \(count)"
-            entries.append(try fields.entry(in: bytes))
+            reader.part = "tensor \(entries.count + 1) of \(count)"
+            entries.append(try reader.entry(in: bytes))
         }
-        fields.part = "the checksum"
-        let end = try fields.skip(4, in: bytes)
-        guard end.upperBound == bytes.byteCount else {
-            throw fields.damage("\(bytes.byteCount - end.upperBound) bytes after the end")
+        reader.part = "the checksum"
+        let checksumRange = try reader.skip(4, in: bytes)
+        guard checksumRange.upperBound == bytes.byteCount else {
+            throw reader.damageError("\(bytes.byteCount - checksumRange.upperBound) bytes after the end")
         }
-        var checksum = CRC32()
-        if comparesChecksum { checksum.add(bytes.extracting(first: end.lowerBound)) }
-        guard !comparesChecksum || checksum.value == bytes.littleEndian(at: end.lowerBound, as: UInt32.self) else {
-            throw fields.damage("a wrong checksum")
+        if comparesChecksum {
+            var checksum = CRC32()
+            checksum.add(bytes.extracting(first: checksumRange.lowerBound))
+            guard checksum.value == bytes.littleEndian(at: checksumRange.lowerBound, as: UInt32.self) else {
+                throw reader.damageError("a wrong checksum")
+            }
         }
-        metadata = entries.last?.type == Self.metadataType ? entries.removeLast().payload : nil
+        let endsWithMetadata = entries.last?.type == Self.metadataType
+        metadata = endsWithMetadata ? entries.removeLast().payload : nil
         self.entries = entries
         self.name = name
         try checkEntries(in: bytes)
@@ -84,6 +88,7 @@ package struct TensorContainer: Sendable {
             guard names.insert(entry.name).inserted else {
                 throw InputError(at: name, found: "two tensors \"\(entry.name)\"", expected: "each name once")
             }
+            // The size in bytes must fit into an Int, even at 8 bytes per element. `multiplied` saturates.
             // Extents of 0 count as 1, so that the check also covers every partial product.
             guard entry.shape.reduce(1, { $0.multiplied(by: max(1, $1)) }) <= Int.max / 8 else {
                 throw InputError(at: place(of: entry), found: "the shape \(entry.shape)", expected: "a smaller tensor")
@@ -115,7 +120,6 @@ package struct TensorContainer: Sendable {
 }
 
 extension TensorContainer {
-
     /// Throws unless there is exactly one tensor, which is empty or has a codec.
     package func onlyEntry() throws(InputError) -> Entry {
         guard entries.count == 1, let entry = entries.first else {
@@ -129,7 +133,7 @@ extension TensorContainer {
 }
 
 /// Reads the fields of a container one after the other.
-private struct Fields {
+private struct FieldReader {
     let name: String
     /// The part that is being read, for errors.
     var part = "the header"
@@ -137,14 +141,14 @@ private struct Fields {
 
     init(name: String) { self.name = name }
 
-    func damage(_ found: String) -> InputError {
+    func damageError(_ found: String) -> InputError {
         InputError(at: name, found: found, expected: "a file that is neither cut off nor damaged")
     }
 
     /// Skips `count` bytes, and returns their range.
     mutating func skip(_ count: Int, in bytes: RawSpan) throws(InputError) -> Range<Int> {
         guard count <= bytes.byteCount - position else {
-            throw damage("the end after \(bytes.byteCount) bytes, within \(part)")
+            throw damageError("the end after \(bytes.byteCount) bytes, within \(part)")
         }
         position += count
         return position - count..<position
@@ -155,9 +159,9 @@ private struct Fields {
     }
 
     private mutating func text(in bytes: RawSpan) throws(InputError) -> String {
-        let place = try skip(integer(in: bytes), in: bytes)
-        let text = unsafe bytes.extracting(place).withUnsafeBytes { unsafe String(validating: $0, as: UTF8.self) }
-        guard let text else { throw damage("a text that is not UTF-8 in \(part)") }
+        let range = try skip(integer(in: bytes), in: bytes)
+        let text = unsafe bytes.extracting(range).withUnsafeBytes { unsafe String(validating: $0, as: UTF8.self) }
+        guard let text else { throw damageError("a text that is not UTF-8 in \(part)") }
         return text
     }
 

@@ -3,16 +3,16 @@
 internal import Kernels
 package import Platform
 
-/// A codec's error on vectors of standard normal elements. The seed is fixed, so the result depends only on the codec
-/// and the length.
+/// A codec's error on vectors v of standard normal elements. Q(v) is v after encoding and decoding. The seed is fixed,
+/// so the result depends only on the codec and the length.
 ///
 /// Bounds are too loose for this purpose: `quantize:bits=4` has the bound 1.1, but its error is 0.03.
 package struct Distortion: Sendable {
     /// The longest vector that is measured. It is limited because runs measure before they check their memory.
     private static let longestVector = 1 << 20
-    /// An unbiased codec with a larger error is shrunk. Error feedback amplifies an error of 1 or more, and is
-    /// nearly unstable just below 1.
-    fileprivate static let largestPlainError = 0.75
+    /// With a larger error, an unbiased codec gets a `shrink` below 1. Error feedback amplifies an error of 1 or more,
+    /// and is nearly unstable just below 1.
+    fileprivate static let largestUnshrunkError = 0.75
 
     /// The relative squared error |v - Q(v)|^2 / |v|^2.
     package let error: Double
@@ -20,17 +20,17 @@ package struct Distortion: Sendable {
     ///
     /// It minimises the error. For an unbiased codec it is 1 / (1 + `error`) (Koloskova et al. 2019, section 3.5).
     package let shrink: Double
-    /// The share of |v|^2 that a message removes from the error, if v is multiplied by `shrink`.
+    /// The share of |v|^2 that one message delivers: 1 - |v - Q(shrink v)|^2 / |v|^2.
     package let kept: Double
 
     fileprivate init(of configuration: CodecConfiguration, count: Int) throws(InputError) {
         let whole = try LossyCopy(configuration, count: count)
-        // Some codecs accept only the full length.
+        // A long vector is measured at a shorter length, unless the codec accepts only the full one.
         let short = count > Self.longestVector ? try? LossyCopy(configuration, count: Self.longestVector) : nil
         var sample = Sample(short ?? whole)
-        sample.add(floats: 4_096, inAtMost: 64)
+        sample.grow(toFloats: 4_096, mostVectors: 64)
         // A large error comes from rare, large elements, so it needs a larger sample.
-        if sample.error > 1.5 { sample.add(floats: 32_768, inAtMost: 1_024) }
+        if sample.error > 1.5 { sample.grow(toFloats: 32_768, mostVectors: 1_024) }
         var error = sample.error
         if whole.codec.isUnbiased {
             // With a setting such as `k`, the error grows with the length as its bound does.
@@ -39,14 +39,18 @@ package struct Distortion: Sendable {
             {
                 error *= bound / shortBound
             }
-            shrink = error > Self.largestPlainError && error.isFinite ? 1 / (1 + error) : 1
+            let needsShrinking = error > Self.largestUnshrunkError && error.isFinite
+            shrink = needsShrinking ? 1 / (1 + error) : 1
+            // At the factor 1 / (1 + error), the relative error is 1 - shrink.
             kept = shrink < 1 ? shrink : 1 - error
         } else if error > 1 && sample.gain > 0 {
-            // |Q(v)|^2 / |v|^2.
+            // A biased codec that is no contraction. With power = |Q(v)|^2 / |v|^2, a factor s gives the relative error
+            // 1 - 2 s gain + s^2 power. That is `error` at s = 1, and is least at s = gain / power.
             let power = error + 2 * sample.gain - 1
             shrink = sample.gain / power
             kept = shrink * sample.gain
         } else {
+            // A biased codec that is a contraction already, or one that no positive factor can improve.
             shrink = 1
             kept = 1 - error
         }
@@ -58,6 +62,7 @@ package struct Distortion: Sendable {
         private let copy: LossyCopy
         private var stream = RandomStream(seed: 0, for: .theory)
         private var vectors = 0
+        // The sums of v^2, of (v - Q(v))^2, and of (v - Q(v)) v over all elements.
         private var squares = 0.0
         private var lostSquares = 0.0
         private var lostAlongVector = 0.0
@@ -68,10 +73,11 @@ package struct Distortion: Sendable {
         /// The component of Q(v) along v, as a multiple of v.
         var gain: Double { squares > 0 ? 1 - lostAlongVector / squares : 1 }
 
-        /// Encodes vectors until the sample has about this many floats.
-        mutating func add(floats: Int, inAtMost mostVectors: Int) {
+        /// Encodes vectors until the sample has about this many floats, or `mostVectors` vectors, but at least one.
+        mutating func grow(toFloats floats: Int, mostVectors: Int) {
             let count = copy.codec.count
-            while vectors < max(1, min(mostVectors, floats / max(1, count))) {
+            let targetVectors = max(1, min(mostVectors, floats / max(1, count)))
+            while vectors < targetVectors {
                 let vector = (0..<count).map { _ in Float(stream.nextNormal()) }
                 let lost = copy.loss(of: vector, seed: 0, step: vectors)
                 for i in 0..<count {
@@ -99,20 +105,20 @@ extension CodecConfiguration {
         return measured
     }
 
-    /// Like `distortion`, but nil without a measurement if a bound shows that the codec needs no shrinking.
+    /// Like `distortion`, but nil if the codec needs no shrinking. If a bound shows that, nothing is measured.
     ///
     /// It is also nil for a `DelegatingCodec`, which may keep state that a measurement would change.
     package func distortionIfLarge(count: Int) throws(InputError) -> Distortion? {
         if let known = distortions.byCount.withLock({ $0[count] }) { return known.shrink < 1 ? known : nil }
         let codec = try makeCodec(count: count)
         if codec is any DelegatingCodec { return nil }
-        let harmlessError = codec.isUnbiased ? Distortion.largestPlainError : 1
+        let harmlessError = codec.isUnbiased ? Distortion.largestUnshrunkError : 1
         if let bound = codec.relativeErrorBound, bound <= harmlessError { return nil }
         let measured = try distortion(count: count)
         return measured.shrink < 1 ? measured : nil
     }
 
-    /// The factor for vectors of `count` floats, with which later messages can correct the errors of earlier ones.
+    /// `Distortion.shrink` for vectors of `count` floats: the factor that keeps error feedback stable.
     package func shrink(count: Int) throws(InputError) -> Float {
         Float(try distortionIfLarge(count: count)?.shrink ?? 1)
     }

@@ -6,15 +6,17 @@ package import Platform
 
 /// Compresses gradients with error feedback: the compression error of each message is added to the next gradient.
 ///
-/// v_t = g_t + delta_(t-1) and delta_t = v_t - Q(v_t) (eq. 3.8, 3.9). Lemma 3.4.1 requires that gamma delta passes
-/// unchanged from one iteration to the next. When the step size changes, the residual is therefore rescaled: v_t = g_t
-/// + (gamma_(t-1) / gamma_t) delta_(t-1). Then x_t minus gamma_(t-1) times the mean residual takes exactly the steps of
-/// SGD without compression.
+/// In iteration t, g_t is the gradient, gamma_t the step size, and delta_t the residual. Q encodes and decodes. Then
+/// v_t = g_t + delta_(t-1) is sent, and delta_t = v_t - Q(v_t) (eq. 3.8, 3.9).
+///
+/// Lemma 3.4.1 requires that gamma delta passes unchanged from one iteration to the next. So if the step size changes,
+/// the residual is rescaled: v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1). Then the model minus gamma_(t-1) times
+/// the mean residual takes exactly the steps of SGD without compression.
 ///
 /// The residual stays bounded if Q is a contraction, that is if E|Q(v) - v|^2 <= alpha |v|^2 with alpha below 1, as for
 /// top-k and sign. With a larger alpha, as for stochastic quantization to few bits in large buckets, it may grow
-/// without bound. Unbiased codecs need no feedback. This class uses the codec as it is; training shrinks the vectors of
-/// such a codec first.
+/// without bound. Unbiased codecs need no feedback. This class uses the codec as it is. If alpha is large, training
+/// scales the vectors down first: see `CodecConfiguration.contracting`.
 package final class ErrorFeedback {
     /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes
     /// the messages.

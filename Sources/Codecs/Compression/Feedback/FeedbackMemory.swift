@@ -20,10 +20,11 @@ package struct FeedbackCodec {
     package var floatCount: Int { fused?.feedbackCount ?? codec.count }
 }
 
-/// Several residuals in one buffer. A rank may compress several vectors per iteration, and each of these "places" has
-/// its own residual. `ErrorFeedback` has a single place.
+/// Several residuals in one buffer. A rank may compress several vectors per iteration, and each of these "sites" has
+/// its own residual. `ErrorFeedback` has a single site.
 ///
-/// Every place encodes once per iteration, and all places have the same step size.
+/// Every site encodes once per iteration, and all sites have the same step size. In iteration t, g_t is a site's
+/// gradient, delta_t its residual, and gamma_t the step size. Q encodes and decodes.
 package final class FeedbackMemory {
     private let memory: PageBuffer<Float>
     /// Where each residual begins, and where the last ends.
@@ -31,21 +32,21 @@ package final class FeedbackMemory {
     /// gamma_(t-1); nil before the first iteration and after `reset`.
     private var previousStepSize: Double?
     /// gamma_(t-1) / gamma_t.
-    private var scale: Float = 1
+    private var residualScale: Float = 1
 
     /// Starts with residuals of zero. `floatCounts` has the length of each (`FeedbackCodec.floatCount`). Throws if
     /// there is not enough memory.
     package init(floatCounts: [Int]) throws(InputError) {
-        var starts = [0]
+        var starts: [Int] = []
         starts.reserveCapacity(floatCounts.count + 1)
         var end = 0
         for count in floatCounts {
-            // Align long residuals to cache lines.
+            // Align long residuals to cache lines, which hold 16 floats.
             if count >= 1_024 { end = (end + 15) & ~15 }
-            starts[starts.count - 1] = end
-            end += count
             starts.append(end)
+            end += count
         }
+        starts.append(end)
         self.starts = starts
         memory = try PageBuffer(count: end, hugePages: true)
     }
@@ -53,30 +54,30 @@ package final class FeedbackMemory {
     /// Begins an iteration with step size gamma_t, above zero.
     package func begin(stepSize: Double) {
         precondition(stepSize > 0 && stepSize.isFinite, "a step size of \(stepSize)")
-        scale = Float((previousStepSize ?? stepSize) / stepSize)
+        residualScale = Float((previousStepSize ?? stepSize) / stepSize)
         previousStepSize = stepSize
     }
 
-    /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1) for one place, stores delta_t = v_t - Q(v_t), and
-    /// returns the number of bytes written. Call it once per place after each `begin`.
+    /// Encodes v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1) for one site, stores delta_t = v_t - Q(v_t), and
+    /// returns the number of bytes written. Call it once per site after each `begin`.
     ///
     /// Throws the errors of the codec's `encode`; `notFinite` has the index and the value in v_t. After an error the
-    /// residual of the place is zero.
+    /// residual of the site is zero.
     package func encode(
-        _ gradient: Span<Float>, at place: Int, by codec: FeedbackCodec, draw: CodecDraw,
+        _ gradient: Span<Float>, at site: Int, by codec: FeedbackCodec, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
-        let (start, count) = unsafe floats(of: place, codec)
+        let (start, count) = unsafe floats(of: site, codec)
         do throws(CodecError) {
             var residual = unsafe MutableSpan(_unsafeStart: start, count: count)
             if let fused = codec.fused {
-                return try fused.encode(gradient, feedback: &residual, scale: scale, draw: draw, into: &bytes)
+                return try fused.encode(gradient, feedback: &residual, scale: residualScale, draw: draw, into: &bytes)
             }
             guard gradient.count == count else { throw .wrongCount(found: gradient.count, expected: count) }
-            // The buffer holds v_t, and then delta_t.
+            // The buffer changes from delta_(t-1) to v_t. Subtracting the decoded message then leaves delta_t.
             unsafe gradient.withUnsafeBufferPointer { gradient in
                 guard let gradient = gradient.baseAddress else { return }
-                unsafe addScaled(to: start, scale: scale, gradient, count: count)
+                unsafe addScaled(to: start, scale: residualScale, gradient, count: count)
             }
             let length = try codec.codec.encode(residual.span, draw: draw, into: &bytes)
             try codec.codec.decode(bytes.bytes.extracting(first: length), adding: -1, to: &residual)
@@ -87,14 +88,15 @@ package final class FeedbackMemory {
         }
     }
 
-    /// Passes the residual delta_t of one place to `body`. Its `codec.count` floats are the compression error that has
+    /// Passes the residual delta_t of one site to `body`. Its `codec.count` floats are the compression error that has
     /// not been sent yet.
     package func withResidual<Result>(
-        at place: Int, by codec: FeedbackCodec, _ body: (Span<Float>) throws -> Result
+        at site: Int, by codec: FeedbackCodec, _ body: (Span<Float>) throws -> Result
     ) rethrows -> Result {
-        let (start, count) = unsafe floats(of: place, codec)
+        let (start, count) = unsafe floats(of: site, codec)
         if let fused = codec.fused {
             var whole = unsafe MutableSpan(_unsafeStart: start, count: count)
+            // A fused codec may store the residual in a form of its own. `settle` converts it to plain floats.
             fused.settle(&whole)
         }
         return try unsafe body(Span(_unsafeStart: UnsafePointer(start), count: codec.codec.count))
@@ -106,11 +108,11 @@ package final class FeedbackMemory {
         previousStepSize = nil
     }
 
-    private func floats(of place: Int, _ codec: FeedbackCodec) -> (start: UnsafeMutablePointer<Float>, count: Int) {
+    private func floats(of site: Int, _ codec: FeedbackCodec) -> (start: UnsafeMutablePointer<Float>, count: Int) {
         let count = codec.floatCount
         precondition(
-            count <= starts[place + 1] - starts[place],
-            "feedback of \(starts[place + 1] - starts[place]) floats for \(codec.codec.count)")
-        return unsafe (memory.pointer + starts[place], count)
+            count <= starts[site + 1] - starts[site],
+            "feedback of \(starts[site + 1] - starts[site]) floats for \(codec.codec.count)")
+        return unsafe (memory.pointer + starts[site], count)
     }
 }
