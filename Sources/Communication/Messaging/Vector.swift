@@ -43,7 +43,7 @@ public final class Vector: @unchecked Sendable {
         return range
     }
 
-    private func check(_ other: Vector) {
+    private func requireSameCount(_ other: Vector) {
         precondition(other.count == count, "vectors of \(count) and of \(other.count) floats")
     }
 
@@ -74,7 +74,7 @@ public final class Vector: @unchecked Sendable {
 
     /// Copies the floats in `range` from the same indices of `other`. Default: all floats.
     public func copy(_ range: Range<Int>? = nil, from other: Vector) {
-        check(other)
+        requireSameCount(other)
         let range = checked(range ?? 0..<count)
         let start = range.lowerBound
         unsafe Kernels.copy(into: memory.pointer + start, from: other.memory.pointer + start, count: range.count)
@@ -82,36 +82,35 @@ public final class Vector: @unchecked Sendable {
 
     /// self += factor * other, at the indices in `range`. Default: all indices. Both vectors must contain `range`.
     public func add(_ factor: Float = 1, times other: Vector, in range: Range<Int>? = nil) {
-        if range == nil { check(other) }
+        if range == nil { requireSameCount(other) }
         let range = other.checked(checked(range ?? 0..<count))
         let start = range.lowerBound
         unsafe Kernels.add(
             into: memory.pointer + start, from: other.memory.pointer + start, scaledBy: factor, count: range.count)
     }
 
-    /// Copies all of `other` into this vector, starting at index `place`.
-    public func copy(at place: Int, from other: Vector) {
-        let range = checked(place..<place + other.count)
-        unsafe Kernels.copy(
-            into: memory.pointer + range.lowerBound, from: other.memory.pointer, count: range.count)
+    /// Copies all of `other` into this vector, starting at index `offset`.
+    public func copy(at offset: Int, from other: Vector) {
+        let range = checked(offset..<offset + other.count)
+        unsafe Kernels.copy(into: memory.pointer + range.lowerBound, from: other.memory.pointer, count: range.count)
     }
 
-    /// Fills self with the floats of `other` from `place` on.
-    public func copy(from other: Vector, at place: Int) {
-        let range = other.checked(place..<place + count)
+    /// Fills self with the floats of `other` from `offset` on.
+    public func copy(from other: Vector, at offset: Int) {
+        let range = other.checked(offset..<offset + count)
         unsafe Kernels.copy(into: memory.pointer, from: other.memory.pointer + range.lowerBound, count: count)
     }
 
-    /// Adds `factor` times `other` to this vector's floats in `place..<place + other.count`.
-    public func add(_ factor: Float = 1, times other: Vector, at place: Int) {
-        let range = checked(place..<place + other.count)
+    /// Adds `factor` times `other` to this vector's floats in `offset..<offset + other.count`.
+    public func add(_ factor: Float = 1, times other: Vector, at offset: Int) {
+        let range = checked(offset..<offset + other.count)
         unsafe Kernels.add(
             into: memory.pointer + range.lowerBound, from: other.memory.pointer, scaledBy: factor, count: range.count)
     }
 
-    /// Adds `factor` times the floats of `other` in `place..<place + count` to this vector.
-    public func add(_ factor: Float = 1, times other: Vector, from place: Int) {
-        let range = other.checked(place..<place + count)
+    /// Adds `factor` times the floats of `other` in `offset..<offset + count` to this vector.
+    public func add(_ factor: Float = 1, times other: Vector, from offset: Int) {
+        let range = other.checked(offset..<offset + count)
         unsafe Kernels.add(
             into: memory.pointer, from: other.memory.pointer + range.lowerBound, scaledBy: factor, count: count)
     }
@@ -130,16 +129,16 @@ public final class Vector: @unchecked Sendable {
     ///
     /// The neighbour reads x at the same time. If both ranks started at the same index, they would compete for the same
     /// cache lines. In the benchmark of the collectives, that cost a third of the time.
-    public func mix(
-        _ own: Float, times x: Vector, _ factor: Float, times theirs: Span<Float>, from first: Int = 0
-    ) {
-        check(x)
+    public func mix(_ own: Float, times x: Vector, _ factor: Float, times theirs: Span<Float>, from first: Int = 0) {
+        requireSameCount(x)
         precondition(theirs.count == count, "a vector of \(count) and \(theirs.count) floats")
         unsafe theirs.withUnsafeBufferPointer { floats in
             guard let source = floats.baseAddress else { return }
             let target = unsafe memory.pointer
             let x = unsafe x.memory.pointer
-            inTurn(from: first) { unsafe Kernels.mix(into: target + $0, own, x + $0, factor, source + $0, count: $1) }
+            wrapAround(from: first) { start, length in
+                unsafe Kernels.mix(into: target + start, own, x + start, factor, source + start, count: length)
+            }
         }
     }
 
@@ -149,18 +148,18 @@ public final class Vector: @unchecked Sendable {
         _ own: Float, times x: Vector, _ a: Float, times u: Span<Float>, _ b: Float, times v: Span<Float>,
         from first: Int = 0
     ) {
-        check(x)
+        requireSameCount(x)
         let target = unsafe memory.pointer
         let x = unsafe x.memory.pointer
         unsafe withPointers(u, v) { u, v in
-            inTurn(from: first) {
-                unsafe Kernels.mix(into: target + $0, own, x + $0, a, u + $0, b, v + $0, count: $1)
+            wrapAround(from: first) { start, length in
+                unsafe Kernels.mix(into: target + start, own, x + start, a, u + start, b, v + start, count: length)
             }
         }
     }
 
     /// Calls `body` for the range `first..<count`, then for `0..<first` unless that range is empty.
-    private func inTurn(from first: Int, _ body: (_ start: Int, _ count: Int) -> Void) {
+    private func wrapAround(from first: Int, _ body: (_ start: Int, _ length: Int) -> Void) {
         precondition(first >= 0 && first <= count, "float \(first) of \(count)")
         body(first, count - first)
         if first > 0 { body(0, first) }
@@ -185,14 +184,14 @@ public final class Vector: @unchecked Sendable {
 
     /// Exchanges the contents of the two vectors without copying any floats.
     public func swap(with other: Vector) {
-        check(other)
+        requireSameCount(other)
         Swift.swap(&memory, &other.memory)
     }
 
     /// self += factor * (a - b). Floats for which a and b are equal do not change.
     public func add(_ factor: Float, times a: Vector, minus b: Vector) {
-        check(a)
-        check(b)
+        requireSameCount(a)
+        requireSameCount(b)
         unsafe Kernels.addDifference(
             into: memory.pointer, of: a.memory.pointer, minus: b.memory.pointer, scaledBy: factor, count: count)
     }
@@ -201,14 +200,14 @@ public final class Vector: @unchecked Sendable {
     /// `first` is as in `mix`.
     public func add(_ factor: Float, times a: Span<Float>, minus b: Vector, from first: Int = 0) {
         precondition(a.count == count, "a vector of \(count) and \(a.count) floats")
-        check(b)
+        requireSameCount(b)
         unsafe a.withUnsafeBufferPointer { floats in
             guard let source = floats.baseAddress else { return }
             let target = unsafe memory.pointer
             let b = unsafe b.memory.pointer
-            inTurn(from: first) {
+            wrapAround(from: first) { start, length in
                 unsafe Kernels.addDifference(
-                    into: target + $0, of: source + $0, minus: b + $0, scaledBy: factor, count: $1)
+                    into: target + start, of: source + start, minus: b + start, scaledBy: factor, count: length)
             }
         }
     }
@@ -216,15 +215,15 @@ public final class Vector: @unchecked Sendable {
     /// Sets self to the phases of x: x / period - round(x / period), element by element. They lie between -1/2 and 1/2.
     /// The algorithm Moniqua sends phases in place of x.
     public func takePhases(of x: Vector, period: Float) {
-        check(x)
+        requireSameCount(x)
         unsafe Kernels.takePhases(into: memory.pointer, of: x.memory.pointer, period: period, count: count)
     }
 
     /// self += factor * (y - x), where y is the vector nearest to x that has the given `phases` (see `takePhases`).
     /// Moniqua uses y as its estimate of a neighbour's model.
     public func addRemainders(_ factor: Float, of phases: Vector, from x: Vector, period: Float) {
-        check(phases)
-        check(x)
+        requireSameCount(phases)
+        requireSameCount(x)
         unsafe Kernels.addRemainders(
             into: memory.pointer, of: phases.memory.pointer, from: x.memory.pointer, period: period, scaledBy: factor,
             count: count)
@@ -233,35 +232,32 @@ public final class Vector: @unchecked Sendable {
     /// self *= factor.
     public func scale(by factor: Float) { unsafe Kernels.scale(memory.pointer, by: factor, count: count) }
 
-    /// Like `scale(by:)`, for a state that shrinks in every step: see `flushed`.
+    /// Like `scale(by:)`, but results below about 1e-30 become 0, so that repeated decay leaves no slow subnormals.
     package func decay(by factor: Float) { unsafe Kernels.decay(memory.pointer, by: factor, count: count) }
 
     /// self -= step * gradient: a step of gradient descent.
     public func descend(_ step: Float, along gradient: Vector) {
-        check(gradient)
+        requireSameCount(gradient)
         descend(step, along: gradient, from: 0)
     }
 
     /// A step of gradient descent on a chunk x of a model. `gradient` covers the whole model; the chunk begins at
-    /// `place`.
-    public func descend(_ step: Float, along gradient: Vector, from place: Int) {
-        let range = gradient.checked(place..<place + count)
+    /// `offset`.
+    public func descend(_ step: Float, along gradient: Vector, from offset: Int) {
+        let range = gradient.checked(offset..<offset + count)
         unsafe Kernels.descend(
             memory.pointer, along: gradient.memory.pointer + range.lowerBound, scale: 1, decay: 0, stepSize: step,
             count: count)
     }
 
     /// A delay-compensated step: x -= step * (g + lambda * g * g * (x - read)), element by element. The gradient g was
-    /// computed at the older model `read`. The factor on x - read is capped at `limit`.
-    public func descend(
-        _ step: Float, along gradient: Vector, from read: Vector, lambda: Float, limit: Float
-    ) {
-        check(gradient)
-        check(read)
+    /// computed at the older model `read`. The factor lambda * g * g is capped at `limit`.
+    public func descend(_ step: Float, along gradient: Vector, from read: Vector, lambda: Float, limit: Float) {
+        requireSameCount(gradient)
+        requireSameCount(read)
         unsafe Kernels.descendCompensated(
             memory.pointer, along: gradient.memory.pointer, from: read.memory.pointer, lambda: lambda, limit: limit,
-            stepSize: step,
-            count: count)
+            stepSize: step, count: count)
     }
 
     /// The adaptive form of the delay-compensated step. It first updates `meanSquare` to m = decay * m + (1 - decay) *
@@ -270,9 +266,9 @@ public final class Vector: @unchecked Sendable {
         _ step: Float, along gradient: Vector, from read: Vector, lambda: Float, meanSquare: Vector, decay: Float,
         limit: Float
     ) {
-        check(gradient)
-        check(read)
-        check(meanSquare)
+        requireSameCount(gradient)
+        requireSameCount(read)
+        requireSameCount(meanSquare)
         unsafe Kernels.descendCompensated(
             memory.pointer, along: gradient.memory.pointer, from: read.memory.pointer,
             meanSquare: meanSquare.memory.pointer, decay: decay, lambda: lambda, limit: limit, stepSize: step,
@@ -281,7 +277,7 @@ public final class Vector: @unchecked Sendable {
 
     /// Sets both vectors to their mean.
     public func average(with other: Vector) {
-        check(other)
+        requireSameCount(other)
         unsafe Kernels.average(memory.pointer, other.memory.pointer, count: count)
     }
 

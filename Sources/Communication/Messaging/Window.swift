@@ -17,14 +17,15 @@ public struct WindowName: Hashable, Sendable {
     }
 }
 
-/// One rank's access to a window. A window is a vector of float32 in its owner's memory. Other ranks read and update it
-/// without help from the owner's program.
+/// One rank's access to a window. A window is a vector x of float32 in its owner's memory. Other ranks read (pull) and
+/// update (push) it without help from the owner's program. Its version is the number of updates so far.
 ///
-/// Window operations are atomic. On a modelled clock, a pull reads at the beginning of its transfer, and a push is
-/// applied at the end of its transfer. Requests take no time, and neither do an owner's operations on its own window.
+/// Window operations are atomic. With a simulated network (the wall or the virtual clock), a pull reads at the
+/// beginning of its transfer, and a push is applied at the end of its transfer. The request for a pull takes no time,
+/// and neither do an owner's operations on its own window.
 ///
-/// On the native clock, `pull` and `push` each queue for a fair lock. With very quick gradients, all workers then pull
-/// before any pushes, and worker r always has staleness r. To avoid this, copy the model during `push`.
+/// Without one (the native clock), `pull` and `push` each queue for a fair lock. With very quick gradients, all workers
+/// then pull before any pushes, and worker r always has staleness r. To avoid this, copy the model during `push`.
 public struct Window {
     let memory: WindowMemory
     let communicator: Communicator
@@ -45,6 +46,7 @@ public struct Window {
     /// and only in shared memory. The condition sees the state from before that push.
     package func allowsRead(when condition: (WindowState) -> Bool) -> Bool {
         guard condition(memory.state) else { return false }
+        // The condition may hold only because other ranks have stopped. This rank must then stop too.
         communicator.noteLeavers()
         return true
     }
@@ -64,8 +66,8 @@ public struct Window {
     ) throws(FabricError) -> UInt64 {
         let range = chunk ?? 0..<count
         precondition(target.count == count, "a window of \(count) floats pulled into \(target.count)")
-        return try communicator.pull(memory, byteCount: 4 * range.count, beforePorts: beforePorts, when: condition) {
-            x in
+        let byteCount = 4 * range.count
+        return try communicator.pull(memory, byteCount: byteCount, beforePorts: beforePorts, when: condition) { x in
             target.copy(range, from: x)
         }
     }
@@ -132,7 +134,7 @@ public struct Window {
     /// call, and whether `apply` returned true.
     ///
     /// `apply` returns false if it has not updated x, for example because it only added the payload to `serverState`.
-    /// The call then does not count as an update.
+    /// The call then does not count as an update. Unlike `Communicator.post`, this waits until `apply` has run.
     public func post(
         _ payload: Vector, _ apply: (_ x: Vector, _ payload: Vector, _ t: UInt64) -> Bool
     ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
@@ -189,22 +191,22 @@ extension Communicator {
     /// Calls `read` for each window at the beginning of the transfer, with its index in the list, its vector and its
     /// version. The native clock reads the windows immediately, one after the other.
     public func beginPull(
-        _ windows: [Window], _ read: (_ place: Int, _ x: Vector, _ version: UInt64) -> Void
+        _ windows: [Window], _ read: (_ index: Int, _ x: Vector, _ version: UInt64) -> Void
     ) throws(FabricError) {
         try beginPull(WindowStream(windows), read)
     }
 
     /// Like `beginPull` with a list of windows, but allocates nothing.
     package func beginPull(
-        _ stream: WindowStream, _ read: (_ place: Int, _ x: Vector, _ version: UInt64) -> Void
+        _ stream: WindowStream, _ read: (_ index: Int, _ x: Vector, _ version: UInt64) -> Void
     ) throws(FabricError) {
         if stream.owner != rank { countPulled(stream.byteCount) }
         try call { () throws(FabricError) in
-            try transport.beginPull(stream) { place in
+            try transport.beginPull(stream) { index in
                 noteRead()
-                let window = stream.windows[place]
+                let window = stream.windows[index]
                 note(version: window.version, of: window)
-                read(place, window.vector, window.version)
+                read(index, window.vector, window.version)
             }
         }
     }
@@ -225,28 +227,28 @@ extension Communicator {
     /// On the native clock, the push is applied during `awaitPosted`. Posted pushes go unnoticed by a rank that waits
     /// for a condition in `Window.pull`.
     public func post(
-        _ windows: [Window], _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
+        _ windows: [Window], _ apply: @escaping (_ index: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
     ) throws(FabricError) {
         try post(preparePush(to: WindowStream(windows), apply))
     }
 
     /// Returns a message that this rank can `post` again and again. `apply` is as in `post(_:_:)`.
     package func preparePush(
-        to stream: WindowStream, _ apply: @escaping (_ place: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
+        to stream: WindowStream, _ apply: @escaping (_ index: Int, _ x: Vector, _ arrival: Window.Arrival) -> Void
     ) -> StreamPush {
-        let runsOnOwnThread = transport.appliesPostedInTurn
-        return StreamPush(stream: stream) { [self] place, seconds in
-            let window = stream.windows[place]
+        let mayUseCommunicator = transport.appliesPostedInTurn
+        return StreamPush(stream: stream) { [self] index, seconds in
+            let window = stream.windows[index]
             let version = window.version
             if window.isClosed {
-                if runsOnOwnThread { note(version: version, of: window) }
+                if mayUseCommunicator { note(version: version, of: window) }
                 return
             }
             window.advanceVersion(updatedBy: rank)
             // Records the version before `apply`, because `apply` may pause the run. The wall clock skips this step:
             // there, another rank's thread may run this closure, and that thread must not use this communicator.
-            if runsOnOwnThread { note(version: version + 1, of: window) }
-            apply(place, window.vector, Window.Arrival(version: version, seconds: seconds))
+            if mayUseCommunicator { note(version: version + 1, of: window) }
+            apply(index, window.vector, Window.Arrival(version: version, seconds: seconds))
         }
     }
 
@@ -276,19 +278,21 @@ package struct WindowStream {
         byteCount = windows.reduce(0) { $0 + 4 * $1.count }
     }
 
-    /// The fraction of the message that has arrived once the part for the window at index `place` is complete.
-    func share(until place: Int) -> Double {
-        byteCount > 0 ? Double(windows[...place].reduce(0) { $0 + 4 * $1.vector.count }) / Double(byteCount) : 1
+    /// The fraction of the message that has arrived once the part for the window at `index` is complete.
+    func share(until index: Int) -> Double {
+        guard byteCount > 0 else { return 1 }
+        let arrivedBytes = windows[...index].reduce(0) { $0 + 4 * $1.vector.count }
+        return Double(arrivedBytes) / Double(byteCount)
     }
 }
 
 /// A message that updates the windows of a stream. `apply` gets a window's index and its part's time of arrival.
 package struct StreamPush {
     let stream: WindowStream
-    let apply: (_ place: Int, _ seconds: Double) -> Void
+    let apply: (_ index: Int, _ seconds: Double) -> Void
 }
 
-/// A push in flight to a window.
+/// A push in flight from `rank` to a window, which arrives at the time `seconds`.
 struct PostedPush {
     let seconds: Double
     let rank: Int

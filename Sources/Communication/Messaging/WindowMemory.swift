@@ -5,11 +5,11 @@ public import Synchronization
 @usableFromInline struct GuardedCounts: ~Copyable {
     /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other data.
     @usableFromInline let version = Atomic<UInt64>(0)
-    /// The smallest `endsBefore` of all ranks that have used this window.
+    /// The earliest step before which a user of this window must stop (`Communicator.endsBefore`).
     var endsBefore = UInt64.max
     /// The window takes no more updates after this many.
     @usableFromInline var lastVersion = UInt64.max
-    /// Whether a `TrackedState` exists.
+    /// Whether updates must also maintain `WindowMemory.state`.
     var isTracked = false
 }
 
@@ -25,12 +25,12 @@ public import Synchronization
     /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already
     /// waiting. It is behind a pointer, because each call would otherwise copy it to the stack.
     let lock: UnsafeMutablePointer<FairLock>
-    /// The number of updates that each rank has made. Each count has its own cache line, and only its rank writes it.
-    private let updates: PageBuffer<UInt64>
-    private static var stride: Int { DirectWindow.countStride }
+    /// One slot of `slotWords` words for each rank, on a cache line of its own. Word 0 is the number of updates that
+    /// the rank has made, and only that rank writes it. Word 1 is its reserved ticket for the lock.
+    private let rankSlots: PageBuffer<UInt64>
+    private static var slotWords: Int { DirectWindow.countStride }
 
-    /// The data that the lock protects. It shares a cache line with the lock, so that one transfer between cores brings
-    /// both.
+    /// The data that the lock protects. It lies in the lock's cache line (`held`), so one transfer brings both.
     let guarded: UnsafeMutablePointer<GuardedCounts>
 
     /// Whether `Communicator.newestVersion` counts this window's updates.
@@ -53,9 +53,9 @@ public import Synchronization
     var changedSeconds = 0.0
     /// On the wall clock, the posted pushes that are in flight, in the order in which they arrive.
     private var pendingPushes: [PostedPush] = []
-    /// On the virtual clock: the waiting ranks with their conditions, and whether the scheduler knows that there are
-    /// any.
+    /// On the virtual clock: the waiting ranks with their conditions.
     var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
+    /// On the virtual clock: whether the window is in the scheduler's list of windows that have waiting ranks.
     var isAwaited = false
     /// The `WindowState` that conditions receive, guarded by the lock. It has cache lines of its own, because updates
     /// write it.
@@ -70,7 +70,7 @@ public import Synchronization
     ) throws(InputError) {
         // The memory check does not count these pages. If every rank owns a window, only a few ranks update each one,
         // so most pages stay untouched.
-        updates = try PageBuffer(count: ranks * Self.stride, touching: 0)
+        rankSlots = try PageBuffer(count: ranks * Self.slotWords, touching: 0)
         self.owner = owner
         self.isCounted = isCounted
         self.vector = vector
@@ -112,19 +112,19 @@ public import Synchronization
     /// so the lock then mostly moves within one cache. `ranks` must be the lock's number of threads. Call this while no
     /// rank runs.
     func lineUp(ranks: Int) {
-        guard let first = unsafe lock.pointee.drawTicketsForAll() else { return }
+        guard let firstTicket = unsafe lock.pointee.drawTicketsForAll() else { return }
         // Relaxed: the ranks synchronise with this thread when they start or resume.
         for rank in 0..<ranks {
-            unsafe reservedTicket(of: rank).pointee.store(first + UInt64(rank), ordering: .relaxed)
+            unsafe reservedTicket(of: rank).pointee.store(firstTicket + UInt64(rank), ordering: .relaxed)
         }
     }
 
     /// The number of updates that a rank has made.
-    func updateCount(of rank: Int) -> UnsafeMutablePointer<UInt64> { unsafe updates.pointer + rank &* Self.stride }
+    func updateCount(of rank: Int) -> UnsafeMutablePointer<UInt64> { unsafe rankSlots.pointer + rank &* Self.slotWords }
 
-    /// The ticket that is reserved for a rank, or 0. It is stored right after the rank's update count.
+    /// The ticket that `lineUp` has reserved for a rank; 0 if there is none.
     @inline(__always) func reservedTicket(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
-        unsafe UnsafeMutableRawPointer(updates.pointer + rank &* Self.stride + 1)
+        unsafe UnsafeMutableRawPointer(rankSlots.pointer + rank &* Self.slotWords + 1)
             .assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
@@ -135,6 +135,7 @@ public import Synchronization
         if stored < endsBefore { endsBefore = stored } else { unsafe guarded.pointee.endsBefore = endsBefore }
     }
 
+    /// Queues a push until its time of arrival. See `applyPostedPushes`.
     func post(_ push: PostedPush) {
         let position = pendingPushes.firstIndex { push < $0 } ?? pendingPushes.count
         pendingPushes.insert(push, at: position)
@@ -173,7 +174,7 @@ public import Synchronization
     var state: WindowState {
         if unsafe !guarded.pointee.isTracked {
             unsafe guarded.pointee.isTracked = true
-            unsafe tracked.pointee = TrackedState(updates: counts)
+            unsafe tracked.pointee = TrackedState(updates: updateCounts)
         }
         return unsafe state(of: &tracked.pointee!)
     }
@@ -183,12 +184,16 @@ public import Synchronization
 
     /// Like `state`, but computed afresh in O(N) time. Unlike `state`, it does not make later updates slower.
     var snapshot: WindowState {
-        var temporary = TrackedState(updates: counts)
+        var temporary = TrackedState(updates: updateCounts)
         return state(of: &temporary)
     }
 
-    private var counts: [UInt64] { (0..<updates.count / Self.stride).map { unsafe updates.pointer[$0 &* Self.stride] } }
+    private var updateCounts: [UInt64] {
+        let rankCount = rankSlots.count / Self.slotWords
+        return (0..<rankCount).map { rank in unsafe rankSlots.pointer[rank &* Self.slotWords] }
+    }
 
+    /// Brings `tracked` up to date with the version and with the ranks that have ended, and returns its state.
     private func state(of tracked: inout TrackedState) -> WindowState {
         if tracked.leavers < signals.leaverCount { tracked.noteLeavers(signals.hasLeft) }
         tracked.setVersion(version)

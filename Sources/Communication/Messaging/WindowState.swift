@@ -2,9 +2,10 @@
 public struct WindowState: Sendable {
     /// Updates applied so far.
     public internal(set) var version: UInt64 = 0
+    /// By rank: the number of its updates, and whether its program has ended.
     package var updates: [UInt64]
     var ended: [Bool]
-    /// The running rank with the fewest updates.
+    /// The running rank with the fewest updates, and on a tie the lowest one; nil if all ranks have ended.
     var slowest: Int?
 
     /// The number of updates that `rank` has made.
@@ -16,8 +17,8 @@ public struct WindowState: Sendable {
     /// The smallest number of updates that a running rank in `ranks` has made; `UInt64.max` if none of them is running.
     /// Bounded staleness limits how far a rank may be ahead of this number.
     package func fewestUpdates(by ranks: Range<Int>) -> UInt64 {
-        // The fast path: waiting ranks ask for this again and again, usually for all ranks.
         guard let slowest else { return .max }
+        // The fast path: waiting ranks ask for this again and again, usually for all ranks.
         if ranks.contains(slowest) { return updates[slowest] }
         var fewest = UInt64.max
         for rank in ranks where !ended[rank] { fewest = min(fewest, updates[rank]) }
@@ -43,10 +44,10 @@ package struct TrackedState {
     /// Counts only rise. So it is enough to search the higher ranks for one that still has the old minimum. A full
     /// search is needed only when no running rank has that count any more.
     package mutating func countUpdate(by rank: Int) {
-        let before = state.updates[rank]
-        state.updates[rank] = before + 1
+        let oldCount = state.updates[rank]
+        state.updates[rank] = oldCount + 1
         guard rank == state.slowest else { return }
-        state.slowest = (rank + 1..<state.updates.count).first { state.updates[$0] == before && !state.ended[$0] }
+        state.slowest = (rank + 1..<state.updates.count).first { state.updates[$0] == oldCount && !state.ended[$0] }
         if state.slowest == nil { findSlowest() }
     }
 

@@ -12,7 +12,7 @@ package enum EventFile {
     /// The largest size of a text in bytes. The limit is lower if free memory could not hold the messages.
     static let maximumBytes = 1 << 30
 
-    private static let expected = "a JSON array of events"
+    private static let fileForm = "a JSON array of events"
 
     private struct Event: Decodable {
         let at, from, to, megabytes: Double
@@ -28,19 +28,19 @@ package enum EventFile {
         let affordableBytes = available / TextLines.memoryPerByteOfJSON
         let memoryNote = affordableBytes < maximumBytes ? " that fits into \(available >> 20) MiB of free memory" : ""
         let (name, bytes) = try TextLines.contents(
-            of: path, expected: expected + memoryNote, atMost: min(maximumBytes, affordableBytes))
+            of: path, expected: fileForm + memoryNote, atMost: min(maximumBytes, affordableBytes))
         return try parse(bytes, name: name)
     }
 
     /// Returns the messages of a text in memory. `name` stands for the file in errors.
     package static func parse(_ text: [UInt8], name: String) throws(InputError) -> [Posting] {
         let json = text[try ByteOrderMark.length(in: text, name: name)...]
-        try TextLines.requireText(json, name: name, expected: expected)
+        try TextLines.requireText(json, name: name, expected: fileForm)
         let events: [Event]
         do {
             events = try JSONDecoder().decode([Event].self, from: Data(json))
         } catch {
-            throw refusal(error, name: name)
+            throw inputError(from: error, name: name)
         }
         return try events.indices.map { index throws(InputError) in
             try posting(events[index], at: place(index, name: name))
@@ -50,18 +50,18 @@ package enum EventFile {
     private static func place(_ index: Int, name: String) -> String { "\(name), event \(index + 1)" }
 
     private static func posting(_ event: Event, at place: @autoclosure () -> String) throws(InputError) -> Posting {
-        func refusal(_ key: String, _ value: Double, _ expected: String) -> InputError {
-            InputError(
-                at: place(), found: "\"\(key)\": \(Int(exactly: value)?.description ?? "\(value)")", expected: expected)
+        func invalid(_ key: String, _ value: Double, _ expected: String) -> InputError {
+            let valueText = Int(exactly: value)?.description ?? "\(value)"
+            return InputError(at: place(), found: "\"\(key)\": \(valueText)", expected: expected)
         }
         func rank(_ key: String, _ value: Double) throws(InputError) -> Int {
             if let rank = Int(exactly: value), (0..<maximumRanks).contains(rank) { return rank }
-            throw refusal(key, value, "a rank, a whole number from 0 to \(maximumRanks - 1)")
+            throw invalid(key, value, "a rank, a whole number from 0 to \(maximumRanks - 1)")
         }
         guard (0...maximumSeconds).contains(event.at) else {
-            throw refusal("at", event.at, "seconds from 0 to \(maximumSeconds)")
+            throw invalid("at", event.at, "seconds from 0 to \(maximumSeconds)")
         }
-        guard event.megabytes >= 0 else { throw refusal("megabytes", event.megabytes, "a number that is not negative") }
+        guard event.megabytes >= 0 else { throw invalid("megabytes", event.megabytes, "a number that is not negative") }
         let from = try rank("from", event.from)
         let to = try rank("to", event.to)
         if from == to {
@@ -72,7 +72,7 @@ package enum EventFile {
     }
 
     /// Translates an error of the decoder. Its path has the index of the event, and then the key.
-    private static func refusal(_ error: any Error, name: String) -> InputError {
+    private static func inputError(from error: any Error, name: String) -> InputError {
         var path: [any CodingKey] = []
         var found = "text that is not valid JSON"
         switch error as? DecodingError {
@@ -84,7 +84,7 @@ package enum EventFile {
             found = path.count > 1 ? "no number for \"\(path[1].stringValue)\"" : "another kind of value"
         default: break
         }
-        guard let index = path.first?.intValue else { return InputError(at: name, found: found, expected: expected) }
+        guard let index = path.first?.intValue else { return InputError(at: name, found: found, expected: fileForm) }
         return InputError(
             at: place(index, name: name), found: found,
             expected: "an object with the numbers at, from, to and megabytes")

@@ -14,8 +14,8 @@ public struct Hierarchy: Sendable {
 
     /// The ranks of each group. Together they are 0..<N.
     public let groups: [[Int]]
-    /// By rank: its group, and its position in that group.
-    private let places: [(group: Int, member: Int)]
+    /// By rank: the index of its group, and its index in that group.
+    private let positions: [(group: Int, member: Int)]
 
     /// Throws unless all groups have the same size. `place` names the option in that error.
     ///
@@ -28,12 +28,12 @@ public struct Hierarchy: Sendable {
                 at: place, found: "groups of \(groups[0].count) and of \(other.count) workers",
                 expected: "groups of equal size")
         }
-        var places = ranks.map { _ in (group: 0, member: 0) }
+        var positions = ranks.map { _ in (group: 0, member: 0) }
         for (group, members) in groups.enumerated() {
-            for (member, rank) in members.enumerated() { places[rank] = (group, member) }
+            for (member, rank) in members.enumerated() { positions[rank] = (group, member) }
         }
         self.groups = groups
-        self.places = places
+        self.positions = positions
     }
 
     /// Parses `hierarchical`, which takes the groups of `links`, or `hierarchical:groups=G`, which makes G groups of
@@ -41,11 +41,11 @@ public struct Hierarchy: Sendable {
     public init?(parsing text: String, workers: Int, links: NetworkLinks?, at place: String) throws(InputError) {
         guard SettingTree(parsing: text).name == Self.name else { return nil }
         var settings = try NamedSettings(parsing: text, at: place)
-        let count = try settings.integer("groups", default: 0, in: 1...workers)
+        // The default, 0, means that the setting is absent.
+        let groupCount = try settings.integer("groups", default: 0, in: 1...workers)
         try settings.finish()
-        if count > 0 {
-            try self.init(
-                groups: (0..<count).map { Array(workers * $0 / count..<workers * ($0 + 1) / count) }, at: place)
+        if groupCount > 0 {
+            try self.init(groups: Self.consecutiveGroups(count: groupCount, workers: workers), at: place)
         } else if let links, !links.groups.isEmpty {
             try self.init(groups: links.groups(workers: workers), at: place)
         } else {
@@ -64,17 +64,22 @@ public struct Hierarchy: Sendable {
         let evenGrouping = groupings.first { groups in
             groups.count > 1 && groups.allSatisfy { $0.count == groups[0].count && $0.count > 1 }
         }
-        let count = (1...workers.count).prefix { $0 * $0 <= workers.count }.last(where: workers.count.isMultiple)!
-        let size = workers.count / count
-        try self.init(groups: evenGrouping ?? (0..<count).map { Array($0 * size..<($0 + 1) * size) }, at: place)
+        // The largest divisor of N that is at most sqrt(N). There is one, because 1 divides N.
+        let groupCount = (1...workers.count).prefix { $0 * $0 <= workers.count }.last(where: workers.count.isMultiple)!
+        let groups = evenGrouping ?? Self.consecutiveGroups(count: groupCount, workers: workers.count)
+        try self.init(groups: groups, at: place)
+    }
+
+    private static func consecutiveGroups(count: Int, workers: Int) -> [[Int]] {
+        (0..<count).map { Array(workers * $0 / count..<workers * ($0 + 1) / count) }
     }
 
     /// The number of workers, N.
-    public var workers: Int { places.count }
+    public var workers: Int { positions.count }
     /// The number of rounds. In each of them, every worker sends one message and receives one.
     public var rounds: Int { 2 * (groups[0].count - 1) + 2 * (groups.count - 1) }
 
-    /// What one worker does in one round. The vector has N chunks.
+    /// What one worker does in one round. The vector has N chunks, and `sent` and `received` are ranges of them.
     package struct Round: Sendable {
         package let target: Int
         package let sent: Range<Int>
@@ -88,24 +93,28 @@ public struct Hierarchy: Sendable {
     package func round(_ index: Int, of rank: Int) -> Round {
         let g = groups.count
         let k = groups[0].count
-        let (group, member) = places[rank]
+        let (group, member) = positions[rank]
         // In step s of a ring of n, the worker at position p sends part p - s and receives part p - s - 1 (mod n).
+        // Adding 2 n keeps these numbers from being negative. Within a group, a part is G chunks.
         let stepAcrossGroups = index - (k - 1)
         if (0..<2 * (g - 1)).contains(stepAcrossGroups) {
-            let first = (member + 1) % k * g
-            let sent = first + (group + 2 * g - stepAcrossGroups) % g
-            let received = first + (group + 2 * g - stepAcrossGroups - 1) % g
+            // Phase 2 sums part member + 1, for which phase 1 left the group's sum at this worker, chunk by chunk.
+            let firstChunk = ((member + 1) % k) * g
+            let sent = firstChunk + (group + 2 * g - stepAcrossGroups) % g
+            let received = firstChunk + (group + 2 * g - stepAcrossGroups - 1) % g
             return Round(
                 target: groups[(group + 1) % g][member], sent: sent..<sent + 1,
                 source: groups[(group + g - 1) % g][member], received: received..<received + 1,
                 adds: stepAcrossGroups < g - 1)
         }
-        let step = stepAcrossGroups < 0 ? index : index - 2 * (g - 1)
-        let sent = (member + 2 * k - step) % k * g
-        let received = (member + 2 * k - step - 1) % k * g
+        // Phases 1 and 3 are the two halves of one ring AllReduce within the group.
+        let isReduceScatter = stepAcrossGroups < 0
+        let step = isReduceScatter ? index : index - 2 * (g - 1)
+        let sent = ((member + 2 * k - step) % k) * g
+        let received = ((member + 2 * k - step - 1) % k) * g
         return Round(
             target: groups[group][(member + 1) % k], sent: sent..<sent + g,
-            source: groups[group][(member + k - 1) % k], received: received..<received + g, adds: stepAcrossGroups < 0)
+            source: groups[group][(member + k - 1) % k], received: received..<received + g, adds: isReduceScatter)
     }
 
     /// The programs for a vector in N chunks.
@@ -123,7 +132,7 @@ public struct Hierarchy: Sendable {
         let g = groups.count
         let k = groups[0].count
         var seconds = 0.0
-        // The rings within groups, then the rings across groups.
+        // The rings within groups, then the rings across groups. Each of their messages is 1 / `parts` of the vector.
         for (ringLength, firstRound, parts) in [(k, 0, k), (g, k - 1, workers)] where ringLength > 1 {
             let links = Set((0..<workers).map { cost.between($0, round(firstRound, of: $0).target) })
             guard links.count == 1, let link = links.first else { return nil }
@@ -136,6 +145,7 @@ public struct Hierarchy: Sendable {
     }
 }
 
+/// Each round takes two steps: a send, then a receive.
 private struct HierarchyPrograms: RankPrograms {
     let hierarchy: Hierarchy
     let chunks: VectorChunks

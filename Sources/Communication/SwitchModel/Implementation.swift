@@ -36,16 +36,18 @@ package enum Implementation: String, Sendable, CaseIterable, Encodable {
     /// The makespan of one exchange; nil if the network is not uniform.
     package func closedForm(workers: Int, _ sizes: Sizes, over cost: NetworkCost) -> ClosedForm? {
         guard cost.links == nil else { return nil }
-        let (pattern, megabytes, transfer): (Pattern, Double, String) =
+        // The time is linear in the size. So gradients one way and models back cost as much as their mean both ways.
+        let (pattern, megabytes, transferText): (Pattern, Double, String) =
             switch self {
             case .gradientAggregation: (.ringAllReduce, sizes.gradient, "2 t_gradient")
             case .modelAggregation: (.ringAllReduce, sizes.model, "2 t_model")
             case .globalReplica: (.multiServer, (sizes.gradient + sizes.model) / 2, "(t_gradient + t_model)")
             }
-        let latencies = pattern == .multiServer && cost.ports == .pipelined && workers > 1 ? "2" : "2 (N-1)"
+        let latenciesOverlap = pattern == .multiServer && cost.ports == .pipelined && workers > 1
+        let latencyCountText = latenciesOverlap ? "2" : "2 (N-1)"
         return ClosedForm(
             seconds: pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds,
-            formula: "\(latencies) t_latency + (N-1)/N \(transfer)")
+            formula: "\(latencyCountText) t_latency + (N-1)/N \(transferText)")
     }
 
     /// The makespan of one exchange, from the closed form if there is one, otherwise from a simulation.

@@ -5,9 +5,10 @@ package struct IterationPrograms: RankPrograms {
     private let workers: Int
     private let computeSeconds: @Sendable (_ rank: Int, _ iteration: Int) -> Double
     private let exchanges: [any RankPrograms]
+    /// The fraction of the computation that precedes each of the first `shares.count` exchanges.
     private let shares: [Double]
-    /// By rank: the number of operations of each exchange, including the computation before it.
-    private let lengths: [[Int]]
+    /// By rank, then by exchange: the number of its operations, plus one if a part of the computation precedes it.
+    private let stepCounts: [[Int]]
     package var iterations = 1
 
     /// Exchange k begins when `shares[0] + ... + shares[k]` of the computation is done. The rest of the computation
@@ -21,7 +22,7 @@ package struct IterationPrograms: RankPrograms {
         self.computeSeconds = computeSeconds
         self.exchanges = exchanges
         self.shares = shares
-        lengths = (0..<exchanges[0].rankCount).map { rank in
+        stepCounts = (0..<exchanges[0].rankCount).map { rank in
             exchanges.enumerated().map { index, exchange in
                 var step = 0
                 while exchange.operation(of: rank, at: step) != nil { step += 1 }
@@ -32,29 +33,32 @@ package struct IterationPrograms: RankPrograms {
 
     package var rankCount: Int { exchanges[0].rankCount }
     /// The operations of all ranks in one iteration.
-    package var operationCount: Int { lengths.joined().reduce(0, +) }
+    package var operationCount: Int { stepCounts.joined().reduce(0, +) }
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
-        let lengths = lengths[rank]
-        var (iteration, offset) = step.quotientAndRemainder(dividingBy: lengths.reduce(0, +))
+        let counts = stepCounts[rank]
+        var (iteration, offset) = step.quotientAndRemainder(dividingBy: counts.reduce(0, +))
         if iteration == iterations { return nil }
+        // Finds the exchange to which the step belongs, and the step's offset in that exchange.
         var index = 0
-        while offset >= lengths[index] {
-            offset -= lengths[index]
+        while offset >= counts[index] {
+            offset -= counts[index]
             index += 1
         }
-        guard index < shares.count else { return exchanges[index].operation(of: rank, at: offset) }
+        let beginsWithComputation = index < shares.count
+        guard beginsWithComputation else { return exchanges[index].operation(of: rank, at: offset) }
         if offset > 0 { return exchanges[index].operation(of: rank, at: offset - 1) }
         return .compute(seconds: rank < workers ? shares[index] * computeSeconds(rank, iteration) : 0)
     }
 
+    /// True at each part of an iteration's computation except the first.
     package func continuesComputation(of rank: Int, at step: Int) -> Bool {
         guard shares.count > 1 else { return false }
-        let stepInIteration = step % lengths[rank].reduce(0, +)
-        var start = 0
-        for length in lengths[rank].prefix(shares.count - 1) {
-            start += length
-            if stepInIteration == start { return true }
+        let stepInIteration = step % stepCounts[rank].reduce(0, +)
+        var nextExchangeStart = 0
+        for length in stepCounts[rank].prefix(shares.count - 1) {
+            nextExchangeStart += length
+            if stepInIteration == nextExchangeStart { return true }
         }
         return false
     }

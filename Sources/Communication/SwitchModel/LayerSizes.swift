@@ -13,7 +13,7 @@ package struct LayerSizes: Sendable, Equatable {
     /// `widths` has the inputs, the hidden widths and the outputs.
     package init(widths: [Int]) {
         precondition(widths.count >= 2 && widths.allSatisfy { $0 > 0 }, "widths \(widths)")
-        parameters = zip(widths, widths.dropFirst()).map { ($0 + 1) * $1 }
+        parameters = zip(widths, widths.dropFirst()).map { inputs, outputs in (inputs + 1) * outputs }
     }
 
     /// Layers of any kind with these numbers of parameters, all above 0.
@@ -32,7 +32,7 @@ package struct LayerSizes: Sendable, Equatable {
 
     /// d, the parameters of all layers.
     package var parameterCount: Int { parameters.reduce(0, +) }
-    /// The floating-point operations of one row's gradient.
+    /// The floating-point operations of one row's gradient: 6 p for each layer, but only 4 p for the first.
     package var operationsPerRow: Double { 6 * Double(parameterCount) - 2 * Double(parameters[0]) }
 
     /// The index range of each layer in the gradient. They are in the order in which backpropagation finishes them: the
@@ -68,14 +68,14 @@ package struct LayerSizes: Sendable, Equatable {
         computeSeconds: Double, overlaps: Bool, exchangeSeconds: (_ megabytes: Double) -> Double
     ) -> ClosedForm {
         let exchanges = ranges.map { exchangeSeconds(Double(4 * $0.count) / 1e6) }
-        var ready = 0.0
-        var longest = 0.0
+        var readyTime = 0.0
+        var endTime = 0.0
         for (k, share) in shares(overlaps: overlaps).enumerated() {
-            ready += share * computeSeconds
-            longest = max(longest, ready + exchanges[k...].reduce(0, +))
+            readyTime += share * computeSeconds
+            endTime = max(endTime, readyTime + exchanges[k...].reduce(0, +))
         }
         return ClosedForm(
-            seconds: longest,
+            seconds: endTime,
             formula: overlaps ? "max_k (t_ready(k) + sum_(j<=k) t_exchange(j))" : "t_compute + sum_j t_exchange(j)")
     }
 }

@@ -14,7 +14,8 @@ public enum PortSemantics: String, Sendable, CaseIterable, Encodable {
 /// of the book). See also Bench/Checks/Book/ERRATA.md.
 ///
 /// With `links`, some pairs of ranks have their own latency and transfer time: see `between(_:_:)`. The closed forms of
-/// `Pattern` ignore `links`.
+/// `Pattern` ignore `links`. The links come from a network file. Its `access` lines give ports their own rates, and its
+/// `site` lines make each group of ranks share one link to the other groups.
 public struct NetworkCost: Sendable, Hashable {
     /// t_latency: seconds between sending the first bit and receiving it.
     public let latencySeconds: Double
@@ -99,6 +100,7 @@ public struct NetworkCost: Sendable, Hashable {
     /// The same network with all transfer times multiplied by `factor`. Throws unless they stay finite and not
     /// negative.
     package func scalingTransfers(by factor: Double) throws(InputError) -> NetworkCost {
+        // With `links`, this only checks the factor on the slowest transfer time.
         let uniform = try NetworkCost(
             latencySeconds: latencySeconds, secondsPerMegabyte: slowest.secondsPerMegabyte * factor, ports: ports)
         return links.map { NetworkCost($0.scalingTransfers(by: factor), ports: ports) } ?? uniform
@@ -137,25 +139,25 @@ package struct Bandwidth: Sendable, Hashable {
     package init(parsing text: String, option: String = "\(Setting.bandwidth)") throws(InputError) {
         let number = text.prefix { $0.isASCII && ($0.isNumber || $0 == "." || $0 == "-" || $0 == "+") }
         var unit = text.dropFirst(number.count).drop { $0 == " " }
-        var scale = 1.0
-        if let first = unit.first, let power = ["k", "m", "g", "t"].firstIndex(of: first.lowercased()) {
+        var multiplier = 1.0
+        if let letter = unit.first, let prefixIndex = ["k", "m", "g", "t"].firstIndex(of: letter.lowercased()) {
             let isBinary = unit.dropFirst().first == "i"
             unit = unit.dropFirst(isBinary ? 2 : 1)
-            for _ in 0...power { scale *= isBinary ? 1024 : 1000 }
+            for _ in 0...prefixIndex { multiplier *= isBinary ? 1024 : 1000 }
         }
-        let bytes: Double? =
+        let bytesPerUnit: Double? =
             switch unit {
             case "bps", "b/s", "bit/s", "bits/s": 1.0 / 8
             case "Bps", "B/s", "byte/s", "bytes/s": 1
             default: nil
             }
-        guard let value = Double(number), let bytes, value > 0, (value * scale * bytes).isFinite,
-            (1e6 / (value * scale * bytes)).isFinite
+        func isUsable(_ rate: Double) -> Bool { rate.isFinite && (1e6 / rate).isFinite }
+        guard let value = Double(number), let bytesPerUnit, value > 0, isUsable(value * multiplier * bytesPerUnit)
         else {
             throw InputError(
                 at: option, found: "\"\(text)\"", expected: "a positive rate such as 10Gbps, 800Mbit/s or 1GB/s")
         }
-        bytesPerSecond = value * scale * bytes
+        bytesPerSecond = value * multiplier * bytesPerUnit
     }
 }
 
@@ -168,12 +170,12 @@ package struct Bandwidth: Sendable, Hashable {
 /// message between two other ranks.
 package struct Switch: Sendable {
     package let cost: NetworkCost
-    /// For each rank's port, the earliest time at which the next message can start. With `cost.links`, `receivePorts`
-    /// holds the arrival time of the last message instead.
-    private var sendPorts: [Double]
-    private var receivePorts: [Double]
+    /// For each rank's port, the earliest time at which the next message can start. With `cost.links`,
+    /// `receivePortTimes` holds the arrival time of the last message instead.
+    private var sendPortTimes: [Double]
+    private var receivePortTimes: [Double]
     private let hasLinks: Bool
-    /// Used instead of the arrays above if the network file has `access` or `site` lines.
+    /// Makes the reservations instead if the network file has `access` or `site` lines.
     private var shared: SharedSwitch?
 
     /// The times when a message starts and when all of it has arrived.
@@ -191,8 +193,8 @@ package struct Switch: Sendable {
         precondition(ranks >= 0, "ranks \(ranks)")
         self.cost = cost
         hasLinks = cost.links != nil
-        sendPorts = Array(repeating: -.infinity, count: ranks)
-        receivePorts = sendPorts
+        sendPortTimes = Array(repeating: -.infinity, count: ranks)
+        receivePortTimes = sendPortTimes
         if let links = cost.links, links.hasCapacities {
             shared = SharedSwitch(ranks: ranks, links: links, ports: cost.ports)
         }
@@ -204,27 +206,29 @@ package struct Switch: Sendable {
     package mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> Reservation {
         precondition(from != to, "rank \(from) sends to itself")
         precondition(megabytes >= 0, "a message of \(megabytes) megabytes")
-        if hasLinks { return reserveLink(at: at, from: from, to: to, megabytes: megabytes) }
-        let start = max(at, sendPorts[from], receivePorts[to])
+        if hasLinks { return reserveWithLinks(at: at, from: from, to: to, megabytes: megabytes) }
+        let start = max(at, sendPortTimes[from], receivePortTimes[to])
         let release = start + cost.holdSeconds(megabytes: megabytes)
-        sendPorts[from] = release
-        receivePorts[to] = release
+        sendPortTimes[from] = release
+        receivePortTimes[to] = release
         return Reservation(start: start, end: start + cost.messageSeconds(megabytes: megabytes))
     }
 
-    @inline(never) private mutating func reserveLink(at: Double, from: Int, to: Int, megabytes: Double) -> Reservation {
+    /// Like `reserve`, for a network that is not uniform.
+    @inline(never)
+    private mutating func reserveWithLinks(at: Double, from: Int, to: Int, megabytes: Double) -> Reservation {
         if let (reservation, sent) = shared?.reserve(at: at, from: from, to: to, megabytes: megabytes) {
-            sendPorts[from] = sent
+            sendPortTimes[from] = sent
             return reservation
         }
         let link = cost.between(from, to)
         // A pipelined receive port must be free only when the first bit reaches it.
-        let lead = link.ports == .pipelined ? link.latencySeconds : 0
-        let start = max(at, sendPorts[from], receivePorts[to] - lead)
-        sendPorts[from] = start + link.holdSeconds(megabytes: megabytes)
+        let receiveDelay = link.ports == .pipelined ? link.latencySeconds : 0
+        let start = max(at, sendPortTimes[from], receivePortTimes[to] - receiveDelay)
+        sendPortTimes[from] = start + link.holdSeconds(megabytes: megabytes)
         // `max` keeps the arrivals in order despite rounding errors.
-        receivePorts[to] = max(receivePorts[to], start + link.messageSeconds(megabytes: megabytes))
-        return Reservation(start: start, end: receivePorts[to])
+        receivePortTimes[to] = max(receivePortTimes[to], start + link.messageSeconds(megabytes: megabytes))
+        return Reservation(start: start, end: receivePortTimes[to])
     }
 
     /// Like `reserve(at:from:to:megabytes:)`, for a message of `bytes` bytes.
@@ -233,5 +237,5 @@ package struct Switch: Sendable {
     }
 
     /// The time from which the send port of `rank` is free for its next message; minus infinity if it has sent nothing.
-    package func sendPortFree(of rank: Int) -> Double { sendPorts[rank] }
+    package func sendPortFree(of rank: Int) -> Double { sendPortTimes[rank] }
 }

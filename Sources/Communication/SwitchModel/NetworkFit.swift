@@ -17,22 +17,21 @@ package struct NetworkFit: Sendable, Equatable, Encodable {
         /// The sample for the measured time of a pattern. The pattern's closed form determines how often each constant
         /// counts. Nil if the closed form is not linear in the constants, as for some patterns with `.pipelined` ports.
         package init?(seconds: Double, pattern: Pattern, workers: Int, megabytes: Double, ports: PortSemantics) {
-            func count(latency: Double, transfer: Double) -> Double? {
-                guard
-                    let cost = try? NetworkCost(
-                        latencySeconds: latency, secondsPerMegabyte: transfer, ports: ports)
-                else { return nil }
+            func modelledSeconds(latency: Double, transfer: Double) -> Double? {
+                let cost = try? NetworkCost(latencySeconds: latency, secondsPerMegabyte: transfer, ports: ports)
+                guard let cost else { return nil }
                 return pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds
             }
-            guard let latencies = count(latency: 1, transfer: 0), let transfers = count(latency: 0, transfer: 1) else {
-                return nil
-            }
+            // A linear form with one constant set to 1 and the other to 0 gives the coefficient of the first.
+            guard let latencies = modelledSeconds(latency: 1, transfer: 0),
+                let transfers = modelledSeconds(latency: 0, transfer: 1)
+            else { return nil }
             // Checks at three ratios of the constants that the closed form is linear in them.
             for (latency, transfer) in [(1.0, 1.0), (1, 8), (8, 1)] {
-                let sum = latency * latencies + transfer * transfers
-                guard let both = count(latency: latency, transfer: transfer), abs(both - sum) <= 1e-9 * sum else {
-                    return nil
-                }
+                let linear = latency * latencies + transfer * transfers
+                guard let actual = modelledSeconds(latency: latency, transfer: transfer),
+                    abs(actual - linear) <= 1e-9 * linear
+                else { return nil }
             }
             self.init(seconds: seconds, latencies: latencies, megabytes: transfers)
         }
@@ -47,6 +46,7 @@ package struct NetworkFit: Sendable, Equatable, Encodable {
     ///
     /// nil if fewer than two samples have a positive time, or if the samples cannot separate the two constants.
     package init?(_ samples: [Sample]) {
+        // Divided by its time, each sample gives the equation row.latency * latency + row.transfer * transfer = 1.
         let rows = samples.filter { $0.seconds > 0 }.map {
             (latency: $0.latencies / $0.seconds, transfer: $0.megabytes / $0.seconds)
         }
@@ -59,6 +59,7 @@ package struct NetworkFit: Sendable, Equatable, Encodable {
         let a = sum { $0.latency }
         let b = sum { $0.transfer }
         let determinant = aa * bb - ab * ab
+        // The determinant is 0, up to rounding, if all samples have the same ratio of latencies to megabytes.
         guard determinant > 1e-12 * aa * bb else { return nil }
         let latency = (a * bb - b * ab) / determinant
         let transfer = (b * aa - a * ab) / determinant

@@ -26,7 +26,7 @@ public struct NetworkLinks: Sendable, Hashable {
         package var secondsPerMegabyte = 8e-4
     }
 
-    /// Seconds per megabyte at a rank's send port and at its receive port.
+    /// Seconds per megabyte at a rank's send port (`up`) and at its receive port (`down`).
     package struct Access: Sendable, Hashable {
         package let up, down: Double
     }
@@ -58,6 +58,7 @@ public struct NetworkLinks: Sendable, Hashable {
     package private(set) var hasCapacities = false
     /// The link to servers that the file does not mention; nil if they use `between`.
     package private(set) var serverLink: Link?
+    /// The lowest rank of a server. It is set together with `serverLink`.
     private var firstServer = Int.max
 
     /// Reads a file. Errors name the line.
@@ -74,6 +75,7 @@ public struct NetworkLinks: Sendable, Hashable {
         name = text.name
         var namedPairCount = 0
         var accessRankCount = 0
+        // By keyword: where the file first uses it, for error messages.
         var firstPlaces: [String: String] = [:]
         for (index, line) in text.lines.enumerated() {
             let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).map(String.init)
@@ -83,32 +85,14 @@ public struct NetworkLinks: Sendable, Hashable {
                 throw InputError(at: place, "repeats \(keyword) of \(first)")
             }
             switch (keyword, words.count) {
-            case ("group", 2): try addGroup(Self.ranks(words[1], at: place), at: place)
+            case ("group", 2): try addGroup(Self.parseRanks(words[1], at: place), at: place)
             case ("within", 3), ("between", 3):
-                let link = try Self.link(words[1], words[2], at: place)
+                let link = try Self.parseLink(words[1], words[2], at: place)
                 if keyword == "within" { within = link } else { between = link }
             case ("link", 5), ("one-way", 5):
-                let senders = try Self.ranks(words[1], at: place)
-                let receivers = try Self.ranks(words[2], at: place)
-                namedPairCount += senders.count * receivers.count * (keyword == "link" ? 2 : 1)
-                guard namedPairCount <= Self.maximumPairs, senders.count > 1 || senders != receivers else {
-                    throw InputError(
-                        at: place, found: TextLines.shown(line),
-                        expected: "two different ranks, and at most \(Self.maximumPairs) pairs in the file")
-                }
-                let link = try Self.link(words[3], words[4], at: place)
-                add(link, from: senders, to: receivers)
-                if keyword == "link" { add(link, from: receivers, to: senders) }
-            case ("access", 4):
-                let ranks = try Self.ranks(words[1], at: place)
-                accessRankCount += ranks.count
-                guard accessRankCount <= Self.maximumPairs else {
-                    throw InputError(
-                        at: place, found: TextLines.shown(line),
-                        expected: "at most \(Self.maximumPairs) ranks in all access lines together")
-                }
-                add(try Access(up: Self.rate(words[2], at: place), down: Self.rate(words[3], at: place)), to: ranks)
-            case ("site", 2): site = try Self.rate(words[1], at: place)
+                try addPairs(words, of: line, at: place, namedPairCount: &namedPairCount)
+            case ("access", 4): try addAccess(words, of: line, at: place, accessRankCount: &accessRankCount)
+            case ("site", 2): site = try Self.parseRate(words[1], at: place)
             default: throw InputError(at: place, found: TextLines.shown(line), expected: Self.forms)
             }
             firstPlaces[keyword] = firstPlaces[keyword] ?? place
@@ -124,22 +108,26 @@ public struct NetworkLinks: Sendable, Hashable {
     /// The latency and transfer time of messages from one rank to another. It ignores `access` and `site` lines.
     func link(from: Int, to: Int) -> Link {
         if !pairs.isEmpty, to < Self.maximumRanks, let link = pairs[from * Self.maximumRanks + to] { return link }
-        let isWithin =
-            max(from, to) < groupOfRank.count && groupOfRank[from] >= 0 && groupOfRank[from] == groupOfRank[to]
-        if isWithin { return within }
+        if let senderGroup = groupIndex(of: from), senderGroup == groupIndex(of: to) { return within }
         guard let serverLink, max(from, to) >= firstServer else { return between }
         return isUnnamedServer(from) || isUnnamedServer(to) ? serverLink : between
     }
 
     /// The ports and links that messages from one rank to another occupy.
     package func route(from: Int, to: Int) -> Route {
-        func group(_ rank: Int) -> Int? { rank < groupOfRank.count && groupOfRank[rank] >= 0 ? groupOfRank[rank] : nil }
         let link = link(from: from, to: to)
-        let siteRate = group(from) == group(to) ? nil : site
+        let senderGroup = groupIndex(of: from)
+        let receiverGroup = groupIndex(of: to)
+        let siteRate = senderGroup == receiverGroup ? nil : site
         return Route(
             latencySeconds: link.latencySeconds, send: rates(of: from)?.up ?? link.secondsPerMegabyte,
             receive: rates(of: to)?.down ?? link.secondsPerMegabyte, site: siteRate ?? 0,
-            exit: siteRate == nil ? nil : group(from), entry: siteRate == nil ? nil : group(to))
+            exit: siteRate == nil ? nil : senderGroup, entry: siteRate == nil ? nil : receiverGroup)
+    }
+
+    /// The index of the rank's group; nil if it is in none.
+    private func groupIndex(of rank: Int) -> Int? {
+        rank < groupOfRank.count && groupOfRank[rank] >= 0 ? groupOfRank[rank] : nil
     }
 
     /// The rates of the ranks that `access` names, in the order of the ranks.
@@ -160,25 +148,30 @@ public struct NetworkLinks: Sendable, Hashable {
     func placingServers(after workers: Int) -> NetworkLinks {
         guard workers > 1, !lines.contains(where: { $0.hasPrefix("between ") }) else { return self }
         var copy = self
-        copy.pairs = [:]
-        copy.serverLink = nil
+        copy.serverLink = commonestLink(workers: workers)
+        copy.firstServer = workers
+        return copy
+    }
+
+    /// The link of the most ordered pairs of the ranks 0..<N; on a tie, the slowest.
+    private func commonestLink(workers: Int) -> Link? {
+        var groupsOnly = self
+        groupsOnly.pairs = [:]
+        groupsOnly.serverLink = nil
         let pairsWithinGroups = groups(workers: workers).reduce(0) { $0 + $1.count * ($1.count - 1) }
         var counts = [between: workers * (workers - 1) - pairsWithinGroups]
         counts[within, default: 0] += pairsWithinGroups
         for (key, link) in pairs {
             let (from, to) = key.quotientAndRemainder(dividingBy: Self.maximumRanks)
             guard max(from, to) < workers else { continue }
-            counts[copy.link(from: from, to: to), default: 0] -= 1
+            counts[groupsOnly.link(from: from, to: to), default: 0] -= 1
             counts[link, default: 0] += 1
         }
         let commonest = counts.max {
             ($0.value, $0.key.secondsPerMegabyte, $0.key.latencySeconds)
                 < ($1.value, $1.key.secondsPerMegabyte, $1.key.latencySeconds)
         }
-        copy.pairs = pairs
-        copy.serverLink = commonest?.key
-        copy.firstServer = workers
-        return copy
+        return commonest?.key
     }
 
     /// The number of ordered pairs with a link of their own.
@@ -186,14 +179,16 @@ public struct NetworkLinks: Sendable, Hashable {
 
     /// The groups of the ranks 0..<N. A rank that the file puts in no group is a group of its own.
     public func groups(workers: Int) -> [[Int]] {
-        let ungrouped = (0..<workers).filter { $0 >= groupOfRank.count || groupOfRank[$0] < 0 }
+        let ungrouped = (0..<workers).filter { groupIndex(of: $0) == nil }
         return groups.map { $0.filter { $0 < workers } }.filter { !$0.isEmpty } + ungrouped.map { [$0] }
     }
 
     /// The longest latency and the longest transfer time of any link or port.
     var slowest: Link {
-        var link = pairs.values.reduce(groups.isEmpty ? between : Self.slower(within, between), Self.slower)
-        link.secondsPerMegabyte = accesses.reduce(max(link.secondsPerMegabyte, site ?? 0)) { max($0, $1.up, $1.down) }
+        let slowestDefault = groups.isEmpty ? between : Self.slower(within, between)
+        var link = pairs.values.reduce(slowestDefault, Self.slower)
+        link.secondsPerMegabyte = max(link.secondsPerMegabyte, site ?? 0)
+        for ports in accesses { link.secondsPerMegabyte = max(link.secondsPerMegabyte, ports.up, ports.down) }
         return link
     }
 
@@ -231,9 +226,39 @@ public struct NetworkLinks: Sendable, Hashable {
         linkedRanks.formUnion(ranks)
     }
 
-    private mutating func add(_ rates: Access, to ranks: [Int]) {
+    /// Adds the line `access RANKS UP DOWN`. `accessRankCount` counts the ranks of all such lines.
+    private mutating func addAccess(
+        _ words: [String], of line: Substring, at place: String, accessRankCount: inout Int
+    ) throws(InputError) {
+        let ranks = try Self.parseRanks(words[1], at: place)
+        accessRankCount += ranks.count
+        guard accessRankCount <= Self.maximumPairs else {
+            throw InputError(
+                at: place, found: TextLines.shown(line),
+                expected: "at most \(Self.maximumPairs) ranks in all access lines together")
+        }
+        let rates = try Access(up: Self.parseRate(words[2], at: place), down: Self.parseRate(words[3], at: place))
         access += repeatElement(nil, count: max(0, ranks[ranks.count - 1] + 1 - access.count))
         for rank in ranks { access[rank] = rates }
+    }
+
+    /// Adds the line `link|one-way SENDERS RECEIVERS LATENCY RATE`. `namedPairCount` sums over all such lines.
+    private mutating func addPairs(
+        _ words: [String], of line: Substring, at place: String, namedPairCount: inout Int
+    ) throws(InputError) {
+        let isTwoWay = words[0] == "link"
+        let senders = try Self.parseRanks(words[1], at: place)
+        let receivers = try Self.parseRanks(words[2], at: place)
+        namedPairCount += senders.count * receivers.count * (isTwoWay ? 2 : 1)
+        let namesOnlyOneRank = senders.count == 1 && senders == receivers
+        guard namedPairCount <= Self.maximumPairs, !namesOnlyOneRank else {
+            throw InputError(
+                at: place, found: TextLines.shown(line),
+                expected: "two different ranks, and at most \(Self.maximumPairs) pairs in the file")
+        }
+        let link = try Self.parseLink(words[3], words[4], at: place)
+        add(link, from: senders, to: receivers)
+        if isTwoWay { add(link, from: receivers, to: senders) }
     }
 
     private mutating func add(_ link: Link, from senders: [Int], to receivers: [Int]) {
@@ -244,7 +269,7 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     /// The ranks of a list such as `0-3,8`, in ascending order; at least one.
-    private static func ranks(_ text: String, at place: String) throws(InputError) -> [Int] {
+    private static func parseRanks(_ text: String, at place: String) throws(InputError) -> [Int] {
         var ranks: [Int] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             let ends = part.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map { Int($0) }
@@ -260,7 +285,7 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     /// The seconds per megabyte of a rate such as `1Mbps`.
-    private static func rate(_ text: String, at place: String) throws(InputError) -> Double {
+    private static func parseRate(_ text: String, at place: String) throws(InputError) -> Double {
         let seconds = try Bandwidth(parsing: text, option: place).secondsPerMegabyte
         guard seconds <= 1e9 else {
             throw InputError(at: place, found: TextLines.shown(text), expected: "at most 1e9 seconds per megabyte")
@@ -268,7 +293,7 @@ public struct NetworkLinks: Sendable, Hashable {
         return seconds
     }
 
-    private static func link(_ latency: String, _ rate: String, at place: String) throws(InputError) -> Link {
+    private static func parseLink(_ latency: String, _ rate: String, at place: String) throws(InputError) -> Link {
         let link = Link(
             latencySeconds: try TimeText.seconds(parsing: latency, at: place),
             secondsPerMegabyte: try Bandwidth(parsing: rate, option: place).secondsPerMegabyte)

@@ -38,35 +38,36 @@ extension Pattern {
         case .ringExchange: form.ringExchange
         case .broadcast: form.broadcast
         case .asgd:
+            // The result is nil only for several servers with unequal chunks.
             ServerLoads(megabytes: [megabytes]).closedForm(
                 workers: workers, over: cost, updates: updates ?? workers, computeSeconds: computeSeconds)!
         }
     }
 }
 
-/// The formulas of all patterns. `transfer` is t_transfer for the whole vector. The comments write D for the time of
-/// one message, t_latency + t_transfer.
+/// The formulas of all patterns. `transfer` is t_transfer for the whole vector, and a message time is
+/// t_latency + t_transfer. With `.pipelined` ports (`isPipelined`), a port is busy only for t_transfer.
 private struct ClosedForms {
     let workers: Int
     let latency: Double
     let transfer: Double
     let isPipelined: Bool
 
-    private var message: Double { latency + transfer }
+    private var messageSeconds: Double { latency + transfer }
     private var floorLog2: Int { workers.floorLog2 }
     private var ceilingLog2: Int { workers.ceilingLog2 }
     private var isPowerOfTwo: Bool { floorLog2 == ceilingLog2 }
 
-    /// The time of `messages` whole vectors, one after the other.
-    func whole(messages: Int, _ name: String) -> ClosedForm {
-        ClosedForm(seconds: Double(messages) * message, formula: "\(name) (t_latency + t_transfer)")
+    /// The time of `messages` whole vectors, one after the other. `countText` is their number as a formula.
+    func whole(messages: Int, _ countText: String) -> ClosedForm {
+        ClosedForm(seconds: Double(messages) * messageSeconds, formula: "\(countText) (t_latency + t_transfer)")
     }
 
     /// The time of `steps` chunks, one after the other.
-    func chunked(steps: Int, _ name: String) -> ClosedForm {
+    func chunked(steps: Int, _ countText: String) -> ClosedForm {
         ClosedForm(
             seconds: Double(steps) * (latency + transfer / Double(workers)),
-            formula: "\(name) (t_latency + t_transfer / N)")
+            formula: "\(countText) (t_latency + t_transfer / N)")
     }
 
     /// In each of the two halves, a rank sends its N - 1 messages back to back, and no two messages compete for a
@@ -88,7 +89,7 @@ private struct ClosedForms {
     /// server still serves the others. So only the last worker's gradient adds time, and an iteration takes N + 1
     /// message times.
     func parameterServer(updates: Int, computeSeconds: Double) -> ClosedForm {
-        let first =
+        let initial =
             isPipelined
             ? ClosedForm(
                 seconds: 2 * (latency + Double(workers) * transfer), formula: "2 (t_latency + N t_transfer)")
@@ -96,20 +97,20 @@ private struct ClosedForms {
         let computeTerm = computeSeconds > 0 ? " + t_compute" : ""
         let laterIterations = Double(updates / workers - 1)
         if laterIterations == 0 {
-            return ClosedForm(seconds: first.seconds + computeSeconds, formula: first.formula + computeTerm)
+            return ClosedForm(seconds: initial.seconds + computeSeconds, formula: initial.formula + computeTerm)
         }
-        let round = isPipelined ? 2 * latency + Double(workers + 1) * transfer : Double(workers + 1) * message
-        let text = isPipelined ? "2 t_latency + (N+1) t_transfer" : "(N+1) (t_latency + t_transfer)"
+        let later = isPipelined ? 2 * latency + Double(workers + 1) * transfer : Double(workers + 1) * messageSeconds
+        let laterText = isPipelined ? "2 t_latency + (N+1) t_transfer" : "(N+1) (t_latency + t_transfer)"
         return ClosedForm(
-            seconds: first.seconds + computeSeconds + laterIterations * (round + computeSeconds),
-            formula: "\(first.formula)\(computeTerm) + (T/N - 1) (\(text)\(computeTerm))")
+            seconds: initial.seconds + computeSeconds + laterIterations * (later + computeSeconds),
+            formula: "\(initial.formula)\(computeTerm) + (T/N - 1) (\(laterText)\(computeTerm))")
     }
 
     var ringExchange: ClosedForm {
         guard workers > 1 else { return ClosedForm(seconds: 0, formula: "0") }
         return isPipelined
             ? ClosedForm(seconds: latency + 2 * transfer, formula: "t_latency + 2 t_transfer")
-            : ClosedForm(seconds: 2 * message, formula: "2 t_latency + 2 t_transfer")
+            : ClosedForm(seconds: 2 * messageSeconds, formula: "2 t_latency + 2 t_transfer")
     }
 
     /// The time of a broadcast along a binomial tree. With `.pipelined` ports, the root starts a message every
@@ -132,17 +133,19 @@ private struct ClosedForms {
     /// ports, the reduction then takes ceil(log2 N) - 1 message times plus a delay, because that message holds up those
     /// of the other children.
     ///
-    /// The delay is t_transfer - `skipped` * t_latency, but at least 0. `skipped` comes from the binary digits of N -
-    /// 1. It is the number of zeros right after the leading 1, but at most the number of all zeros minus one.
+    /// The delay is t_transfer - `skipped` * t_latency, but at least 0. `skipped` comes from the binary digits of
+    /// N - 1. It is the number of zeros right after the leading 1, but at most the number of all zeros minus one.
     var tree: ClosedForm {
         guard isPipelined, !isPowerOfTwo else { return whole(messages: 2 * ceilingLog2, "2 ceil(log2 N)") }
-        let digits = workers - 1
-        let zeros = ceilingLog2 - digits.nonzeroBitCount
-        let digitsAfterLeadingOne = digits - 1 << (ceilingLog2 - 1)
-        let leadingZeros = ceilingLog2 - 1 - (digitsAfterLeadingOne == 0 ? 0 : digitsAfterLeadingOne.floorLog2 + 1)
-        let skipped = min(zeros - 1, leadingZeros)
+        // The last rank has `ceilingLog2` binary digits.
+        let lastRank = workers - 1
+        let zeros = ceilingLog2 - lastRank.nonzeroBitCount
+        let withoutLeadingOne = lastRank - (1 << (ceilingLog2 - 1))
+        let remainingDigits = withoutLeadingOne == 0 ? 0 : withoutLeadingOne.floorLog2 + 1
+        let zerosAfterLeadingOne = ceilingLog2 - 1 - remainingDigits
+        let skipped = min(zeros - 1, zerosAfterLeadingOne)
         return ClosedForm(
-            seconds: Double(ceilingLog2 - 1) * message + max(0, transfer - Double(skipped) * latency)
+            seconds: Double(ceilingLog2 - 1) * messageSeconds + max(0, transfer - Double(skipped) * latency)
                 + broadcast.seconds,
             formula: """
                 (ceil(log2 N) - 1) (t_latency + t_transfer) + max(0, t_transfer - \(skipped) t_latency) + \
@@ -159,12 +162,13 @@ private struct ClosedForms {
     var recursiveDoubling: ClosedForm {
         guard !isPowerOfTwo else { return whole(messages: floorLog2, "log2 N") }
         guard isPipelined else { return whole(messages: floorLog2 + 2, "(floor(log2 N) + 2)") }
-        let lead = floorLog2 - 1 - (workers - 1 << floorLog2).ceilingLog2
+        let extraRanks = workers - (1 << floorLog2)
+        let j = floorLog2 - 1 - extraRanks.ceilingLog2
         return ClosedForm(
-            seconds: Double(floorLog2 + 1) * message + max(0, transfer - Double(lead) * latency),
-            formula: lead < 0
+            seconds: Double(floorLog2 + 1) * messageSeconds + max(0, transfer - Double(j) * latency),
+            formula: j < 0
                 ? "(floor(log2 N) + 2) (t_latency + t_transfer)"
-                : "(floor(log2 N) + 1) (t_latency + t_transfer) + max(0, t_transfer - \(lead) t_latency)")
+                : "(floor(log2 N) + 1) (t_latency + t_transfer) + max(0, t_transfer - \(j) t_latency)")
     }
 
     /// Each half has ceil(log2 N) rounds. In a round all ranks send the same amount, so none waits. Over all rounds of

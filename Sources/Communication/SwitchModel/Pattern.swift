@@ -48,13 +48,13 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
     package func messageCount(workers: Int, updates: Int) -> Int {
         // Recursive doubling: 2^rounds ranks exchange vectors, and each extra rank sends and receives one message.
         let rounds = workers.floorLog2
-        let extraRanks = workers - 1 << rounds
+        let extraRanks = workers - (1 << rounds)
         return switch self {
         case .parameterServer: 2 * workers
         case .ringAllReduce, .multiServer: 2 * workers * (workers - 1)
         case .reduceScatter, .allGather: workers * (workers - 1)
         case .ringUnpartitioned, .treeAllReduce: 2 * (workers - 1)
-        case .recursiveDoubling: rounds << rounds + 2 * extraRanks
+        case .recursiveDoubling: rounds * (1 << rounds) + 2 * extraRanks
         case .halvingDoubling: 2 * workers * workers.ceilingLog2
         case .ringExchange: workers == 1 ? 0 : 2 * workers
         case .broadcast: workers - 1
@@ -64,9 +64,9 @@ public enum Pattern: String, Sendable, CaseIterable, Encodable {
 
     /// The total traffic of one run of the pattern, measured in whole vectors. For `asgd`, the traffic of one update.
     package func vectorCount(workers: Int) -> Double {
-        self == .halvingDoubling
-            ? Double(2 * (workers - 1))
-            : Double(messageCount(workers: workers, updates: 1)) / Double(chunks(workers: workers))
+        // Only this pattern sends several chunks in a message. Each of its N ranks sends 2 (N - 1) / N vectors.
+        if self == .halvingDoubling { return Double(2 * (workers - 1)) }
+        return Double(messageCount(workers: workers, updates: 1)) / Double(chunks(workers: workers))
     }
 
     /// Whether ranks that begin together also end together, so that repeated runs take as long as the first.
@@ -97,8 +97,9 @@ extension Pattern {
         case .multiServer: workers * (workers - 1)
         case .treeAllReduce: 2 * (workers - 1)
         case .broadcast: workers - 1
-        case .recursiveDoubling:
-            workers.floorLog2 << workers.floorLog2 + 2 * (workers - 1 << workers.floorLog2)
+        // Each message has its own pair.
+        case .recursiveDoubling: messageCount(workers: workers, updates: 0)
+        // If N is a power of two, the second half uses the same pairs as the first.
         case .halvingDoubling: (workers.nonzeroBitCount == 1 ? 1 : 2) * workers * workers.ceilingLog2
         }
     }

@@ -1,5 +1,8 @@
 /// A pattern for N workers, as one small program per rank. `Timeline` runs these programs, and tests compare them with
 /// those of real workers.
+///
+/// Each private function returns operation number `step` of `rank`, or nil after its last one. The ranks form a ring in
+/// which "right" means upwards (mod N).
 package struct PatternPrograms: RankPrograms {
     package let pattern: Pattern
     /// The number of workers, N. It is at least 1.
@@ -69,40 +72,40 @@ package struct PatternPrograms: RankPrograms {
         }
     }
 
-    /// The megabytes of the whole vector.
-    private var whole: Double { chunks.megabytes }
+    private var vectorMegabytes: Double { chunks.megabytes }
 
+    /// The server is rank N.
     private func parameterServer(_ rank: Int, _ step: Int) -> RankOperation? {
         if rank == workers {
             if step < workers { return .receive(from: step) }
-            return step < 2 * workers ? .send(to: step - workers, megabytes: whole) : nil
+            return step < 2 * workers ? .send(to: step - workers, megabytes: vectorMegabytes) : nil
         }
         return switch step {
-        case 0: .send(to: workers, megabytes: whole)
+        case 0: .send(to: workers, megabytes: vectorMegabytes)
         case 1: .receive(from: workers)
         default: nil
         }
     }
 
-    /// In round k of 2(N-1), rank n sends chunk n - k (mod N) to the right.
+    /// In round k of 2(N-1), rank n sends chunk n - k (mod N) to the right. A round has a send and a receive.
     private func ring(_ rank: Int, _ step: Int, rounds: Range<Int>) -> RankOperation? {
         let round = rounds.lowerBound + step / 2
         guard round < rounds.upperBound else { return nil }
         if !step.isMultiple(of: 2) { return .receive(from: left(of: rank, by: 1)) }
-        let part = left(of: rank, by: round % workers)
-        return .send(to: right(of: rank, by: 1), megabytes: chunks.megabytes(of: part))
+        let chunk = left(of: rank, by: round % workers)
+        return .send(to: right(of: rank, by: 1), megabytes: chunks.megabytes(of: chunk))
     }
 
+    /// In the first lap, each rank passes a partial sum to the right, beginning with rank 0. Rank N - 1 completes the
+    /// sum. In the second lap, the sum travels on until it reaches rank N - 2.
     private func unpartitionedRing(_ rank: Int, _ step: Int) -> RankOperation? {
         guard workers > 1 else { return nil }
         let last = workers - 1
-        let send = RankOperation.send(to: right(of: rank, by: 1), megabytes: whole)
+        let send = RankOperation.send(to: right(of: rank, by: 1), megabytes: vectorMegabytes)
         let receive = RankOperation.receive(from: left(of: rank, by: 1))
-        // Rank 0 sends first. Rank N - 1 completes the sum and forwards it. The sum then travels around the ring until
-        // it reaches rank N - 2.
-        let index = rank == 0 ? step : step - 1
-        if index == -1 { return receive }
-        return switch index {
+        if rank != 0 && step == 0 { return receive }
+        let stepsSinceFirstSend = rank == 0 ? step : step - 1
+        return switch stepsSinceFirstSend {
         case 0: send
         case 1: rank == last ? nil : receive
         case 2: rank < last - 1 ? send : nil
@@ -110,124 +113,127 @@ package struct PatternPrograms: RankPrograms {
         }
     }
 
-    /// Collectives/MultiServer.swift explains the order of the messages.
+    /// In the first half, each rank sends chunk p to its server, rank p. In the second, it sends its own chunk to all.
+    ///
+    /// Message k of a half goes to rank + k. If N is a power of two, the first half pairs rank with rank xor k instead.
     private func multiServer(_ rank: Int, _ step: Int) -> RankOperation? {
-        let rounds = workers - 1
+        let peerCount = workers - 1
         // Each half alternates N - 1 waits for the port with N - 1 sends, and ends with N - 1 receives.
-        guard step < 6 * rounds else { return nil }
-        let isGathering = step < 3 * rounds
-        let index = step % (3 * rounds)
-        let isPaired = isGathering && workers.nonzeroBitCount == 1
-        if index >= 2 * rounds {
-            let k = index - 2 * rounds + 1
+        let sendingSteps = 2 * peerCount
+        let stepsPerHalf = sendingSteps + peerCount
+        guard step < 2 * stepsPerHalf else { return nil }
+        let isFirstHalf = step < stepsPerHalf
+        let stepInHalf = step % stepsPerHalf
+        let isPaired = isFirstHalf && workers.nonzeroBitCount == 1
+        if stepInHalf >= sendingSteps {
+            let k = stepInHalf - sendingSteps + 1
             return .receive(from: isPaired ? rank ^ k : left(of: rank, by: k))
         }
-        if index.isMultiple(of: 2) { return .awaitSendPort }
-        let k = index / 2 + 1
+        if stepInHalf.isMultiple(of: 2) { return .awaitSendPort }
+        let k = stepInHalf / 2 + 1
         let peer = isPaired ? rank ^ k : right(of: rank, by: k)
-        return .send(to: peer, megabytes: chunks.megabytes(of: isGathering ? peer : rank))
+        return .send(to: peer, megabytes: chunks.megabytes(of: isFirstHalf ? peer : rank))
     }
 
-    /// A rank receives from its children, sends to its parent `rank & (rank - 1)`, and then joins the broadcast.
+    /// A rank receives from its children, sends to its parent, and then joins the broadcast.
     private func tree(_ rank: Int, _ step: Int) -> RankOperation? {
         let children = childCount(of: rank)
-        if step < children { return .receive(from: rank + 1 << step) }
+        if step < children { return .receive(from: rank + (1 << step)) }
         if rank == 0 { return broadcast(rank, step - children) }
         return step == children
-            ? .send(to: rank & (rank - 1), megabytes: whole) : broadcast(rank, step - children - 1)
+            ? .send(to: parent(of: rank), megabytes: vectorMegabytes) : broadcast(rank, step - children - 1)
     }
 
+    /// A rank receives from its parent, and then sends to its children, the highest first.
     private func broadcast(_ rank: Int, _ step: Int) -> RankOperation? {
-        if rank != 0, step == 0 { return .receive(from: rank & (rank - 1)) }
-        let child = childCount(of: rank) - 1 - (rank == 0 ? step : step - 1)
-        return child < 0 ? nil : .send(to: rank + 1 << child, megabytes: whole)
+        if rank != 0, step == 0 { return .receive(from: parent(of: rank)) }
+        let sendsSoFar = rank == 0 ? step : step - 1
+        let child = childCount(of: rank) - 1 - sendsSoFar
+        return child < 0 ? nil : .send(to: rank + (1 << child), megabytes: vectorMegabytes)
     }
+
+    /// The parent in the binomial tree: the rank with its lowest set bit cleared.
+    private func parent(of rank: Int) -> Int { rank & (rank - 1) }
 
     /// The number of children of a rank in the binomial tree, which are rank + 2^j for 0 <= j < `childCount`.
     private func childCount(of rank: Int) -> Int {
-        let above = workers - 1 - rank
-        let existing = above == 0 ? 0 : above.floorLog2 + 1
-        return rank == 0 ? existing : min(existing, rank.trailingZeroBitCount)
+        let higherRanks = workers - 1 - rank
+        // A child must be below N, and 2^j must be below the rank's lowest set bit.
+        let childrenBelowN = higherRanks == 0 ? 0 : higherRanks.floorLog2 + 1
+        return rank == 0 ? childrenBelowN : min(childrenBelowN, rank.trailingZeroBitCount)
     }
 
-    /// `folded` is the number of ranks beyond a power of two. That many even ranks hand their vectors to the next rank,
-    /// skip the exchanges, and get the result back.
+    /// The exchanges need a power of two of ranks. If N exceeds that by `extraRanks`, the first `extraRanks` even ranks
+    /// hand their vectors to the next rank, skip the exchanges, and get the result back.
     private func recursiveDoubling(_ rank: Int, _ step: Int) -> RankOperation? {
-        let folded = workers - 1 << workers.floorLog2
-        guard rank < 2 * folded else { return exchange(rank - folded, step, folded: folded) }
+        let extraRanks = workers - (1 << workers.floorLog2)
+        guard rank < 2 * extraRanks else { return exchange(rank - extraRanks, step, extraRanks: extraRanks) }
         if rank.isMultiple(of: 2) {
             return switch step {
-            case 0: .send(to: rank + 1, megabytes: whole)
+            case 0: .send(to: rank + 1, megabytes: vectorMegabytes)
             case 1: .receive(from: rank + 1)
             default: nil
             }
         }
         if step == 0 { return .receive(from: rank - 1) }
-        if step == 2 * workers.floorLog2 + 1 { return .send(to: rank - 1, megabytes: whole) }
-        return exchange(rank / 2, step - 1, folded: folded)
+        let exchangeSteps = 2 * workers.floorLog2
+        if step == exchangeSteps + 1 { return .send(to: rank - 1, megabytes: vectorMegabytes) }
+        return exchange(rank / 2, step - 1, extraRanks: extraRanks)
     }
 
     /// The exchanges of recursive doubling. `position` numbers the ranks that take part in them.
-    private func exchange(_ position: Int, _ step: Int, folded: Int) -> RankOperation? {
+    private func exchange(_ position: Int, _ step: Int, extraRanks: Int) -> RankOperation? {
         guard step / 2 < workers.floorLog2 else { return nil }
-        let other = position ^ 1 << (step / 2)
-        let peer = other < folded ? 2 * other + 1 : other + folded
-        return step.isMultiple(of: 2) ? .send(to: peer, megabytes: whole) : .receive(from: peer)
+        let peerPosition = position ^ (1 << (step / 2))
+        // The first `extraRanks` positions belong to the odd ranks that have taken over a neighbour's vector.
+        let peer = peerPosition < extraRanks ? 2 * peerPosition + 1 : peerPosition + extraRanks
+        return step.isMultiple(of: 2) ? .send(to: peer, megabytes: vectorMegabytes) : .receive(from: peer)
     }
 
-    /// Collectives/HalvingDoubling.swift explains which chunks a rank sends in each round.
+    /// In halving round k = 1, 2, ..., a rank keeps the m = ceil(N / 2^k) chunks that start at its own number, and
+    /// sends the others to rank + m. The doubling half runs the same rounds backwards.
+    ///
+    /// If N is a power of two, the peer is rank xor m instead, and a rank's chunks start at a multiple of m.
     private func halvingDoubling(_ rank: Int, _ step: Int) -> RankOperation? {
         let rounds = workers.ceilingLog2
-        guard step < 4 * rounds else { return nil }
-        let isHalving = step < 2 * rounds
+        // Each round has a send and a receive.
+        let stepsPerHalf = 2 * rounds
+        guard step < 2 * stepsPerHalf else { return nil }
+        let isHalving = step < stepsPerHalf
         let round = isHalving ? step / 2 + 1 : 2 * rounds - step / 2
-        let kept = (workers - 1) >> round + 1
-        let given = (workers - 1) >> (round - 1) + 1 - kept
+        func keptChunks(after k: Int) -> Int { ((workers - 1) >> k) + 1 }
+        let kept = keptChunks(after: round)
+        let sentChunks = keptChunks(after: round - 1) - kept
         let isPaired = workers.nonzeroBitCount == 1
-        if !step.isMultiple(of: 2) {
-            let sender =
-                if isPaired {
-                    rank ^ kept
-                } else if isHalving {
-                    left(of: rank, by: kept)
-                } else {
-                    right(of: rank, by: kept)
-                }
-            return .receive(from: sender)
-        }
-        let peer =
-            if isPaired {
-                rank ^ kept
-            } else if isHalving {
-                right(of: rank, by: kept)
-            } else {
-                left(of: rank, by: kept)
-            }
-        let first = isHalving ? peer : rank
-        return .send(
-            to: peer,
-            megabytes: chunks.megabytes(from: isPaired ? first & ~(kept - 1) : first, length: given))
+        let rightPeer = isPaired ? rank ^ kept : right(of: rank, by: kept)
+        let leftPeer = isPaired ? rank ^ kept : left(of: rank, by: kept)
+        if !step.isMultiple(of: 2) { return .receive(from: isHalving ? leftPeer : rightPeer) }
+        let target = isHalving ? rightPeer : leftPeer
+        let chunkOwner = isHalving ? target : rank
+        let firstChunk = isPaired ? chunkOwner & ~(kept - 1) : chunkOwner
+        return .send(to: target, megabytes: chunks.megabytes(from: firstChunk, length: sentChunks))
     }
 
     private func ringExchange(_ rank: Int, _ step: Int) -> RankOperation? {
         guard workers > 1 else { return nil }
         return switch step {
-        case 0: .send(to: right(of: rank, by: 1), megabytes: whole)
+        case 0: .send(to: right(of: rank, by: 1), megabytes: vectorMegabytes)
         case 1: .awaitSendPort
-        case 2: .send(to: left(of: rank, by: 1), megabytes: whole)
+        case 2: .send(to: left(of: rank, by: 1), megabytes: vectorMegabytes)
         case 3: .receive(from: left(of: rank, by: 1))
         case 4: .receive(from: right(of: rank, by: 1))
         default: nil
         }
     }
 
+    /// An update takes three steps. Rank n makes the updates n, n + N, n + 2 N, ... below T. Rank N is the server.
     private func asgd(_ rank: Int, _ step: Int) -> RankOperation? {
         let update = step / 3
         guard rank < workers, update * workers + rank < updates else { return nil }
         return switch step % 3 {
-        case 0: .pull(from: workers, megabytes: whole)
+        case 0: .pull(from: workers, megabytes: vectorMegabytes)
         case 1: .compute(seconds: computeSeconds(rank, update))
-        default: .push(to: workers, megabytes: whole)
+        default: .push(to: workers, megabytes: vectorMegabytes)
         }
     }
 
@@ -254,9 +260,11 @@ package struct PatternPull: RankPrograms {
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let workers = whole.workers
-        let firstHalf =
+        // In the first half, `multiServer` has three steps for each peer. A dedicated server receives N messages, and
+        // each of its workers sends one.
+        let firstHalfSteps =
             if whole.pattern == .multiServer { 3 * (workers - 1) } else if rank == workers { workers } else { 1 }
-        return whole.operation(of: rank, at: firstHalf + step)
+        return whole.operation(of: rank, at: firstHalfSteps + step)
     }
 }
 
@@ -280,7 +288,8 @@ package struct VectorChunks: Sendable {
     /// Chunks of the given sizes.
     package init(byteCounts: [Int]) {
         count = byteCounts.count
-        let offsets = byteCounts.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1) }
+        var offsets = [0]
+        for byteCount in byteCounts { offsets.append(offsets[offsets.count - 1] + byteCount) }
         byteOffsets = offsets
         megabytes = Double(offsets[count]) / 1e6
     }
@@ -288,10 +297,8 @@ package struct VectorChunks: Sendable {
     /// Chunks of a vector as collectives divide it: chunk r has the elements
     /// `elements * r / count ..< elements * (r + 1) / count`.
     package init(elements: Int, bytesPerElement: Int = 4, count: Int) {
-        self.init(
-            byteCounts: (0..<count).map {
-                (elements * ($0 + 1) / count - elements * $0 / count) * bytesPerElement
-            })
+        func start(of chunk: Int) -> Int { elements * chunk / count }
+        self.init(byteCounts: (0..<count).map { (start(of: $0 + 1) - start(of: $0)) * bytesPerElement })
     }
 
     /// The size of one chunk.

@@ -6,7 +6,7 @@ extension [Posting] {
         map { Posting(at: $0.at, from: $0.from, to: $0.to, megabytes: $0.megabytes / factor) }
     }
 
-    /// The time from which to count: that of the first message if it is late, such as a Unix time, and otherwise 0.
+    /// The time from which to count: that of the first message if it is 1,000 s or more, as a Unix time is, or else 0.
     ///
     /// A `Double` resolves only 0.2 us at today's Unix time, so shorter durations would vanish when they are added.
     package var origin: Double {

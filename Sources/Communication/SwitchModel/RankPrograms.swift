@@ -43,8 +43,8 @@ extension RankPrograms {
 /// Every rank sends its vector to its targets, one after the other, and then receives from its sources. It sends a
 /// message as soon as the one before has left the port.
 ///
-/// Where a target is nil, the rank idles for the duration of one message. If no two ranks have the same target in a
-/// slot, k slots take k (t_latency + t_transfer) with `occupied` ports.
+/// Each target has a time slot as long as one message. Where a target is nil, the rank idles. If no two ranks have the
+/// same target in a slot, k slots take k (t_latency + t_transfer) with `occupied` ports.
 package struct NeighbourPrograms: RankPrograms {
     private let targets: [[Int?]]
     private let sources: [[Int]]
@@ -63,11 +63,13 @@ package struct NeighbourPrograms: RankPrograms {
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
         let rankTargets = targets[rank]
-        // A rank that receives nothing in the last slot waits until its own message has left.
-        let sendSteps = max(0, 2 * rankTargets.count - (sources[rank].count < rankTargets.count ? 0 : 1))
+        // Sends alternate with waits for the port. Only a rank that receives nothing in the last slot ends with a wait.
+        let waitsAfterLastSend = sources[rank].count < rankTargets.count
+        let sendSteps = max(0, 2 * rankTargets.count - (waitsAfterLastSend ? 0 : 1))
         if step < sendSteps {
             if !step.isMultiple(of: 2) { return .awaitSendPort }
-            return rankTargets[step / 2].map { .send(to: $0, megabytes: megabytes) } ?? .letPass(megabytes: megabytes)
+            guard let target = rankTargets[step / 2] else { return .letPass(megabytes: megabytes) }
+            return .send(to: target, megabytes: megabytes)
         }
         let sourceIndex = step - sendSteps
         return sourceIndex < sources[rank].count ? .receive(from: sources[rank][sourceIndex]) : nil

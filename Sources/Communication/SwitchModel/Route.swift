@@ -1,5 +1,5 @@
-/// The ports and links that a message between two ranks uses, with their rates. It is for networks with `access` or
-/// `site` lines.
+/// The ports and links that a message between two ranks uses, with their rates. It is for networks in which ports
+/// have their own rates, or in which each group of ranks (a site) shares one link to the other groups.
 package struct Route {
     let latencySeconds: Double
     /// Seconds per megabyte at the send port, at the receive port, and on the link of a site. The last is zero if the
@@ -28,10 +28,11 @@ package struct Route {
     /// Each port is held for its own transfer time. With `.occupied`, the slower port is also held for the latency,
     /// while the faster port can serve other messages. If the ports are equally fast, both are held for the latency.
     package func holds(megabytes: Double, _ ports: PortSemantics) -> (send: Hold, receive: Hold) {
-        let (lead, held) = ports == .pipelined ? (latencySeconds, 0) : (0, latencySeconds)
+        let receiveDelay = ports == .pipelined ? latencySeconds : 0
+        let heldLatency = ports == .pipelined ? 0 : latencySeconds
         return (
-            Hold(lead: 0, latency: send >= receive ? held : 0, transfer: megabytes * send),
-            Hold(lead: lead, latency: receive >= send ? held : 0, transfer: megabytes * receive)
+            Hold(lead: 0, latency: send >= receive ? heldLatency : 0, transfer: megabytes * send),
+            Hold(lead: receiveDelay, latency: receive >= send ? heldLatency : 0, transfer: megabytes * receive)
         )
     }
 }

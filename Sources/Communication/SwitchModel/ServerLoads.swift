@@ -36,23 +36,26 @@ package struct ServerLoads: Sendable, Equatable {
         workers: Int, over cost: NetworkCost, updates: Int, computeSeconds: Double
     ) -> ClosedForm? {
         guard isEven else { return nil }
-        let count = megabytes.count
+        let serverCount = megabytes.count
         let message = cost.messageSeconds(megabytes: megabytes[0])
         let hold = cost.holdSeconds(megabytes: megabytes[0])
-        let move = Double(count - 1) * hold + message
+        let move = Double(serverCount - 1) * hold + message
         let fullCycle = 2 * move + computeSeconds
-        let cycle = pipelined > 1 ? move + computeSeconds : fullCycle
-        let (rounds, turn) = (updates - 1).quotientAndRemainder(dividingBy: workers)
-        let perServer = count > 1 ? " / K" : ""
-        let port =
-            cost.ports == .pipelined ? "t_transfer\(perServer)" : "(t_latency + t_transfer\(perServer))"
-        let moved =
-            count == 1 || cost.ports == .pipelined ? "(t_latency + t_transfer)" : "(K t_latency + t_transfer)"
-        let cycleText = "\(pipelined > 1 ? "" : "2 ")\(moved) + t_compute"
+        let waitsForPushes = pipelined == 1
+        let cycle = waitsForPushes ? fullCycle : move + computeSeconds
+        // The last update begins after whole rounds of N updates, and after the workers ahead of it in its own round.
+        let (rounds, workersAhead) = (updates - 1).quotientAndRemainder(dividingBy: workers)
+        let seconds = Double(rounds) * max(cycle, Double(workers) * hold) + Double(workersAhead) * hold + fullCycle
+
+        let latenciesOverlap = cost.ports == .pipelined
+        let perServer = serverCount > 1 ? " / K" : ""
+        let holdText = latenciesOverlap ? "t_transfer\(perServer)" : "(t_latency + t_transfer\(perServer))"
+        let moveText = serverCount == 1 || latenciesOverlap ? "(t_latency + t_transfer)" : "(K t_latency + t_transfer)"
+        let cycleText = "\(waitsForPushes ? "2 " : "")\(moveText) + t_compute"
         return ClosedForm(
-            seconds: Double(rounds) * max(cycle, Double(workers) * hold) + Double(turn) * hold + fullCycle,
-            formula:
-                "floor((T-1)/N) max(\(cycleText), N \(port)) + ((T-1) mod N) \(port) + 2 \(moved) + t_compute")
+            seconds: seconds,
+            formula: "floor((T-1)/N) max(\(cycleText), N \(holdText)) + ((T-1) mod N) \(holdText) "
+                + "+ 2 \(moveText) + t_compute")
     }
 }
 
@@ -70,20 +73,21 @@ package struct ServerPrograms: RankPrograms {
 
     /// A worker pulls all chunks one directly after the other, computes, and then pushes them in the same way.
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
-        let count = loads.megabytes.count
+        let serverCount = loads.megabytes.count
         let waitsForPushes = loads.pipelined == 1
         // An update has these steps: the pulls and the wait for them, the computation, the pushes and the wait for
         // them. With one gradient in flight, the worker also waits for its port between two pushes.
-        let pushSteps = waitsForPushes ? 2 * count : count + 1
-        let (update, place) = step.quotientAndRemainder(dividingBy: count + 2 + pushSteps)
+        let stepsBeforePushes = serverCount + 2
+        let pushSteps = waitsForPushes ? 2 * serverCount : serverCount + 1
+        let (update, offset) = step.quotientAndRemainder(dividingBy: stepsBeforePushes + pushSteps)
         guard rank < workers, update * workers + rank < updates else { return nil }
-        if place < count { return .beginPull(from: workers + place, megabytes: loads.megabytes[place]) }
-        if place == count { return .awaitPulled }
-        if place == count + 1 { return .compute(seconds: computeSeconds(rank, update)) }
-        let push = place - count - 2
-        if push == pushSteps - 1 { return .awaitPosted(atMost: (loads.pipelined - 1) * count) }
-        if waitsForPushes && !push.isMultiple(of: 2) { return .awaitSendPort }
-        let chunk = waitsForPushes ? push / 2 : push
+        if offset < serverCount { return .beginPull(from: workers + offset, megabytes: loads.megabytes[offset]) }
+        if offset == serverCount { return .awaitPulled }
+        if offset == serverCount + 1 { return .compute(seconds: computeSeconds(rank, update)) }
+        let pushStep = offset - stepsBeforePushes
+        if pushStep == pushSteps - 1 { return .awaitPosted(atMost: (loads.pipelined - 1) * serverCount) }
+        if waitsForPushes && !pushStep.isMultiple(of: 2) { return .awaitSendPort }
+        let chunk = waitsForPushes ? pushStep / 2 : pushStep
         return .post(to: workers + chunk, megabytes: loads.megabytes[chunk])
     }
 }
@@ -110,13 +114,14 @@ package struct ServerIterations: RankPrograms {
     package var messageCount: Int { 2 * workers * iterations }
 
     package func operation(of rank: Int, at step: Int) -> RankOperation? {
-        let length = rank == workers ? 2 * workers : 3
-        let (iteration, place) = step.quotientAndRemainder(dividingBy: length)
+        let isServer = rank == workers
+        let stepsPerIteration = isServer ? 2 * workers : 3
+        let (iteration, offset) = step.quotientAndRemainder(dividingBy: stepsPerIteration)
         guard iteration < iterations else { return nil }
-        if rank == workers {
-            return place < workers ? .receive(from: place) : .send(to: place - workers, megabytes: megabytes)
+        if isServer {
+            return offset < workers ? .receive(from: offset) : .send(to: offset - workers, megabytes: megabytes)
         }
-        return switch place {
+        return switch offset {
         case 0: .compute(seconds: computeSeconds)
         case 1: .send(to: workers, megabytes: megabytes)
         default: .receive(from: workers)

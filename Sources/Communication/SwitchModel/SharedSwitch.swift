@@ -6,7 +6,8 @@ struct SharedSwitch: Sendable {
     private let links: NetworkLinks
     private let ports: PortSemantics
     private let ranks: Int
-    /// The send ports, the receive ports, the links out of the groups, and the links into them.
+    /// Rank r has its send port at index r, and its receive port at `ranks` + r. Group g has its outgoing link at
+    /// 2 (`ranks` + g), and its incoming link at the next index.
     private var calendars: [PortCalendar]
 
     init(ranks: Int, links: NetworkLinks, ports: PortSemantics) {
@@ -26,11 +27,12 @@ struct SharedSwitch: Sendable {
         let times =
             links.site == nil
             ? reserveTogether(sender, receiver, on: route, at: at, megabytes: megabytes)
-            : reserveInTurn(sender, receiver, on: route, at: at, megabytes: megabytes)
+            : reserveHopByHop(sender, receiver, on: route, at: at, megabytes: megabytes)
         return (times, times.start + send.seconds)
     }
 
-    /// A message's use of one port: the port's index in `calendars`, and the interval for which it is held.
+    /// A message's use of one port: the port's index in `calendars`, and the interval for which it is held. That
+    /// interval begins `hold.lead` seconds after the message's start.
     private struct Claim {
         let calendar: Int
         let hold: Route.Hold
@@ -46,11 +48,12 @@ struct SharedSwitch: Sendable {
     private mutating func reserveTogether(
         _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
     ) -> Switch.Reservation {
+        /// The earliest start of the message, from `start` on, that this port allows.
         func earliest(_ claim: Claim, from start: Double, queues: Bool) -> Double {
             let begin = start + claim.hold.lead
             let available =
                 queues
-                ? calendars[claim.calendar].free
+                ? calendars[claim.calendar].busyUntil
                 : calendars[claim.calendar].firstIdleTime(from: begin, lasting: claim.hold.seconds)
             return available > begin ? max(start, available - claim.hold.lead) : start
         }
@@ -74,28 +77,31 @@ struct SharedSwitch: Sendable {
     /// wait, and one more byte could change the time of a collective by half.
     ///
     /// A message fills all idle gaps until it ends. So a later message between the same two ranks cannot overtake it.
-    private mutating func reserveInTurn(
+    private mutating func reserveHopByHop(
         _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
     ) -> Switch.Reservation {
+        // The message's start, postponed by each wait so far.
         var time = at
         var end = at
-        func pass(_ calendar: Int, _ hold: Route.Hold) {
+        func occupy(_ calendar: Int, _ hold: Route.Hold) {
             let begin = time + hold.lead
             let available = calendars[calendar].fill(from: begin, lasting: hold.seconds, now: at)
             if available > begin { time = max(time, available - hold.lead) }
             end = max(end, time + (route.latencySeconds + hold.transfer))
         }
-        func link(lead: Double) -> Route.Hold { Route.Hold(lead: lead, latency: 0, transfer: megabytes * route.site) }
+        func siteHold(lead: Double) -> Route.Hold {
+            Route.Hold(lead: lead, latency: 0, transfer: megabytes * route.site)
+        }
         if let exit = route.exit {
             // The message waits until its send port is free. So a sender cannot flood the site's link faster than its
             // own port allows.
-            time = max(time, calendars[sender.calendar].free)
-            pass(2 * (ranks + exit), link(lead: 0))
+            time = max(time, calendars[sender.calendar].busyUntil)
+            occupy(2 * (ranks + exit), siteHold(lead: 0))
         }
-        pass(sender.calendar, sender.hold)
+        occupy(sender.calendar, sender.hold)
         let start = time
-        if let entry = route.entry { pass(2 * (ranks + entry) + 1, link(lead: receiver.hold.lead)) }
-        pass(receiver.calendar, receiver.hold)
+        if let entry = route.entry { occupy(2 * (ranks + entry) + 1, siteHold(lead: receiver.hold.lead)) }
+        occupy(receiver.calendar, receiver.hold)
         return Switch.Reservation(start: start, end: end)
     }
 }

@@ -14,9 +14,10 @@ extension Timeline {
         var ports = Switch(ranks: ranks, cost: cost)
         var ready = ReadyQueue(ranks: ranks)
         var pending = PendingMessages(ranks: ranks)
-        var steps = [Int](repeating: 0, count: ranks)
-        /// By rank: the rank that it waits for, or -1, and the time at which the wait began.
-        var awaited = [Int](repeating: -1, count: ranks)
+        var nextSteps = [Int](repeating: 0, count: ranks)
+        let nobody = -1
+        /// By rank: the sender whose message it waits for, and the time at which the wait began.
+        var awaited = [Int](repeating: nobody, count: ranks)
         var waitStarts = [Double](repeating: 0, count: ranks)
 
         /// For each rank: the time at which its pending pulls will have arrived, and the arrival times of its posted
@@ -26,91 +27,96 @@ extension Timeline {
         /// By rank: when its latest computation ends.
         var computationEnds = [Double](repeating: 0, count: ranks)
 
-        while let (now, rank) = ready.popFirst().map({ ($0.time, $0.rank) }) {
-            var step = steps[rank]
+        while let next = ready.popFirst() {
+            let now = next.time
+            let rank = next.rank
+            /// Reserves the ports for a message that is posted now, records it, and returns its arrival time.
+            func transmit(from: Int, to: Int, megabytes: Double) -> Double {
+                let reservation = ports.reserve(at: now, from: from, to: to, megabytes: megabytes)
+                let posting = Posting(at: now, from: from, to: to, megabytes: megabytes)
+                append(posting, reservation, keeping: keepingPassages)
+                if messageCount.isMultiple(of: 65_536) { progress(messageCount) }
+                return reservation.end
+            }
+
+            var step = nextSteps[rank]
             /// The time at which the rank continues; nil if it has ended or waits for a message that is not yet posted.
-            var resume: Double? = now
-            while resume == now {
+            var resumeTime: Double? = now
+            // Runs operations until one of them takes time.
+            while resumeTime == now {
                 guard let operation = programs.operation(of: rank, at: step) else {
-                    noteEnd(of: now)
-                    resume = nil
+                    noteProgramEnd(at: now)
+                    resumeTime = nil
                     break
                 }
                 step += 1
                 switch operation {
                 case .send(let to, let megabytes):
-                    let end = post(from: rank, to: to, megabytes: megabytes)
+                    let end = transmit(from: rank, to: to, megabytes: megabytes)
                     if awaited[to] == rank {
-                        awaited[to] = -1
+                        awaited[to] = nobody
                         ready.push(.init(time: max(waitStarts[to], end), rank: to))
                     } else {
                         pending.append(from: rank, to: to, end: end)
                     }
                 case .receive(let from):
                     if let end = pending.takeFirst(from: from, to: rank) {
-                        resume = max(now, end)
+                        resumeTime = max(now, end)
                     } else {
                         awaited[rank] = from
                         waitStarts[rank] = now
-                        resume = nil
+                        resumeTime = nil
                     }
                 case .awaitSendPort:
-                    resume = max(now, ports.sendPortFree(of: rank))
+                    resumeTime = max(now, ports.sendPortFree(of: rank))
                 case .letPass(let megabytes):
-                    resume = now + cost.holdSeconds(megabytes: megabytes)
+                    resumeTime = now + cost.holdSeconds(megabytes: megabytes)
                 case .compute(let seconds):
                     precondition(seconds >= 0, "rank \(rank) computes for \(seconds) s")
                     let start = programs.continuesComputation(of: rank, at: step - 1) ? computationEnds[rank] : now
                     let end = start + seconds
                     if keepingPassages && seconds > 0 { note(RankWork(rank: rank, start: start, end: end)) }
                     computationEnds[rank] = end
-                    resume = max(now, end)
+                    resumeTime = max(now, end)
                 case .pull(let from, let megabytes):
-                    resume = post(from: from, to: rank, megabytes: megabytes)
+                    resumeTime = transmit(from: from, to: rank, megabytes: megabytes)
                 case .push(let to, let megabytes):
-                    resume = post(from: rank, to: to, megabytes: megabytes)
+                    resumeTime = transmit(from: rank, to: to, megabytes: megabytes)
                 case .beginPull(let from, let megabytes):
-                    pullEnds[rank] = max(pullEnds[rank], post(from: from, to: rank, megabytes: megabytes))
-                    resume = max(now, ports.sendPortFree(of: from))
+                    pullEnds[rank] = max(pullEnds[rank], transmit(from: from, to: rank, megabytes: megabytes))
+                    resumeTime = max(now, ports.sendPortFree(of: from))
                 case .awaitPulled:
-                    resume = max(now, pullEnds[rank])
+                    resumeTime = max(now, pullEnds[rank])
                 case .post(let to, let megabytes):
-                    pushEnds[rank].append(post(from: rank, to: to, megabytes: megabytes))
+                    pushEnds[rank].append(transmit(from: rank, to: to, megabytes: megabytes))
                 case .awaitPosted(let count):
                     pushEnds[rank].removeAll { $0 <= now }
                     let excess = pushEnds[rank].count - count
                     if excess > 0 {
-                        resume = pushEnds[rank][excess - 1]
+                        resumeTime = pushEnds[rank][excess - 1]
                         pushEnds[rank].removeFirst(excess)
                     }
                 }
             }
-            steps[rank] = step
-            if let resume { ready.push(.init(time: resume, rank: rank)) }
-
-            func post(from: Int, to: Int, megabytes: Double) -> Double {
-                let reservation = ports.reserve(at: now, from: from, to: to, megabytes: megabytes)
-                append(
-                    Posting(at: now, from: from, to: to, megabytes: megabytes), reservation, keeping: keepingPassages)
-                if messageCount & 0xFFFF == 0 { progress(messageCount) }
-                return reservation.end
-            }
+            nextSteps[rank] = step
+            if let resumeTime { ready.push(.init(time: resumeTime, rank: rank)) }
         }
-        for (rank, from) in awaited.enumerated() where from >= 0 {
+        for (rank, from) in awaited.enumerated() where from != nobody {
             preconditionFailure("rank \(rank) waits for a message that rank \(from) never sends")
         }
         sortByStart()
     }
 }
 
-/// Queues of arrival times for ordered pairs of ranks. Memory is proportional to the messages in flight, not to all
-/// pairs.
+/// Queues of arrival times for ordered pairs of ranks. Memory is proportional to the messages in flight.
 ///
-/// The pairs are in an open-addressing hash table with linear probing. A pair is removed with its last message.
+/// The pairs are in an open-addressing hash table with linear probing. A pair is removed with its last message. Each
+/// queue is a linked list in `nodes`.
 struct PendingMessages {
     private struct Slot {
         /// The pair's number plus one; zero in a free slot.
         var key: UInt64 = 0
+        /// The indices in `nodes` of the pair's oldest and newest message.
         var first: Int32 = 0
         var last: Int32 = 0
     }
@@ -125,6 +131,7 @@ struct PendingMessages {
     private var slots: [Slot]
     private var usedSlots = 0
     private var nodes: [Node] = []
+    /// The head of the list of unused nodes; -1 if there is none.
     private var freeNode: Int32 = -1
 
     init(ranks: Int) {
@@ -191,8 +198,10 @@ struct PendingMessages {
         var hole = slot
         var probe = (slot + 1) & mask
         while slots[probe].key != 0 {
-            let distance = (probe - home(of: slots[probe].key)) & mask
-            if distance >= (probe - hole) & mask {
+            // An entry may move back into the hole unless that would put it before its home slot.
+            let distanceFromHome = (probe - home(of: slots[probe].key)) & mask
+            let distanceFromHole = (probe - hole) & mask
+            if distanceFromHome >= distanceFromHole {
                 slots[hole] = slots[probe]
                 hole = probe
             }

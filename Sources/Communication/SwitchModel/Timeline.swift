@@ -15,7 +15,7 @@ package struct Posting: Sendable, Equatable {
     }
 }
 
-/// A message with the times in seconds when it was posted, started and had fully arrived.
+/// A message with the times in seconds when it was posted (`at`), started, and had fully arrived (`end`).
 package struct Passage: Sendable, Equatable {
     package let from: Int
     package let to: Int
@@ -98,6 +98,7 @@ package struct Timeline: Sendable {
     package private(set) var begin = 0.0
     /// The time in seconds from which all times of the timeline count.
     package var origin = 0.0
+    /// Whether the messages come from programs, simulated or real, and not from a given list. See `begin`.
     private let runsPrograms: Bool
     /// The time in seconds when the last message had arrived; zero without messages.
     package private(set) var lastEnd = 0.0
@@ -105,7 +106,7 @@ package struct Timeline: Sendable {
     /// The time in seconds when the last rank ended its program; zero for a list of messages.
     package private(set) var programsEnd = 0.0
 
-    /// The time in seconds when the first rank had ended its program; infinite if `programsEnd` is zero.
+    /// The time in seconds when the first rank ended its program; infinite unless programs were simulated.
     package private(set) var firstProgramEnd = Double.infinity
 
     /// Seconds from the beginning to the last arrival. In Example 1.3.1 of the book, the first message is posted at 5
@@ -154,6 +155,7 @@ package struct Timeline: Sendable {
         self.cost = cost
     }
 
+    /// Counts a message in the totals. With `keeping`, also stores it in `passages`.
     @inline(__always)
     mutating func append(_ posting: Posting, _ reservation: Switch.Reservation, keeping: Bool) {
         if !runsPrograms { begin = messageCount == 0 ? posting.at : min(begin, posting.at) }
@@ -165,23 +167,23 @@ package struct Timeline: Sendable {
 
     /// The time in seconds when all messages and activities that were kept have ended.
     package var end: Double {
-        let end = max(lastEnd, activities?.coveredSeconds ?? lastEnd)
-        return stages.reduce(work.reduce(end) { max($0, $1.end) }) { max($0, $1.end) }
+        var latest = lastEnd
+        if let activities { latest = max(latest, activities.coveredSeconds) }
+        for item in work { latest = max(latest, item.end) }
+        for stage in stages { latest = max(latest, stage.end) }
+        return latest
     }
 
     mutating func note(_ done: RankWork) { work.append(done) }
 
-    /// Records that a rank's program has ended at `seconds`.
-    mutating func noteEnd(of seconds: Double) {
+    mutating func noteProgramEnd(at seconds: Double) {
         programsEnd = max(programsEnd, seconds)
         firstProgramEnd = min(firstProgramEnd, seconds)
     }
 
     /// Sorts the messages by their starts. Messages with the same start stay in the order of their reservations,
     /// because Swift's sort is stable.
-    mutating func sortByStart() {
-        passages.sort { $0.start < $1.start }
-    }
+    mutating func sortByStart() { passages.sort { $0.start < $1.start } }
 }
 
 extension Timeline: Equatable {

@@ -22,17 +22,17 @@ package func gelu(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<F
 /// delta[i] *= GELU'(z[i]) for `count` elements, tanh form.
 package func geluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: delta, delta, z, count: count) { d, x in
-        let gate = 1 / (1 + exponential(-geluArgument(x)))
-        // Far from 0, the gate is exactly 0 or 1, and gate * (1 - gate) is 0. Clamping x keeps the other factor finite,
-        // because infinity times 0 is NaN.
-        let near = x.clamped(lowerBound: SIMD8(repeating: -16), upperBound: SIMD8(repeating: 16))
-        // The derivative of `geluArgument`.
-        let slope = SIMD8<Float>(repeating: 1.595_769_1).addingProduct(near * near, 0.214_064_43)
-        return d * gate.addingProduct(near * slope, gate * (1 - gate))
+        // GELU(x) = x s with s = sigmoid(u) and u = `geluArgument(x)`. So GELU'(x) = s + x u' s (1 - s).
+        let s = 1 / (1 + exponential(-geluArgument(x)))
+        // Far from 0, s (1 - s) is exactly 0. Clamping x keeps x u' finite, because infinity times 0 is NaN.
+        let clamped = x.clamped(lowerBound: SIMD8(repeating: -16), upperBound: SIMD8(repeating: 16))
+        // u' = 2 sqrt(2/pi) (1 + 3 * 0.044715 x^2), multiplied out.
+        let slope = SIMD8<Float>(repeating: 1.595_769_1).addingProduct(clamped * clamped, 0.214_064_43)
+        return d * s.addingProduct(clamped * slope, s * (1 - s))
     }
 }
 
-/// 2 sqrt(2/pi) (x + 0.044715 x^3).
+/// 2 sqrt(2/pi) (x + 0.044715 x^3), multiplied out.
 @inline(__always) private func geluArgument(_ x: SIMD8<Float>) -> SIMD8<Float> {
     x * SIMD8<Float>(repeating: 1.595_769_1).addingProduct(x * x, 0.071_354_81)
 }

@@ -1,7 +1,7 @@
 // Multiplies a sparse row with a model of several outputs, as for a softmax, and updates this model. Every worker
-// thread runs these functions. The K weights of a feature are adjacent in the model.
+// thread runs these functions. A feature has K = `classes` weights, which are adjacent in the model.
 //
-// ModelAccess.swift describes the memory model.
+// `isShared` says whether other threads use the model meanwhile. ModelAccess.swift describes the memory model.
 
 internal import Synchronization
 
@@ -45,27 +45,30 @@ package func addClassSteps(
     }
 }
 
-/// Like `addClassSteps`, but then divides each changed coordinate by 1 + decay * weights[j], where j is its feature.
-/// This is the implicit step of a quadratic penalty, as in `sparseAddDecaying`.
+/// Like `addClassSteps`, but then divides each changed coordinate by 1 + decay * penaltyWeights[j], where j is its
+/// feature. This is the implicit step of a quadratic penalty, as in `sparseAddDecaying`.
+///
+/// Sums are rounded at random, so that a tiny decay is not always rounded away. `dither` is the state of the calling
+/// thread's random numbers. The accesses are atomic, whatever `isShared` says.
 package func addDecayingClassSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to model: ParameterPointer, isShared: Bool,
     _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int, classes: Int, decay: Float,
-    weights: UnsafePointer<Float>, dither: UnsafeMutablePointer<UInt64>
+    weights penaltyWeights: UnsafePointer<Float>, dither: UnsafeMutablePointer<UInt64>
 ) {
     for i in 0..<count {
         let j = unsafe Int(indices[i])
-        let place = unsafe model + j &* classes
-        let share = unsafe scale * values[i]
-        let ownDecay = unsafe decay * weights[j]
+        let weights = unsafe model + j &* classes
+        let factor = unsafe scale * values[i]
+        let ownDecay = unsafe decay * penaltyWeights[j]
         if classes >= 8 {
-            unsafe addDecayingVectors(derivatives, scale: share, to: place, count: classes, decay: ownDecay, dither)
+            unsafe addDecayingVectors(derivatives, scale: factor, to: weights, count: classes, decay: ownDecay, dither)
             continue
         }
         for k in 0..<classes {
-            let x = unsafe place[k].load(ordering: .relaxed)
-            let step = unsafe share * derivatives[k]
+            let x = unsafe weights[k].load(ordering: .relaxed)
+            let step = unsafe factor * derivatives[k]
             let increment = decayingIncrement(x, moving: step, decay: ownDecay)
-            unsafe place[k].store(ditheredSum(x, increment, step: step, dither), ordering: .relaxed)
+            unsafe weights[k].store(ditheredSum(x, increment, step: step, dither), ordering: .relaxed)
         }
     }
 }
@@ -79,29 +82,33 @@ package func addDecayingClassSteps(
 ) {
     // At 2^40, the decay already shrinks a weight to nothing.
     let decay = min(decay, 0x1p40)
-    let kept = 1 / (1 + decay)
+    let shrinkFactor = 1 / (1 + decay)
     let random = unsafe Int32(truncatingIfNeeded: nextDither(dither) &>> 32)
-    // Uniform within 2^-24 of 0. Times the power of two below a float, that is half a unit in its last place.
+    // |random| is at most 2^31, so the noise is uniform within 2^-24 of 0. Times the power of two below a float, that
+    // is half a unit in the float's last place.
     let relativeNoise = decay > 0 ? Float(random) * 0x1p-55 : 0
-    @inline(__always) func moved(_ k: Int) -> SIMD8<Float> {
+    @inline(__always) func updated(_ k: Int) -> SIMD8<Float> {
         let x = unsafe SharedAccess.loadEight(weights + k)
-        let increment = unsafe kept * (scale * eight(derivatives, k)).addingProduct(-decay, x)
-        // Floats are twice as dense below a power of two. Their spacing there keeps an exact sum from being changed.
-        let below: SIMD8<Float> = (1 - 0x1p-24) * (x + increment)
-        let exponent = unsafe unsafeBitCast(below, to: SIMD8<UInt32>.self) & Float.infinity.bitPattern
-        return unsafe x + increment.addingProduct(relativeNoise, unsafeBitCast(exponent, to: SIMD8<Float>.self))
+        // (x + step) / (1 + decay) - x, rearranged so that a small decay is not lost.
+        let increment = unsafe shrinkFactor * (scale * eight(derivatives, k)).addingProduct(-decay, x)
+        // Floats are twice as dense just below a power of two. Using that smaller spacing for a sum that is a power of
+        // two keeps the noise from changing an exact sum.
+        let justBelowSum: SIMD8<Float> = (1 - 0x1p-24) * (x + increment)
+        // Infinity's bits are the exponent mask. They leave the largest power of two up to |justBelowSum|.
+        let powerOfTwo = unsafe unsafeBitCast(justBelowSum, to: SIMD8<UInt32>.self) & Float.infinity.bitPattern
+        return unsafe x + increment.addingProduct(relativeNoise, unsafeBitCast(powerOfTwo, to: SIMD8<Float>.self))
     }
     // The last vector may overlap the one before it, so it is read first.
-    let last = moved(count &- 8)
+    let last = updated(count &- 8)
     var k = 0
     while k &+ 8 < count {
-        unsafe SharedAccess.storeEight(moved(k), weights + k)
+        unsafe SharedAccess.storeEight(updated(k), weights + k)
         k &+= 8
     }
     unsafe SharedAccess.storeEight(last, weights + (count &- 8))
 }
 
-/// Marks the cache lines that hold the K weights of some features, as `markLines` does for single coordinates.
+/// Marks the cache lines that hold the K weights of some features as changed, for the next `LineMerge`.
 package func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int, classes: Int) {
     for i in 0..<count {
         let first = unsafe Int(indices[i]) &* classes
@@ -119,18 +126,20 @@ package func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>
 ///
 /// If a group has fewer than 32 outputs, its last vectors overlap the earlier ones. An output that is in two vectors
 /// gets the same result from both.
-private struct Outputs {
-    let places: (Int, Int, Int, Int)
+private struct OutputGroup {
+    /// The first output of each vector.
+    let starts: (Int, Int, Int, Int)
     let end: Int
 
     /// Whether the first two vectors cover the group.
-    var isHalf: Bool { places.1 == places.3 }
+    var hasTwoVectors: Bool { starts.1 == starts.3 }
 
     @inline(__always) init(from first: Int, of classes: Int) {
-        // Leave at least eight outputs for the next group.
-        let left = classes &- first
-        let end = left <= 32 ? classes : first &+ (left < 40 ? 24 : 32)
-        places = (first, min(first &+ 8, end &- 8), min(first &+ 16, end &- 8), min(first &+ 24, end &- 8))
+        // Takes 32 outputs, or only 24 if 32 would leave fewer than eight for the next group.
+        let remaining = classes &- first
+        let sizeUnlessLast = remaining < 40 ? 24 : 32
+        let end = remaining <= 32 ? classes : first &+ sizeUnlessLast
+        starts = (first, min(first &+ 8, end &- 8), min(first &+ 16, end &- 8), min(first &+ 24, end &- 8))
         self.end = end
     }
 }
@@ -152,31 +161,32 @@ private struct Outputs {
     }
     var first = 0
     while first < classes {
-        let outputs = Outputs(from: first, of: classes)
-        let (a, b, c, d) = outputs.places
+        let group = OutputGroup(from: first, of: classes)
+        let (a, b, c, d) = group.starts
         var sumA = unsafe eight(sums, a)
         var sumB = unsafe eight(sums, b)
         var sumC = unsafe eight(sums, c)
         var sumD = unsafe eight(sums, d)
-        @inline(__always) func add(isHalf: Bool) {
+        @inline(__always) func add(hasTwoVectors: Bool) {
             for i in 0..<count {
                 if first == 0 { prefetch(i) }
                 let weights = unsafe model + Int(indices[i]) &* classes
                 let value = unsafe SIMD8<Float>(repeating: values[i])
                 unsafe sumA.addProduct(Access.loadEight(weights + a), value)
                 unsafe sumB.addProduct(Access.loadEight(weights + b), value)
-                if isHalf { continue }
+                if hasTwoVectors { continue }
                 unsafe sumC.addProduct(Access.loadEight(weights + c), value)
                 unsafe sumD.addProduct(Access.loadEight(weights + d), value)
             }
             unsafe PlainAccess.storeEight(sumA, atomics(sums + a))
             unsafe PlainAccess.storeEight(sumB, atomics(sums + b))
-            if isHalf { return }
+            if hasTwoVectors { return }
             unsafe PlainAccess.storeEight(sumC, atomics(sums + c))
             unsafe PlainAccess.storeEight(sumD, atomics(sums + d))
         }
-        if outputs.isHalf { add(isHalf: true) } else { add(isHalf: false) }
-        first = outputs.end
+        // The literal arguments let the compiler make two loops without a branch.
+        if group.hasTwoVectors { add(hasTwoVectors: true) } else { add(hasTwoVectors: false) }
+        first = group.end
     }
 }
 
@@ -187,40 +197,40 @@ private struct Outputs {
     if classes < 8 {
         for i in 0..<count {
             let weights = unsafe model + Int(indices[i]) &* classes
-            let share = unsafe scale * values[i]
+            let factor = unsafe scale * values[i]
             for k in 0..<classes {
-                unsafe Access.store(Access.load(weights + k).addingProduct(share, derivatives[k]), weights + k)
+                unsafe Access.store(Access.load(weights + k).addingProduct(factor, derivatives[k]), weights + k)
             }
         }
         return
     }
     var first = 0
     while first < classes {
-        let outputs = Outputs(from: first, of: classes)
-        let (a, b, c, d) = outputs.places
+        let group = OutputGroup(from: first, of: classes)
+        let (a, b, c, d) = group.starts
         let stepA = unsafe eight(derivatives, a)
         let stepB = unsafe eight(derivatives, b)
         let stepC = unsafe eight(derivatives, c)
         let stepD = unsafe eight(derivatives, d)
-        @inline(__always) func add(isHalf: Bool) {
+        @inline(__always) func add(hasTwoVectors: Bool) {
             for i in 0..<count {
                 let weights = unsafe model + Int(indices[i]) &* classes
-                let share = unsafe SIMD8<Float>(repeating: scale * values[i])
-                // All vectors are read before any is written: overlapping ones (see `Outputs`) would otherwise add the
-                // step twice.
-                let movedA = unsafe Access.loadEight(weights + a).addingProduct(share, stepA)
-                let movedB = unsafe Access.loadEight(weights + b).addingProduct(share, stepB)
-                if !isHalf {
-                    let movedC = unsafe Access.loadEight(weights + c).addingProduct(share, stepC)
-                    let movedD = unsafe Access.loadEight(weights + d).addingProduct(share, stepD)
-                    unsafe Access.storeEight(movedC, weights + c)
-                    unsafe Access.storeEight(movedD, weights + d)
+                let factor = unsafe SIMD8<Float>(repeating: scale * values[i])
+                // All vectors are read before any is written: overlapping ones would otherwise add the step twice.
+                let newA = unsafe Access.loadEight(weights + a).addingProduct(factor, stepA)
+                let newB = unsafe Access.loadEight(weights + b).addingProduct(factor, stepB)
+                if !hasTwoVectors {
+                    let newC = unsafe Access.loadEight(weights + c).addingProduct(factor, stepC)
+                    let newD = unsafe Access.loadEight(weights + d).addingProduct(factor, stepD)
+                    unsafe Access.storeEight(newC, weights + c)
+                    unsafe Access.storeEight(newD, weights + d)
                 }
-                unsafe Access.storeEight(movedA, weights + a)
-                unsafe Access.storeEight(movedB, weights + b)
+                unsafe Access.storeEight(newA, weights + a)
+                unsafe Access.storeEight(newB, weights + b)
             }
         }
-        if outputs.isHalf { add(isHalf: true) } else { add(isHalf: false) }
-        first = outputs.end
+        // The literal arguments let the compiler make two loops without a branch.
+        if group.hasTwoVectors { add(hasTwoVectors: true) } else { add(hasTwoVectors: false) }
+        first = group.end
     }
 }

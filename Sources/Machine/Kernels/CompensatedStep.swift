@@ -1,7 +1,8 @@
 // Updates a model along a stale gradient, with delay compensation. Each worker thread runs these functions while no
 // other thread uses the vectors.
 //
-// The loops have no branches, so that the compiler can vectorise them, as in MomentumStep.swift.
+// The loops have no branches, so that the compiler can vectorise them, as in MomentumStep.swift. `flushed`
+// replaces values below about 1e-30 by 0, because subnormal floats are slow.
 
 /// x -= stepSize * (g + lambda * g * g * (x - read)) for `count` elements.
 ///
@@ -14,10 +15,10 @@ package func descendCompensated(
     lambda: Float, limit: Float = .infinity, stepSize: Float, count: Int
 ) {
     for i in 0..<count {
-        let now = unsafe x[i]
+        let current = unsafe x[i]
         let g = unsafe gradient[i]
-        let corrected = unsafe g.addingProduct(min(lambda * g * g, limit), now - read[i])
-        unsafe x[i] = flushed(now.addingProduct(-stepSize, corrected))
+        let corrected = unsafe g.addingProduct(min(lambda * g * g, limit), current - read[i])
+        unsafe x[i] = flushed(current.addingProduct(-stepSize, corrected))
     }
 }
 
@@ -29,12 +30,13 @@ package func descendCompensated(
     count: Int
 ) {
     for i in 0..<count {
-        let now = unsafe x[i]
+        let current = unsafe x[i]
         let g = unsafe gradient[i]
         let square = g * g
         let mean = unsafe flushed((decay * meanSquare[i]).addingProduct(1 - decay, square))
         unsafe meanSquare[i] = mean
-        let corrected = unsafe g.addingProduct(min(lambda / (mean + 1e-7).squareRoot() * square, limit), now - read[i])
-        unsafe x[i] = flushed(now.addingProduct(-stepSize, corrected))
+        let curvature = min(lambda / (mean + 1e-7).squareRoot() * square, limit)
+        let corrected = unsafe g.addingProduct(curvature, current - read[i])
+        unsafe x[i] = flushed(current.addingProduct(-stepSize, corrected))
     }
 }

@@ -7,14 +7,15 @@ internal import Platform
     internal import KernelsAVX512
 #endif
 
-/// Copies `count` rows of `width` floats into one contiguous block. Source rows begin `stride` floats apart.
+/// Copies the `count` rows whose indices are in `rows` into one contiguous block. Each has `width` floats. Source rows
+/// begin `stride` floats apart.
 package func gatherRows(
     into block: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, stride: Int, width: Int,
     rows: UnsafePointer<Int>, count: Int
 ) {
     for i in 0..<count {
-        // Prefetch the first cache lines of a later row. The rows are in random order, so the hardware prefetcher would
-        // only start after these lines.
+        // Prefetch the first 8 cache lines, of 16 floats each, of a later row. The rows are in random order, so the
+        // hardware prefetcher would only start after these lines.
         if i + 2 < count {
             let later = unsafe source + rows[i + 2] * stride
             for line in Swift.stride(from: 0, to: min(width, 128), by: 16) { unsafe prefetchForReading(later + line) }
@@ -29,6 +30,7 @@ package func gatherRows(
     rows: UnsafePointer<Int>, count: Int
 ) {
     for i in 0..<count {
+        // Prefetch the first 16 cache lines, of 64 bytes each, of a later row.
         if i + 3 < count {
             let later = unsafe source + rows[i + 3] * stride
             for line in Swift.stride(from: 0, to: min(width, 1_024), by: 64) { unsafe prefetchForReading(later + line) }
@@ -42,11 +44,12 @@ package func gatherRows(
 package func expand(
     _ source: UnsafePointer<UInt8>, divisor: Float, into target: UnsafeMutablePointer<Float>, count: Int
 ) {
-    let whole = count & ~15
+    // The vector kernels take a multiple of 16 bytes. `WideKernels` is `LayerKernels` compiled for AVX-512.
+    let bulkCount = count & ~15
     unsafe InstructionSet.bestForMatrices == .avx512
-        ? WideKernels.expand(source, divisor: divisor, into: target, count: whole)
-        : LayerKernels.expand(source, divisor: divisor, into: target, count: whole)
-    for j in whole..<count { unsafe target[j] = Float(source[j]) / divisor }
+        ? WideKernels.expand(source, divisor: divisor, into: target, count: bulkCount)
+        : LayerKernels.expand(source, divisor: divisor, into: target, count: bulkCount)
+    for j in bulkCount..<count { unsafe target[j] = Float(source[j]) / divisor }
 }
 
 /// The sum of the squares of `count` bytes.

@@ -3,17 +3,20 @@
 
 /// exp(x) in each lane with a relative error below 2e-7. x is clamped to [-87.3, 88.3]; NaN gives NaN.
 ///
-/// Computes 2^n times a polynomial of degree 6 in r = x - n log 2 (Cephes' expf). n log 2 is subtracted in two parts: a
-/// softmax has arguments down to -87, where rounding n log 2 once would cause an error of 5e-6. Adding 1.5 * 2^23
-/// rounds a float to an integer and leaves this integer in the low bits.
+/// Computes 2^n exp(r), where n is the integer nearest to x / log 2, and r = x - n log 2. A polynomial approximates
+/// exp(r) (Cephes' expf). The clamping keeps 2^n a normal float.
 @inlinable @inline(__always)
 package func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
     // A NaN fails both comparisons, so it passes through unchanged.
-    let above = x.replacing(with: -87.3, where: x .< -87.3)
-    let clamped = above.replacing(with: 88.3, where: above .> 88.3)
+    let atLeastLowest = x.replacing(with: -87.3, where: x .< -87.3)
+    let clamped = atLeastLowest.replacing(with: 88.3, where: atLeastLowest .> 88.3)
+    // Adding 1.5 * 2^23 rounds a float to an integer, and leaves this integer in the low bits.
     let shifter = SIMD8<Float>(repeating: 0x1.8p23)
-    let shifted = shifter.addingProduct(clamped, 1.442_695_04)
+    let inverseOfLog2: Float = 1.442_695_04
+    let shifted = shifter.addingProduct(clamped, inverseOfLog2)
     let n = shifted - shifter
+    // log 2 = 0.693359375 - 2.1219444e-4 is subtracted in two parts. A softmax has arguments down to -87, where
+    // rounding n log 2 once would cause an error of 5e-6.
     let r = clamped.addingProduct(n, -0.693_359_375).addingProduct(n, 2.121_944_40e-4)
     var p = SIMD8<Float>(repeating: 1.398_199_950_7e-3).addingProduct(r, 1.987_569_150_0e-4)
     p = SIMD8(repeating: 8.333_451_907_3e-3).addingProduct(r, p)
@@ -21,6 +24,7 @@ package func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
     p = SIMD8(repeating: 1.666_666_545_9e-1).addingProduct(r, p)
     p = SIMD8(repeating: 5.000_000_120_1e-1).addingProduct(r, p)
     p = (r + 1).addingProduct(r * r, p)
+    // The low bits are n. With the bias 127, and moved into the exponent field, they are the float 2^n.
     let bits = unsafe unsafeBitCast(shifted, to: SIMD8<UInt32>.self)
     return unsafe p * unsafeBitCast((bits &+ 127) &<< 23, to: SIMD8<Float>.self)
 }
@@ -31,8 +35,8 @@ package func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
 /// precise near 0, too, where a formula with exp suffers from cancellation.
 @inlinable @inline(__always)
 package func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
-    let above = x.replacing(with: -7.905_311, where: x .< -7.905_311)
-    let clamped = above.replacing(with: 7.905_311, where: above .> 7.905_311)
+    let atLeastLowest = x.replacing(with: -7.905_311, where: x .< -7.905_311)
+    let clamped = atLeastLowest.replacing(with: 7.905_311, where: atLeastLowest .> 7.905_311)
     let square = clamped * clamped
     var p = SIMD8<Float>(repeating: 2.000_187_904_8e-13).addingProduct(square, -2.760_768_477_4e-16)
     p = SIMD8(repeating: -8.604_671_522_1e-11).addingProduct(square, p)
@@ -55,26 +59,26 @@ func mapLanes(
     into target: UnsafeMutablePointer<Float>, _ a: UnsafePointer<Float>, _ b: UnsafePointer<Float>, count: Int,
     _ body: (SIMD8<Float>, SIMD8<Float>) -> SIMD8<Float>
 ) {
-    let to = UnsafeMutableRawPointer(target)
-    let first = unsafe UnsafeRawPointer(a)
-    let second = unsafe UnsafeRawPointer(b)
-    let whole = count & ~7
+    let targetBytes = UnsafeMutableRawPointer(target)
+    let aBytes = unsafe UnsafeRawPointer(a)
+    let bBytes = unsafe UnsafeRawPointer(b)
+    let bulkCount = count & ~7
     var byteOffset = 0
-    while byteOffset < whole &* 4 {
-        let x = unsafe first.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
-        let y = unsafe second.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: body(x, y), toByteOffset: byteOffset, as: SIMD8<Float>.self)
+    while byteOffset < bulkCount &* 4 {
+        let x = unsafe aBytes.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
+        let y = unsafe bBytes.loadUnaligned(fromByteOffset: byteOffset, as: SIMD8<Float>.self)
+        unsafe targetBytes.storeBytes(of: body(x, y), toByteOffset: byteOffset, as: SIMD8<Float>.self)
         byteOffset &+= 32
     }
-    if whole < count {
+    if bulkCount < count {
         var x = SIMD8<Float>.zero
         var y = SIMD8<Float>.zero
-        for i in whole..<count {
-            unsafe x[i - whole] = a[i]
-            unsafe y[i - whole] = b[i]
+        for i in bulkCount..<count {
+            unsafe x[i - bulkCount] = a[i]
+            unsafe y[i - bulkCount] = b[i]
         }
         let result = body(x, y)
-        for i in whole..<count { unsafe target[i] = result[i - whole] }
+        for i in bulkCount..<count { unsafe target[i] = result[i - bulkCount] }
     }
 }
 

@@ -36,7 +36,7 @@ package func factorProduct(_ p: ParameterPointer, _ q: ParameterPointer, _ count
 
 /// p += scale q + decay p and q += scale p + decay q over `count` coordinates, both computed from the old values.
 ///
-/// This is the SGD step for one rating: with e its error, `scale` is -gamma e and `decay` is -gamma l2.
+/// This is the SGD step for one rating: `scale` is -stepSize * error, and `decay` is -stepSize * the L2 penalty.
 @inlinable @inline(__always)
 package func factorStep(_ p: ParameterPointer, _ q: ParameterPointer, _ count: Int, scale: Float, decay: Float) {
     let scales = SIMD8(repeating: scale)
@@ -85,6 +85,7 @@ package func factorGradient(
 }
 
 /// p += scale q + decay r over `count` coordinates: one half of `factorStep`, computed from copies of the old rows.
+/// r is the copy of p.
 @inlinable @inline(__always)
 package func factorStep(
     _ p: ParameterPointer, along q: UnsafePointer<Float>, from r: UnsafePointer<Float>, _ count: Int, scale: Float,

@@ -9,19 +9,24 @@ package func sortByKey(_ values: inout [UInt64]) {
         values.sort()
         return
     }
-    var other = values
+    let digitMask = (1 << digitBits) - 1
+    var sorted = values
     for pass in 0..<3 {
         let shift = UInt64(1 + digitBits * pass)
         var starts = [Int](repeating: 0, count: 1 << digitBits)
-        for value in values { starts[Int(value >> shift) & (1 << digitBits - 1)] += 1 }
+        for value in values { starts[Int(value >> shift) & digitMask] += 1 }
         // Replace the count of each digit by the position of its first value.
         var start = 0
-        for digit in starts.indices { (starts[digit], start) = (start, start + starts[digit]) }
+        for digit in starts.indices {
+            let count = starts[digit]
+            starts[digit] = start
+            start += count
+        }
         for value in values {
-            let digit = Int(value >> shift) & (1 << digitBits - 1)
-            other[starts[digit]] = value
+            let digit = Int(value >> shift) & digitMask
+            sorted[starts[digit]] = value
             starts[digit] += 1
         }
-        swap(&values, &other)
+        swap(&values, &sorted)
     }
 }

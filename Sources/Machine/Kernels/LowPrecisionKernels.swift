@@ -1,6 +1,8 @@
 // Multiplies one row with a model of 8 or 16 bits per parameter, and updates this model without bias (De Sa et al.
 // 2015). Every worker thread runs these functions.
 //
+// Each parameter is an integer, its code, times a float that all parameters share, the model's unit.
+//
 // The memory model is the same as in SparseKernels.swift: codes are relaxed atomics, and racing updates may be lost.
 // Codes are read and written one by one; the arithmetic in between handles eight at a time.
 
@@ -103,14 +105,14 @@ package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
 ) {
     var k = 0
     while k < count {
-        let size = min(8, count &- k)
+        let laneCount = min(8, count &- k)
         var steps = SIMD8<Float>()
-        for i in 0..<size {
+        for i in 0..<laneCount {
             let j = unsafe Int(indices[k &+ i])
             unsafe steps[i] = decayingIncrement(
                 Float(Code.load(codes + j)), moving: scale * values[k &+ i], decay: decay * weights[j])
         }
-        unsafe rounding.add(steps, to: codes, indices + k, size)
+        unsafe rounding.add(steps, to: codes, indices + k, laneCount)
         k &+= 8
     }
 }
@@ -124,7 +126,7 @@ package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
 
 /// Rounds updates to whole units, up or down at random, so that the mean is exact.
 @usableFromInline package protocol UnbiasedRounding {
-    /// Adds steps[k], in units, to the codes of up to eight distinct indices.
+    /// Adds steps[k], in units, to codes[indices[k]] for k below `count`, at most 8. The indices are distinct.
     func add<Code: ParameterCode>(
         _ steps: SIMD8<Float>, to codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>,
         _ count: Int)
@@ -142,8 +144,9 @@ package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
         _ steps: SIMD8<Float>, to codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>,
         _ count: Int
     ) {
-        // Uniform in [0, 1), a multiple of 2^-24.
+        // The top 24 random bits, as a float that is uniform in [0, 1).
         let uniform = unsafe relaxed_float_of8(draws.pointee.next() &>> 8) * 0x1p-24
+        // floor(step + uniform) rounds up with a probability equal to the fractional part of the step.
         let units = relaxed_limited_whole8((steps + uniform).rounded(.down))
         for k in 0..<count where units[k] != 0 { unsafe Code.add(units[k], to: codes + Int(indices[k])) }
     }
@@ -160,12 +163,13 @@ package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
 @usableFromInline @frozen @unsafe package struct CarriedRounding: UnbiasedRounding {
     @usableFromInline let parts: UnsafeMutablePointer<UInt16>
 
-    /// `parts` holds the calling worker's accumulated fractions, one for each parameter.
+    /// `parts` holds the calling worker's accumulated fractions, one for each parameter, in 2^-16 of a unit.
     @inlinable package init(_ parts: UnsafeMutablePointer<UInt16>) { unsafe self.parts = unsafe parts }
 
     /// The initial fractions of worker `rank` for `count` parameters: uniformly random.
     package static func makeParts(count: Int, rank: Int, seed: UInt64) throws(InputError) -> PageBuffer<UInt16> {
         let parts = try PageBuffer<UInt16>(count: count, hugePages: true)
+        // `purpose` keeps these bits apart from those that round the model (1) and the updates (0).
         var draws = DrawBits(seed: seed, rank: UInt32(rank), step: 0, purpose: 2, for: .lowPrecision).cursor(at: 0)
         for start in stride(from: 0, to: count, by: 8) {
             let words = draws.next()
@@ -181,6 +185,7 @@ package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
         _ steps: SIMD8<Float>, to codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>,
         _ count: Int
     ) {
+        // Fixed point: the low 16 bits of a sum are the new fraction, and the high bits are whole units.
         var sums = relaxed_limited_whole8(steps * 0x1p16)
         for k in 0..<count { unsafe sums[k] &+= Int32(truncatingIfNeeded: parts[Int(indices[k])]) }
         for k in 0..<count { unsafe parts[Int(indices[k])] = UInt16(truncatingIfNeeded: sums[k]) }

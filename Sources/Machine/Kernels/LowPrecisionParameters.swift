@@ -34,13 +34,13 @@ public import Synchronization
     }
 
     /// Rounds the parameters of `model` to codes. The unit is chosen so that the codes cover magnitudes up to
-    /// max|parameter| * `room` + `reach`.
+    /// max|parameter| * `room` + `reach`. `room` is a safety factor, and `reach` is how far a parameter may move.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
     package func take(_ model: SharedParameters, room: Float, reach: Float = 0) {
         precondition(model.count == count, "\(model.count) parameters into \(count)")
         var largest: Float = 0
         for j in 0..<count { largest = unsafe max(largest, abs(model.pointer[j].load(ordering: .relaxed))) }
-        change(toRangeOf: largest * room + reach) { unsafe model.pointer[$0].load(ordering: .relaxed) }
+        quantize(covering: largest * room + reach) { unsafe model.pointer[$0].load(ordering: .relaxed) }
     }
 
     /// Writes the values of all parameters to `model`.
@@ -59,32 +59,38 @@ public import Synchronization
         var largest: Int32 = 0
         var saturated = 0
         for j in 0..<count {
-            let size = unsafe abs(Code.load(codes + j))
-            largest = max(largest, size)
-            if size == Code.largest { saturated += 1 }
+            let magnitude = unsafe abs(Code.load(codes + j))
+            largest = max(largest, magnitude)
+            if magnitude == Code.largest { saturated += 1 }
         }
         limited += saturated
-        let rangeFactor = Float(largest) / Float(Code.largest) * (saturated > 0 ? max(room, 2) : room)
+        // If a parameter has saturated, the range at least doubles.
+        let headroom = saturated > 0 ? max(room, 2) : room
+        // The required range, divided by the current one.
+        let rangeFactor = Float(largest) / Float(Code.largest) * headroom
         let wastesRange = rangeFactor > 0 && rangeFactor < 0.8
         guard rangeFactor > 1 || wastesRange else { return }
         let oldUnit = unit
-        change(toRangeOf: rangeFactor * oldUnit * Float(Code.largest)) {
+        quantize(covering: rangeFactor * oldUnit * Float(Code.largest)) {
             unsafe Float(Code.load(self.codes + $0)) * oldUnit
         }
     }
 
-    /// Chooses a unit and rounds each parameter up or down at random, so that the mean is exact.
-    private func change(toRangeOf largest: Float, _ parameter: (Int) -> Float) {
+    /// Chooses the unit for which the largest code stands for `largestMagnitude`. Then rounds each parameter up or down
+    /// at random, so that the mean is exact.
+    private func quantize(covering largestMagnitude: Float, _ parameter: (Int) -> Float) {
         // If all parameters are zero, any unit will do.
-        unit = largest > 0 ? max(largest / Float(Code.largest), .leastNormalMagnitude) : unit
+        unit = largestMagnitude > 0 ? max(largestMagnitude / Float(Code.largest), .leastNormalMagnitude) : unit
         fits += 1
         var draws = DrawBits(seed: seed, rank: 0, step: UInt64(fits), purpose: 1, for: .lowPrecision).cursor(at: 0)
         for start in stride(from: 0, to: count, by: 8) {
             let words = draws.next()
             for j in start..<min(count, start + 8) {
-                let units = parameter(j) / unit + Float(words[j - start] >> 8) * 0x1p-24
-                let most = Float(Code.largest)
-                unsafe Code.store(Int32(max(-most, min(most, units.rounded(.down)))), to: codes + j)
+                // The top 24 random bits, as a float in [0, 1).
+                let uniform = Float(words[j - start] >> 8) * 0x1p-24
+                let units = parameter(j) / unit + uniform
+                let largestCode = Float(Code.largest)
+                unsafe Code.store(Int32(max(-largestCode, min(largestCode, units.rounded(.down)))), to: codes + j)
             }
         }
     }

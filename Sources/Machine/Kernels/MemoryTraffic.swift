@@ -7,8 +7,8 @@ internal import CPlatformShims
 /// first.
 package func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
     // Streaming stores need addresses that are multiples of 16 bytes. So the first floats get ordinary stores.
-    let misplaced = Int(UInt(bitPattern: target) % 16) / 4
-    var i = min(count, (4 - misplaced) % 4)
+    let floatsPastAlignment = Int(UInt(bitPattern: target) % 16) / 4
+    var i = min(count, (4 - floatsPastAlignment) % 4)
     unsafe target.update(from: source, count: i)
     while i &+ 4 <= count {
         let four = unsafe UnsafeRawPointer(source + i).loadUnaligned(as: SIMD4<Float>.self)
@@ -46,17 +46,17 @@ package func magnitudeRange(_ values: UnsafePointer<Float>, count: Int) -> (leas
     let bytes = unsafe UnsafeRawPointer(values)
     var k = 0
     while k &+ 8 <= count {
-        let some = unsafe bytes.loadUnaligned(fromByteOffset: 4 &* k, as: SIMD8<Float>.self)
-        let sizes = some.replacing(with: -some, where: some .< 0)
-        greatest = sizes.replacing(with: greatest, where: greatest .> sizes)
-        let nonzeros = sizes.replacing(with: .infinity, where: sizes .== 0)
+        let lanes = unsafe bytes.loadUnaligned(fromByteOffset: 4 &* k, as: SIMD8<Float>.self)
+        let magnitudes = lanes.replacing(with: -lanes, where: lanes .< 0)
+        greatest = magnitudes.replacing(with: greatest, where: greatest .> magnitudes)
+        let nonzeros = magnitudes.replacing(with: .infinity, where: magnitudes .== 0)
         least = nonzeros.replacing(with: least, where: least .< nonzeros)
         k &+= 8
     }
     var range = (least: least.min(), greatest: greatest.max())
     while k < count {
-        let size = unsafe abs(values[k])
-        if size > 0 { range = (min(range.least, size), max(range.greatest, size)) }
+        let magnitude = unsafe abs(values[k])
+        if magnitude > 0 { range = (min(range.least, magnitude), max(range.greatest, magnitude)) }
         k &+= 1
     }
     return range

@@ -23,10 +23,10 @@ package func descendHeavyBall(
     scale: Float, decay: Float, momentum: Float, stepSize: Float, count: Int, lost: UnsafeMutablePointer<Float>? = nil
 ) {
     unsafe step(x, stepSize, count, lost) { i in
-        let direction = unsafe (decay * x[i]).addingProduct(scale, gradient[i])
-        let speed = unsafe flushed(direction.addingProduct(momentum, velocity[i]))
-        unsafe velocity[i] = speed
-        return speed
+        let g = unsafe (decay * x[i]).addingProduct(scale, gradient[i])
+        let newVelocity = unsafe flushed(g.addingProduct(momentum, velocity[i]))
+        unsafe velocity[i] = newVelocity
+        return newVelocity
     }
 }
 
@@ -37,14 +37,14 @@ package func descendNesterov(
     scale: Float, decay: Float, momentum: Float, stepSize: Float, count: Int, lost: UnsafeMutablePointer<Float>? = nil
 ) {
     unsafe step(x, stepSize, count, lost) { i in
-        let direction = unsafe (decay * x[i]).addingProduct(scale, gradient[i])
-        let speed = unsafe flushed(direction.addingProduct(momentum, velocity[i]))
-        unsafe velocity[i] = speed
-        return direction.addingProduct(momentum, speed)
+        let g = unsafe (decay * x[i]).addingProduct(scale, gradient[i])
+        let newVelocity = unsafe flushed(g.addingProduct(momentum, velocity[i]))
+        unsafe velocity[i] = newVelocity
+        return g.addingProduct(momentum, newVelocity)
     }
 }
 
-/// x[i] -= stepSize * direction(i). Calls `direction` once for each i.
+/// x[i] -= stepSize * direction(i). Calls `direction` once for each i. `lost` is as in `descend`.
 @inline(__always) private func step(
     _ x: UnsafeMutablePointer<Float>, _ stepSize: Float, _ count: Int, _ lost: UnsafeMutablePointer<Float>?,
     _ direction: (Int) -> Float
@@ -69,7 +69,7 @@ package func scale(_ values: UnsafeMutablePointer<Float>, by factor: Float, coun
     for i in 0..<count { unsafe values[i] *= factor }
 }
 
-/// Like `scale`, but flushes the results.
+/// Like `scale`, but tiny results become 0: see `flushed`.
 package func decay(_ values: UnsafeMutablePointer<Float>, by factor: Float, count: Int) {
     for i in 0..<count { unsafe values[i] = flushed(values[i] * factor) }
 }

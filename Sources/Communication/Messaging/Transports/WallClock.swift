@@ -10,51 +10,53 @@ internal import SwitchModel
 final class WallClock: Sendable {
     let ports: ReservationBook
     let cost: NetworkCost
-    /// The value of `time` when the fabric was created. The run's time counts from there.
+    /// The value of `runTime` when the fabric was created. The run's time counts from there.
     private let origin: UInt64
-    private let time: RunTime
+    private let runTime: RunTime
 
     /// Each rank's due time at a barrier, in two rows that successive barriers use in turn. One row would not be
     /// enough, because a rank may reach the next barrier while others still read the times of the current one.
     private let barrierDueTimes: PageBuffer<Double>
-    private let count: Int
+    private let rankCount: Int
 
     init(count: Int, cost: NetworkCost, gate: PauseGate) throws(InputError) {
         barrierDueTimes = try PageBuffer(count: 2 * count)
-        self.count = count
+        rankCount = count
         ports = ReservationBook(ranks: count, cost: cost)
         self.cost = cost
-        time = gate.time
-        origin = time.nanoseconds
+        runTime = gate.time
+        origin = runTime.nanoseconds
     }
 
     /// Seconds since the run began, pauses excluded.
-    var seconds: Double { Double(time.nanoseconds - origin) / 1e9 }
+    var seconds: Double { Double(runTime.nanoseconds - origin) / 1e9 }
 
     /// Records when this rank is due at barrier number `barrier`. Call this before that barrier, which makes the value
     /// visible to the other ranks.
     func announce(dueSeconds: Double, barrier: Int, rank: Int) {
-        unsafe barrierDueTimes.pointer[barrier % 2 * count + rank] = dueSeconds
+        unsafe barrierDueTimes.pointer[(barrier % 2) * rankCount + rank] = dueSeconds
     }
 
     /// When the last rank should have reached barrier number `barrier`. Call this between that barrier and the next.
     func latestDueSeconds(barrier: Int) -> Double {
-        (0..<count).reduce(0) { unsafe max($0, barrierDueTimes.pointer[barrier % 2 * count + $1]) }
+        (0..<rankCount).reduce(0) { unsafe max($0, barrierDueTimes.pointer[(barrier % 2) * rankCount + $1]) }
     }
 
-    /// Waits until the clock reaches `time`. It calls `sleep` for most of the wait, and spins or yields for the rest.
-    /// Returns by how many seconds it is late, or nil if `isOver` has ended the wait early.
-    func wait(until time: Double, _ spinning: Spinning, or isOver: () -> Bool, sleep: (_ nanoseconds: Int64) -> Void)
-        -> Double?
-    {
+    /// Waits until `seconds` reaches `deadline`. It calls `sleep` for most of the wait, and spins or yields for the
+    /// rest. Returns by how many seconds it is late, or nil if `isOver` has ended the wait early.
+    func wait(
+        until deadline: Double, _ spinning: Spinning, or isOver: () -> Bool, sleep: (_ nanoseconds: Int64) -> Void
+    ) -> Double? {
         // A sleep may end late by about this much, so the thread stays awake for the rest of the wait.
-        let margin = 100e-6
+        let awakeSeconds = 100e-6
+        // Keeps the nanoseconds of one sleep within Int64.
+        let longestSleepSeconds = 1e6
         while true {
-            let remaining = time - seconds
+            let remaining = deadline - seconds
             if remaining <= 0 { return -remaining }
             if isOver() { return nil }
-            if remaining > margin {
-                sleep(Int64(min(remaining - margin, 1e6) * 1e9))
+            if remaining > awakeSeconds {
+                sleep(Int64(min(remaining - awakeSeconds, longestSleepSeconds) * 1e9))
             } else if spinning == .never {
                 sched_yield()
             } else {
@@ -63,7 +65,7 @@ final class WallClock: Sendable {
         }
     }
 
-    /// Asks the kernel to wake the calling thread more precisely.
+    /// Asks the kernel to wake the calling thread at most 1,000 ns late, instead of its default of 50,000 ns.
     static func reduceTimerSlack() { relaxed_set_timer_slack(1_000) }
 }
 

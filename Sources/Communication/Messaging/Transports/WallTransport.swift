@@ -7,8 +7,8 @@ internal import SwitchModel
 /// Messages travel through the native transport at once. The sender also calls `reserve`, which books the switch's
 /// ports and computes an arrival time. The receiver then waits for that time in `awaitArrival`.
 ///
-/// All times are computed from the rank's due time (see `WallClock`). Each call starts with `dueTime()` and ends with
-/// `setDueTime`.
+/// All times are computed from the rank's due time: the time at which the rank would be if the operating system had
+/// never woken it late. Each call starts with `dueTime()` and ends with `setDueTime`.
 final class WallTransport: Transport {
     /// Work between two calls that takes less than this is the bookkeeping of a step. It is not charged, so the next
     /// wait makes up for it.
@@ -21,6 +21,7 @@ final class WallTransport: Transport {
     /// The same object as `wall.ports`. Going through `wall` would change a reference count on which all ranks contend.
     private let ports: ReservationBook
     private var backlog = ReservationBook.Backlog()
+    /// Whether the rank has a core of its own, so that real time measures its work.
     let worksInRealTime: Bool
     /// The due time at the end of this rank's last call, and `workSeconds` at that moment.
     private var lastDueTime = DueTime(0)
@@ -31,7 +32,7 @@ final class WallTransport: Transport {
     private(set) var largestLatenessSeconds = 0.0
     /// The owners of the windows that `beginPull` has requested and `awaitPulled` has not yet waited for.
     private var pendingPullOwners: [Int] = []
-    /// This rank's posted pushes that may still be in flight, in the order of their arrival.
+    /// The pushes that this rank has sent without waiting and that may still be in flight, in order of arrival.
     private var pendingPushes: Deque<(stream: WindowStream, arrival: DueTime)> = []
 
     init(fabric: Fabric, rank: Int, wall: WallClock) {
@@ -121,20 +122,17 @@ final class WallTransport: Transport {
         setDueTime(due)
     }
 
+    /// Returns false if a message from `peer` arrives before the computation is due to end, and so interrupts it.
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool {
         let due = computationStart + seconds
         try wait(until: due, or: .message(from: peer)) { native.messages.hasQueuedMessage(from: peer) }
-        var end = due
-        var isComplete = true
-        if native.messages.hasQueuedMessage(from: peer), case let arrival = arrival(from: peer),
-            arrival.seconds < due.seconds
-        {
-            end = computationStart.delayed(until: arrival)
-            isComplete = false
-        }
+        // Without a message, nothing arrives before `due`.
+        let messageArrival = native.messages.hasQueuedMessage(from: peer) ? arrival(from: peer) : due
+        let isInterrupted = messageArrival.seconds < due.seconds
+        let end = isInterrupted ? computationStart.delayed(until: messageArrival) : due
         try wait(until: end)
         setDueTime(end)
-        return isComplete
+        return !isInterrupted
     }
 
     func unpriced(_ body: () -> Void) {
@@ -146,9 +144,9 @@ final class WallTransport: Transport {
     func awaitSendPort() throws(FabricError) {
         var due = dueTime()
         while true {
-            let free = ports.sendPortFree(of: rank, after: due)
-            if free == due { break }
-            due = free
+            let portFreeTime = ports.sendPortFree(of: rank, after: due)
+            if portFreeTime == due { break }
+            due = portFreeTime
             try wait(until: due)
         }
         setDueTime(due)
@@ -199,8 +197,8 @@ final class WallTransport: Transport {
         setDueTime(try awaitArrival(from: peer, at: lastDueTime, expected: arrival(from: peer)))
     }
 
-    /// The injected delay: waits until the oldest message between the two ranks has arrived, and returns the new due
-    /// time.
+    /// The injected delay: waits until the oldest message from `sender` to `receiver` (default: this rank) has arrived,
+    /// and returns the new due time.
     ///
     /// It loops, because another rank's late message may postpone the arrival during the wait.
     private func awaitArrival(
@@ -212,6 +210,7 @@ final class WallTransport: Transport {
             due = due.delayed(until: arrival)
             try wait(until: due)
             if context.signals.endsWallWaits { return due }
+            // Returns the current arrival time. If that has passed, it also removes the message from the book.
             arrival = ports.accept(from: sender, to: receiver ?? rank, at: due.seconds)
             if arrival.seconds <= due.seconds { return due.delayed(until: arrival) }
         }
@@ -227,23 +226,24 @@ final class WallTransport: Transport {
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
         let due = dueTime()
         while true {
-            var first: (peer: Int, arrival: DueTime)?
+            var earliest: (peer: Int, arrival: DueTime)?
             var queuedCount = 0
             for peer in peers where native.messages.hasQueuedMessage(from: peer) {
                 queuedCount += 1
                 let arrival = self.arrival(from: peer)
-                if first.map({ arrival.seconds < $0.arrival.seconds }) ?? true { first = (peer, arrival) }
+                if let earliest, earliest.arrival.seconds <= arrival.seconds { continue }
+                earliest = (peer, arrival)
             }
-            guard let first else {
+            guard let earliest else {
                 _ = try native.firstToArrive(of: peers)
                 continue
             }
-            if hasPassed(first.arrival, due: due) {
+            if hasPassed(earliest.arrival, due: due) {
                 setDueTime(due)
-                return first.peer
+                return earliest.peer
             }
             // A newly posted message ends the wait, because it may arrive earlier.
-            try wait(until: first.arrival, or: .anything) {
+            try wait(until: earliest.arrival, or: .anything) {
                 peers.count { native.messages.hasQueuedMessage(from: $0) } > queuedCount
             }
         }
@@ -254,7 +254,7 @@ final class WallTransport: Transport {
     func barrier() throws(FabricError) { _ = try barrier(at: dueTime(), extraSeconds: 0) }
 
     func beginTogether() throws(FabricError) -> Double {
-        // The extra seconds are enough to wake all ranks, so that none begins late.
+        // 100 us, plus 50 us for each rank, are enough to wake all ranks, so that none begins late.
         let extraSeconds = 1e-4 + 5e-5 * Double(context.count)
         let begin = try barrier(at: dueTime().delayed(untilSeconds: wall.seconds), extraSeconds: extraSeconds)
         setDueTime(DueTime(begin))
@@ -262,6 +262,7 @@ final class WallTransport: Transport {
         return begin
     }
 
+    /// Waits until `extraSeconds` after the latest due time of all ranks, and returns that time.
     private func barrier(at due: DueTime, extraSeconds: Double) throws(FabricError) -> Double {
         wall.announce(dueSeconds: due.seconds, barrier: barrierCount, rank: rank)
         try native.barrier()
@@ -288,6 +289,8 @@ final class WallTransport: Transport {
         log.queue(seconds: areWaitsCancelled() ? 0 : arrival.seconds - duration - wall.seconds)
     }
 
+    /// Reads the window at the start of the transfer, and then waits for the transfer's end. If `condition` no longer
+    /// holds at that start, the transfer is wasted and the pull begins again.
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: () -> Void
@@ -295,20 +298,21 @@ final class WallTransport: Transport {
         var due = dueTime()
         while true {
             if let condition { due = try awaitCondition(condition, of: window, from: due) }
-            let isOwn = window.owner == rank
-            let arrival = isOwn ? due : reserve(at: due, from: window.owner, to: rank, bytes: byteCount)
+            let isOwner = window.owner == rank
+            let arrival = isOwner ? due : reserve(at: due, from: window.owner, to: rank, bytes: byteCount)
             let duration = wall.cost.between(window.owner, rank).messageSeconds(megabytes: Double(byteCount) / 1e6)
-            let start = isOwn || beforePorts ? due : due.delayed(until: arrival - duration)
+            let readsAtOnce = isOwner || beforePorts
+            let start = readsAtOnce ? due : due.delayed(until: arrival - duration)
             logQueueing(from: window.owner, to: rank, bytes: byteCount, arrival: arrival)
-            if !isOwn { try wait(until: start) }
-            var holds = true
+            if !isOwner { try wait(until: start) }
+            var conditionHolds = true
             readWindow(window, at: start) {
                 // Other ranks may have changed the window while this one waited for the ports.
-                holds = condition.map { $0(window.state) } ?? true
-                if holds { read() }
+                conditionHolds = condition.map { $0(window.state) } ?? true
+                if conditionHolds { read() }
             }
-            if !isOwn { due = try awaitArrival(from: window.owner, at: due, expected: arrival) }
-            if holds { return setDueTime(due) }
+            if !isOwner { due = try awaitArrival(from: window.owner, at: due, expected: arrival) }
+            if conditionHolds { return setDueTime(due) }
         }
     }
 
@@ -318,11 +322,11 @@ final class WallTransport: Transport {
     ) throws(FabricError) -> DueTime {
         var hasWaited = false
         while true {
-            if let changed = window.withLock({ condition(window.state) ? window.changedSeconds : nil }) {
+            if let lastUpdateSeconds = window.withLock({ condition(window.state) ? window.changedSeconds : nil }) {
                 // The window records the time of its last update, but not the time at which a rank ended. So if the end
                 // of a rank may have made the condition true, the current time is used.
                 let mayFollowRankEnd = hasWaited && (0..<context.count).contains(where: context.signals.hasLeft)
-                return due.delayed(untilSeconds: max(changed, mayFollowRankEnd ? wall.seconds : 0))
+                return due.delayed(untilSeconds: max(lastUpdateSeconds, mayFollowRankEnd ? wall.seconds : 0))
             }
             try native.wait(for: condition, of: window)
             hasWaited = true
@@ -343,6 +347,7 @@ final class WallTransport: Transport {
         try wait(until: start)
         for (index, window) in stream.windows.enumerated() { readWindow(window, at: start) { read(index) } }
         pendingPullOwners.append(stream.owner)
+        // The rank continues when the message has left the owner's send port. `awaitPulled` waits for its arrival.
         setDueTime(start + wall.cost.sendSeconds(from: stream.owner, to: rank, megabytes: megabytes))
     }
 
@@ -353,6 +358,8 @@ final class WallTransport: Transport {
         setDueTime(due)
     }
 
+    /// Queues a push at each window of `stream`, with the time at which that window's part of the message arrives.
+    /// A later pull or push of that window applies it, or else this rank does in `awaitPosted`.
     func post(
         _ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void
     ) throws(FabricError) {
@@ -365,12 +372,13 @@ final class WallTransport: Transport {
                 arrival = ports.accept(from: rank, to: stream.owner, at: arrival.seconds)
             }
         }
-        let transfer = wall.cost.between(rank, stream.owner).transferSeconds(megabytes: Double(stream.byteCount) / 1e6)
+        let link = wall.cost.between(rank, stream.owner)
+        let transferSeconds = link.transferSeconds(megabytes: Double(stream.byteCount) / 1e6)
         for (index, window) in stream.windows.enumerated() {
-            let remainingTransfer = (1 - stream.share(until: index)) * transfer
-            let seconds = max(due.seconds, arrival.seconds - remainingTransfer)
+            let remainingTransfer = (1 - stream.share(until: index)) * transferSeconds
+            let partArrival = max(due.seconds, arrival.seconds - remainingTransfer)
             window.withLock {
-                window.post(PostedPush(seconds: seconds, rank: rank, place: index, apply: apply))
+                window.post(PostedPush(seconds: partArrival, rank: rank, place: index, apply: apply))
                 window.synchronize(endsBefore: &native.endsBefore)
             }
         }
@@ -380,8 +388,8 @@ final class WallTransport: Transport {
 
     func awaitPosted(atMost count: Int) throws(FabricError) {
         var due = dueTime()
-        while let first = pendingPushes.first, pendingPushes.count > count || first.arrival.seconds <= due.seconds {
-            due = due.delayed(until: first.arrival)
+        while let oldest = pendingPushes.first, pendingPushes.count > count || oldest.arrival.seconds <= due.seconds {
+            due = due.delayed(until: oldest.arrival)
             try wait(until: due)
             applyArrivedPushes(at: due)
         }
@@ -390,16 +398,18 @@ final class WallTransport: Transport {
 
     /// Applies this rank's posted pushes that have arrived by `due`, unless another rank has already applied them.
     private func applyArrivedPushes(at due: DueTime) {
-        while let first = pendingPushes.first, first.arrival.seconds <= due.seconds || areWaitsCancelled() {
+        while let oldest = pendingPushes.first, oldest.arrival.seconds <= due.seconds || areWaitsCancelled() {
             pendingPushes.removeFirst()
-            for window in first.stream.windows {
-                window.withLock { window.applyPostedPushes(until: max(due.seconds, first.arrival.seconds)) }
+            for window in oldest.stream.windows {
+                window.withLock { window.applyPostedPushes(until: max(due.seconds, oldest.arrival.seconds)) }
             }
         }
     }
 
+    /// False, because any rank's thread may apply a posted push, concurrently with the rank that posted it.
     var appliesPostedInTurn: Bool { false }
 
+    /// Calls `read` under the window's lock, after applying the posted pushes that have arrived by `due`.
     private func readWindow(_ window: WindowMemory, at due: DueTime, _ read: () -> Void) {
         window.withLock {
             window.applyPostedPushes(until: due.seconds)

@@ -15,8 +15,9 @@ extension WorkerTeam {
             let processorStart = threadSeconds()
             let end = monotonicNanoseconds(in: seconds)
             while monotonicNanoseconds() < end { for _ in 0..<32 { relaxed_pause() } }
-            let shareOnCore =
-                (threadSeconds() - processorStart) / (Double(max(1, monotonicNanoseconds() - start)) / 1e9)
+            let processorSeconds = threadSeconds() - processorStart
+            let elapsedSeconds = Double(max(1, monotonicNanoseconds() - start)) / 1e9
+            let shareOnCore = processorSeconds / elapsedSeconds
             shares.withLock { $0[rank] = max(0, 1 - shareOnCore) }
         }
         return shares.withLock { $0 }

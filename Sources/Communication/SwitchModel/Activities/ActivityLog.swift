@@ -33,7 +33,7 @@ package struct ActivityLog: Sendable {
     package private(set) var current: Activity?
     /// When the current activity began.
     package private(set) var since = 0.0
-    /// The seconds of each activity before `since`.
+    /// The seconds of each activity before `since`, indexed by its raw value. The fourth lane is unused.
     private var totals = SIMD4<Double>.zero
     private let capacity: Int?
 
@@ -49,7 +49,7 @@ package struct ActivityLog: Sendable {
     package mutating func begin(at seconds: Double) {
         current = .computing
         since = seconds
-        keep(.computing)
+        storeChange(to: .computing)
     }
 
     /// Ends the current activity and begins `activity` at `seconds`. If `seconds` lies before the previous change, the
@@ -60,7 +60,7 @@ package struct ActivityLog: Sendable {
         totals[ended.rawValue] += now - since
         current = activity
         since = now
-        if now < keptUntil { keep(activity) }
+        if now < keptUntil { storeChange(to: activity) }
     }
 
     /// Records a transfer that is requested at `seconds` and must wait for a port until `start`.
@@ -74,7 +74,8 @@ package struct ActivityLog: Sendable {
         totals[activity.rawValue] + (activity == current ? max(0, end - since) : 0)
     }
 
-    private mutating func keep(_ activity: Activity) {
+    /// Stores a change at the time `since`. It replaces an activity that lasted no time. A full log stops storing.
+    private mutating func storeChange(to activity: Activity) {
         if changes.last?.seconds == since { changes.removeLast() }
         if changes.last?.activity == activity { return }
         if changes.count == capacity {

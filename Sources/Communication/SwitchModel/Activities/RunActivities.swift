@@ -24,17 +24,17 @@ package struct RunActivities: Sendable {
     ///
     /// The run lasts from `begin` to `end`. Default: from the first change of activity to the last one.
     package init?(_ logs: [ActivityLog], from begin: Double? = nil, to end: Double? = nil) {
-        guard let first = logs.compactMap(\.changes.first?.seconds).min() else { return nil }
-        let begin = begin ?? first
-        let end = end ?? logs.reduce(first) { max($0, $1.since) }
+        guard let firstChange = logs.compactMap(\.changes.first?.seconds).min() else { return nil }
+        let begin = begin ?? firstChange
+        let end = end ?? logs.reduce(firstChange) { max($0, $1.since) }
         seconds = end - begin
         coveredSeconds = logs.reduce(end) { min($0, $1.keptUntil) } - begin
         shares = logs.map { TimeShares($0, until: end) }
         for (rank, log) in logs.enumerated() {
-            let ends = log.changes.dropFirst().map(\.seconds) + [end]
-            for (change, end) in zip(log.changes, ends) {
+            let spanEnds = log.changes.dropFirst().map(\.seconds) + [end]
+            for (change, spanEnd) in zip(log.changes, spanEnds) {
                 spans.append(
-                    Span(rank: rank, activity: change.activity, start: change.seconds - begin, end: end - begin))
+                    Span(rank: rank, activity: change.activity, start: change.seconds - begin, end: spanEnd - begin))
             }
         }
         cut(at: coveredSeconds)

@@ -25,8 +25,8 @@ package import Synchronization
         /// Relaxed: the count changes only in pauses, and threads acquire it when they continue.
         package var seconds: Double {
             let ticks = Int64(truncatingIfNeeded: stamps.aboutNow() &- origin)
-            let nanoseconds = unsafe Int64(truncatingIfNeeded: paused.pointee.load(ordering: .relaxed))
-            return Double(ticks) * secondsPerTick - Double(nanoseconds) * 1e-9
+            let pausedNanoseconds = unsafe Int64(truncatingIfNeeded: paused.pointee.load(ordering: .relaxed))
+            return Double(ticks) * secondsPerTick - Double(pausedNanoseconds) * 1e-9
         }
     }
 
@@ -36,7 +36,8 @@ package import Synchronization
     /// Keeps the logs of different threads on different cache lines.
     private let padding = InlineArray<16, UInt64>(repeating: 0)
 
-    /// Creates the log for one of `threads` threads. All of them together store about `keptEvents` changes of activity.
+    /// Creates the log for one of `threads` threads. All of them together store about `keptEvents` changes of activity,
+    /// but each at least 16. If `keptEvents` is 0, the log has only the totals.
     package init(keptEvents: Int, threads: Int, _ clock: Clock) {
         unsafe storage = ActivityLog(capacity: keptEvents == 0 ? 0 : max(16, keptEvents / threads))
         self.clock = clock

@@ -22,7 +22,7 @@ package func laneSum(_ v: SIMD8<Float>) -> Float {
 
 /// The index of the first element that is a NaN or an infinity; `count` if there is none.
 package func firstNonFinite(_ vector: UnsafePointer<Float>, count: Int) -> Int {
-    // This pass is vectorised, and a search is not.
+    // Checks all floats first, because `largestMagnitude` is vectorised and the search below is not.
     if unsafe largestMagnitude(vector, count: count).isFinite { return count }
     for i in 0..<count where unsafe !vector[i].isFinite { return i }
     return count
@@ -32,6 +32,7 @@ package func firstNonFinite(_ vector: UnsafePointer<Float>, count: Int) -> Int {
 package func largestMagnitude(_ vector: UnsafePointer<Float>, count: Int) -> Float {
     // Compares bit patterns: they are ordered like the magnitudes, and the compiler vectorises a maximum of integers.
     var largest: UInt32 = 0
-    for i in 0..<count { unsafe largest = max(largest, vector[i].bitPattern & 0x7FFF_FFFF) }
+    let allButSign: UInt32 = 0x7FFF_FFFF
+    for i in 0..<count { unsafe largest = max(largest, vector[i].bitPattern & allButSign) }
     return Float(bitPattern: largest)
 }

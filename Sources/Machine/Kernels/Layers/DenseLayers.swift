@@ -13,11 +13,14 @@ internal import Platform
 
 /// The dense layers of a network, or the single one of a softmax.
 ///
-/// Each layer has a row of weights for each output, and then its biases. On sparse rows the first layer has no inputs
-/// here: its weights are a table, which precedes these parameters.
+/// In the parameters x, each layer has a row of weights for each output, and then its biases. On sparse rows the first
+/// layer has no inputs here. Its weights are a separate table with a row for each feature, which precedes x.
 ///
-/// The functions pass a row's values to each other in its trace, which has `traceCount` floats. For each hidden layer,
-/// the trace has the activations and the derivatives of the loss along the sums. It ends with the scores.
+/// A layer's sums are its outputs before the activation function, and the scores are the sums of the last layer.
+/// "Derivatives" are always those of the loss with respect to sums.
+///
+/// Each data row has a trace: `traceCount` floats that hold its intermediate results. The trace has the activations and
+/// the derivatives of each hidden layer, and ends with the scores.
 @unsafe package struct DenseLayers {
     package enum Activation: Sendable { case relu, tanh, gelu }
 
@@ -29,49 +32,53 @@ internal import Platform
 
         /// `widths` begin with the number of inputs. Without a softmax, the loss is the squared error.
         package init(widths: [Int], activation: Activation, isSoftmax: Bool) {
-            let all = UnsafeMutableBufferPointer<Layer>.allocate(capacity: widths.count - 1)
-            var parameters = 0
-            var trace = 0
-            func reserve(_ count: Int) -> Int {
-                defer { trace += wholeLines(count) }
-                return trace
+            let storage = UnsafeMutableBufferPointer<Layer>.allocate(capacity: widths.count - 1)
+            var parameterCount = 0
+            var traceCount = 0
+            /// Returns the offset of a new part of the trace, which has room for `count` floats.
+            func reserveInTrace(_ count: Int) -> Int {
+                defer { traceCount += wholeLines(count) }
+                return traceCount
             }
             for (k, (inputs, outputs)) in zip(widths, widths.dropFirst()).enumerated() {
-                let isHidden = k < all.count - 1
-                let sums = reserve(outputs)
-                // Only the derivative of a GELU needs the sums.
-                let values = isHidden && activation == .gelu ? reserve(outputs) : sums
+                let isHidden = k < storage.count - 1
+                let sums = reserveInTrace(outputs)
+                // Activations overwrite the sums, except with a GELU, whose derivative needs them.
+                let values = isHidden && activation == .gelu ? reserveInTrace(outputs) : sums
                 let layer = Layer(
-                    inputs: inputs, outputs: outputs, weights: parameters, sums: sums, values: values,
-                    derivatives: isHidden ? reserve(outputs) : sums)
-                unsafe all.initializeElement(at: k, to: layer)
-                parameters += (inputs + 1) * outputs
+                    inputs: inputs, outputs: outputs, weights: parameterCount, sums: sums, values: values,
+                    derivatives: isHidden ? reserveInTrace(outputs) : sums)
+                unsafe storage.initializeElement(at: k, to: layer)
+                parameterCount += (inputs + 1) * outputs
             }
             unsafe layers = DenseLayers(
-                layers: all.baseAddress!, last: all.count - 1, activation: activation, isSoftmax: isSoftmax,
-                traceCount: oddLines(trace), parameterCount: parameters)
+                layers: storage.baseAddress!, last: storage.count - 1, activation: activation, isSoftmax: isSoftmax,
+                traceCount: oddLines(traceCount), parameterCount: parameterCount)
         }
 
         deinit { unsafe layers.layers.deallocate() }
     }
 
-    /// Some rows on their way through the layers.
+    /// Some data rows that go through the layers together.
     @unsafe package struct Batch {
-        /// The dense rows. A table has none.
+        /// The dense rows. Unused if the rows are sparse.
         package var inputs: Matrix
         let traces: Matrix
-        /// The scores, and later the derivatives along them. By default they are in the traces.
+        /// The scores, which their derivatives later replace. By default they are in the traces.
         package var scores: Matrix
         package let rows: Int
         /// Without scratch space, the rows pass one by one.
         let scratch: UnsafeMutablePointer<Float>?
 
-        @inline(__always) func matrix(at place: Int) -> Matrix { unsafe (traces.first + place, traces.stride) }
+        /// The part of each trace that begins at `offset`, as a matrix with one row per trace.
+        @inline(__always) func matrix(at offset: Int) -> Matrix { unsafe (traces.first + offset, traces.stride) }
     }
 
-    /// A layer's places in the parameters and in a trace.
     struct Layer {
-        let inputs, outputs, weights: Int
+        let inputs, outputs: Int
+        /// The offset of the weights in x.
+        let weights: Int
+        /// Offsets in a trace. `values` are the activations.
         let sums, values, derivatives: Int
 
         var biases: Int { weights &+ inputs &* outputs }
@@ -91,13 +98,14 @@ internal import Platform
     /// Whether to use the kernels for AVX-512.
     package var isWide = InstructionSet.bestForMatrices == .avx512
 
-    /// The outputs of the first layer.
+    /// The number of outputs of the first layer, and of the last.
     package var width: Int { unsafe layers[0].outputs }
     package var outputs: Int { unsafe layers[last].outputs }
-    /// Where a trace has the derivatives along the sums of the first layer, and the scores.
+    /// The offsets in a trace of the first layer's derivatives, and of the scores.
     package var firstDerivatives: Int { unsafe layers[0].derivatives }
     package var scores: Int { unsafe layers[last].sums }
-    private var firstWithInputs: Int { unsafe layers[0].inputs == 0 ? 1 : 0 }
+    /// 1 if the first layer is a table, otherwise 0.
+    private var firstDenseLayer: Int { unsafe layers[0].inputs == 0 ? 1 : 0 }
 
     /// The floats of scratch space for a batch of several rows.
     package var scratchCount: Int {
@@ -117,9 +125,9 @@ internal import Platform
 
     // MARK: Forward
 
-    /// Computes the scores. With a table, call `forwardTable` first.
+    /// Computes the scores. For sparse rows, call `forwardTable` first.
     package func forward(_ batch: Batch, _ x: ParameterPointer) {
-        for k in unsafe firstWithInputs...last { unsafe forward(layer: k, batch, x) }
+        for k in unsafe firstDenseLayer...last { unsafe forward(layer: k, batch, x) }
     }
 
     @inline(__always) private func forward(layer k: Int, _ batch: Batch, _ x: ParameterPointer) {
@@ -145,10 +153,10 @@ internal import Platform
         unsafe k == 0 ? batch.inputs : batch.matrix(at: layers[k &- 1].values)
     }
 
-    /// The kernels apply a ReLU themselves, as a lower limit on the sums.
+    /// The lower limit that the kernels put on the sums of layer k. A limit of 0 applies a ReLU.
     @inline(__always) func floor(of k: Int) -> Float { unsafe k < last && activation == .relu ? 0 : -.infinity }
 
-    /// Applies the other activations.
+    /// Applies tanh or GELU to the sums of a hidden layer. For a ReLU, see `floor(of:)`.
     @inline(__always) func activate(layer k: Int, _ batch: Batch) {
         guard unsafe k < last && activation != .relu else { return }
         let layer = unsafe layers[k]
@@ -164,7 +172,7 @@ internal import Platform
 
     // MARK: Backward
 
-    /// Passes the derivatives along the scores back to the sums of the first layer.
+    /// Backpropagation: computes the derivatives of all hidden layers from those of the scores.
     package func backward(_ batch: Batch, _ x: ParameterPointer) { unsafe backward(from: last, batch, x) }
 
     @inline(__always) private func backward(from top: Int, _ batch: Batch, _ x: ParameterPointer) {
@@ -173,14 +181,15 @@ internal import Platform
             defer { k &-= 1 }
             let layer = unsafe layers[k].parameters(in: x)
             let below = unsafe layers[k &- 1]
-            let later = unsafe derivatives(of: k, batch)
-            let earlier = unsafe batch.matrix(at: below.derivatives)
+            let upstream = unsafe derivatives(of: k, batch)
+            let downstream = unsafe batch.matrix(at: below.derivatives)
+            // The kernel applies the derivative of a ReLU itself, from the activations in `gate`.
             let gate = unsafe activation == .relu ? batch.matrix(at: below.values) : nil
             unsafe isWide
                 ? WideKernels.backward(
-                    layer, later, rows: batch.rows, gate: gate, into: earlier, scratch: batch.scratch)
+                    layer, upstream, rows: batch.rows, gate: gate, into: downstream, scratch: batch.scratch)
                 : LayerKernels.backward(
-                    layer, later, rows: batch.rows, gate: gate, into: earlier, scratch: batch.scratch)
+                    layer, upstream, rows: batch.rows, gate: gate, into: downstream, scratch: batch.scratch)
             if unsafe activation == .relu { continue }
             for i in unsafe 0..<batch.rows {
                 let trace = unsafe row(i, of: batch.traces)
@@ -197,11 +206,12 @@ internal import Platform
         unsafe k == last ? batch.scores : batch.matrix(at: layers[k].derivatives)
     }
 
-    /// Does the work of `forward`, replaces the scores by the derivatives of each row's loss, and passes these back.
-    /// A class is its index, and -1 stands for class 0. Returns false if a derivative is not finite.
+    /// The forward and the backward pass: `forward`, then `differentiate` for each row, then `backward`. Returns false
+    /// if a derivative is not finite.
     @inline(__always) func pass(_ batch: Batch, labels: UnsafePointer<Float>, _ x: ParameterPointer) -> Bool {
         // Two classes after a ReLU have a kernel that does all the work of the last layer.
-        guard unsafe isSoftmax && outputs == 2 && activation == .relu && last > 0 else {
+        let hasTwoClassKernel = unsafe isSoftmax && outputs == 2 && activation == .relu && last > 0
+        guard hasTwoClassKernel else {
             unsafe forward(batch, x)
             var isFinite = true
             for i in unsafe 0..<batch.rows where unsafe !differentiate(row(i, of: batch.scores), label: labels[i]) {
@@ -210,19 +220,20 @@ internal import Platform
             unsafe backward(batch, x)
             return isFinite
         }
-        for k in unsafe firstWithInputs..<last { unsafe forward(layer: k, batch, x) }
+        for k in unsafe firstDenseLayer..<last { unsafe forward(layer: k, batch, x) }
         let layer = unsafe layers[last].parameters(in: x)
         let (inputs, scores, rows) = unsafe (inputs(of: last, batch), batch.scores, batch.rows)
-        let earlier = unsafe derivatives(of: last &- 1, batch)
+        let downstream = unsafe derivatives(of: last &- 1, batch)
         let isFinite =
             unsafe isWide
-            ? WideKernels.passTwoClasses(layer, inputs, labels: labels, rows: rows, scores: scores, into: earlier)
-            : LayerKernels.passTwoClasses(layer, inputs, labels: labels, rows: rows, scores: scores, into: earlier)
+            ? WideKernels.passTwoClasses(layer, inputs, labels: labels, rows: rows, scores: scores, into: downstream)
+            : LayerKernels.passTwoClasses(layer, inputs, labels: labels, rows: rows, scores: scores, into: downstream)
         if unsafe last > 1 { unsafe backward(from: last &- 1, batch, x) }
         return isFinite
     }
 
-    /// Replaces a row's scores by the derivatives of its loss. Returns false if they are not finite.
+    /// Replaces a row's scores by the derivatives of its loss. Returns false if they are not finite. For a softmax,
+    /// `label` is the index of the class, and -1 also stands for class 0.
     @inline(__always) package func differentiate(_ scores: UnsafeMutablePointer<Float>, label: Float) -> Bool {
         if unsafe isSoftmax { return unsafe softmaxDerivatives(scores, label: max(0, Int(label)), classes: outputs) }
         unsafe scores[0] -= label
@@ -231,7 +242,7 @@ internal import Platform
 
     // MARK: Gradients
 
-    /// Adds `scale` times the gradient of a batch that has passed to `x`, or overwrites `x` unless `isAdding`.
+    /// x += scale * gradient, or x = scale * gradient if `isAdding` is false. Call this after the backward pass.
     @inline(__always)
     package func addGradient(_ batch: Batch, scale: Float, to x: ParameterPointer, isAdding: Bool = true) {
         for k in unsafe 0..<last &+ 1 {
@@ -251,7 +262,7 @@ internal import Platform
         }
     }
 
-    /// Calls `body` for each parameter, with its index and its gradient for the first row of a batch that has passed.
+    /// Calls `body` with each parameter's index and its gradient for the batch's first row, after the backward pass.
     package func forEachGradient(of batch: Batch, _ body: (_ index: Int, _ gradient: Float) -> Void) {
         for k in unsafe 0...last {
             let layer = unsafe layers[k]
@@ -267,17 +278,17 @@ internal import Platform
 
     /// Calls `body` with the indices of each layer's weights. Only these have a penalty.
     package func forEachWeightRange(_ body: (Range<Int>) -> Void) {
-        for k in unsafe firstWithInputs...last { unsafe body(layers[k].weights..<layers[k].biases) }
+        for k in unsafe firstDenseLayer...last { unsafe body(layers[k].weights..<layers[k].biases) }
     }
 }
 
-/// Rounds a number of floats up to whole cache lines.
+/// Rounds a number of floats up to whole cache lines of 16 floats.
 package func wholeLines(_ floats: Int) -> Int { (floats + 15) / 16 * 16 }
 
 /// Rounds a number of floats up to an odd number of cache lines. Rows with that stride use all sets of a cache.
 package func oddLines(_ floats: Int) -> Int { wholeLines(floats) | 16 }
 
-/// The kernels take plain pointers, but access them atomically.
+/// Casts the parameters to the pointer type of the layer kernels, which still access them atomically.
 @inline(__always) func floats(_ parameters: ParameterPointer) -> UnsafeMutablePointer<Float> {
     unsafe UnsafeMutableRawPointer(parameters).assumingMemoryBound(to: Float.self)
 }

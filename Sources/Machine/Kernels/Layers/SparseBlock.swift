@@ -1,11 +1,14 @@
-// Passes sparse rows through a network whose first layer is a table. Each worker's thread uses its own memory.
+// Runs the forward and the backward pass of a neural network for sparse rows. Each worker's thread uses its own memory.
+//
+// The weights of the first layer are a table with a row for each feature. All other parameters are the dense part, x.
+// A data row's trace holds its intermediate results: activations, derivatives and scores (see `DenseLayers`).
 
 #if arch(x86_64)
     internal import KernelsAVX512
 #endif
 
 extension DenseLayers {
-    /// Completes the trace of a single row.
+    /// Runs both passes for a single row, and leaves the results in `trace`.
     package func pass(
         _ row: Nonzeros, label: UnsafePointer<Float>, _ table: ParameterPointer, _ x: ParameterPointer,
         trace: UnsafeMutablePointer<Float>
@@ -16,7 +19,7 @@ extension DenseLayers {
         _ = unsafe pass(batch, labels: label, x)
     }
 
-    /// Adds `scale` times the gradient of a single sparse row that has passed to `x`.
+    /// x += scale * gradient, for the single row whose `trace` was filled by `pass`.
     package func addGradient(ofTrace trace: UnsafePointer<Float>, scale: Float, to x: ParameterPointer) {
         unsafe addGradient(batch(UnsafeMutablePointer(mutating: trace)), scale: scale, to: x)
     }
@@ -37,7 +40,7 @@ extension DenseLayers {
         unsafe activate(layer: 0, batch)
     }
 
-    /// Adds `scale` times the gradient of a single row that has passed to `table`.
+    /// table += scale * gradient, for the single row whose `trace` was filled by `pass`.
     package func addTableGradient(
         of row: Nonzeros, trace: UnsafePointer<Float>, scale: Float, to table: ParameterPointer
     ) {
@@ -57,11 +60,12 @@ extension DenseLayers {
     }
 }
 
-/// Some sparse rows, and their traces. This is a view of memory that begins with the traces.
+/// Some sparse rows, and their traces. A view of memory that holds traces, nonzeros, labels and scratch, in order.
 @unsafe package struct SparseBlock {
     /// The traces of this many rows stay in the cache between the passes, and their gradients sum well in floats.
     package static var usualRows: Int { 128 }
-    private static var floatsOfNonzeros: Int { unsafe MemoryLayout<Nonzeros>.stride / 4 }
+    /// The size of one `Nonzeros`, which points to the indices and values of a row.
+    private static var floatsPerRowHeader: Int { unsafe MemoryLayout<Nonzeros>.stride / 4 }
 
     private let layers: DenseLayers
     private let traces, scratch: UnsafeMutablePointer<Float>
@@ -72,17 +76,17 @@ extension DenseLayers {
 
     /// The floats that a block needs for this many rows.
     package static func floatCount(_ layers: DenseLayers, rows: Int) -> Int {
-        unsafe rows * layers.traceCount + wholeLines(rows * (floatsOfNonzeros + 1)) + layers.scratchCount
+        unsafe rows * layers.traceCount + wholeLines(rows * (floatsPerRowHeader + 1)) + layers.scratchCount
     }
 
     package init(_ layers: DenseLayers, rows: Int, in memory: UnsafeMutablePointer<Float>) {
-        let end = unsafe memory + rows &* layers.traceCount
+        let tracesEnd = unsafe memory + rows &* layers.traceCount
         unsafe self.layers = layers
         unsafe self.rows = rows
         unsafe traces = memory
-        unsafe nonzeros = UnsafeMutableRawPointer(end).bindMemory(to: Nonzeros.self, capacity: rows)
-        unsafe labels = end + rows &* Self.floatsOfNonzeros
-        unsafe scratch = end + wholeLines(rows &* (Self.floatsOfNonzeros &+ 1))
+        unsafe nonzeros = UnsafeMutableRawPointer(tracesEnd).bindMemory(to: Nonzeros.self, capacity: rows)
+        unsafe labels = tracesEnd + rows &* Self.floatsPerRowHeader
+        unsafe scratch = tracesEnd + wholeLines(rows &* (Self.floatsPerRowHeader &+ 1))
     }
 
     package func trace(_ i: Int) -> UnsafeMutablePointer<Float> { unsafe traces + i &* layers.traceCount }
@@ -100,7 +104,7 @@ extension DenseLayers {
         }
     }
 
-    /// Completes the traces, at the weights `scale` times `table`. Returns false if a derivative is not finite.
+    /// Runs both passes, with the weights `scale` times `table`. Returns false if a derivative is not finite.
     package func pass(_ table: ParameterPointer, scale: Float = 1, _ dense: ParameterPointer) -> Bool {
         var isFinite = true
         unsafe forEachBatch { first, batch in
@@ -124,7 +128,7 @@ extension DenseLayers {
     @inline(__always) private func forEachBatch(_ body: (_ first: Int, DenseLayers.Batch) -> Void) {
         for first in unsafe stride(from: 0, to: rows, by: Self.usualRows) {
             let count = unsafe min(Self.usualRows, rows &- first)
-            // To transpose the weights does not pay for one or two rows.
+            // With scratch space the kernels transpose the weights, which does not pay for one or two rows.
             unsafe body(first, layers.batch(trace(first), rows: count, scratch: count > 2 ? scratch : nil))
         }
     }

@@ -11,13 +11,14 @@ internal import Synchronization
 @safe package struct MergeTurns {
     static let chunkFloats = 256
     /// The distance between two locks, in 32-bit words (128 bytes).
-    private static let spacing = 32
+    private static let wordsPerLock = 32
+    /// The number of spins after which a worker gives up on a lock.
     private static let mostPauses = 256
 
     private let flags: UnsafeMutablePointer<Atomic<UInt32>>
 
     /// The number of 32-bit words of `memory` needed for a model of `floats` floats.
-    package static func wordCount(floats: Int) -> Int { (floats / chunkFloats + 1) * spacing }
+    package static func wordCount(floats: Int) -> Int { (floats / chunkFloats + 1) * wordsPerLock }
 
     /// Keeps the locks in `memory`, which must initially be zero.
     package init(_ memory: UnsafeMutablePointer<UInt32>) {
@@ -27,7 +28,7 @@ internal import Synchronization
     /// Tries to lock the chunk that begins at float `first`. Returns true if it succeeded, and the caller must then
     /// call `leave`.
     package func enter(_ first: Int) -> Bool {
-        let flag = unsafe flags + first / Self.chunkFloats * Self.spacing
+        let flag = unsafe flags + first / Self.chunkFloats * Self.wordsPerLock
         var pauses = 0
         // The acquire pairs with the release in `leave`. The loads can be relaxed, because they only spin until the
         // next attempt.
@@ -42,6 +43,6 @@ internal import Synchronization
     }
 
     package func leave(_ first: Int) {
-        unsafe flags[first / Self.chunkFloats * Self.spacing].store(0, ordering: .releasing)
+        unsafe flags[first / Self.chunkFloats * Self.wordsPerLock].store(0, ordering: .releasing)
     }
 }

@@ -1,8 +1,8 @@
 // Merges a replica's changes into the common copy of a model. The thread that performs the merge runs these functions.
 //
-// Let t be the common copy, w the replica and b the replica after its last merge. Merging computes x = t + a (w - b),
-// with the share a from `MergeShares`, and then sets t = w = b = x. Unless a function says otherwise, no other thread
-// may use t and b meanwhile.
+// `total` is the common copy, `own` is the replica, and `base` is the replica as it was after its last merge. Merging
+// computes x = total + share * (own - base), with the share from `MergeShares`, and then sets all three to x. Unless a
+// function says otherwise, no other thread may use `total` and `base` meanwhile.
 
 internal import CPlatformShims
 public import Synchronization
@@ -24,28 +24,29 @@ public import Synchronization
     /// The curvature h of each coordinate, as the upper 16 bits of a float.
     private(set) var curvatures: UnsafePointer<UInt16>
     /// 1/N and 1 - 1/N.
-    private let least: Float
-    private let rest: Float
-    /// The factor that turns a curvature h into y.
-    private let pace: Float
-    /// The curvature of the penalty. `pace` multiplies the whole curvature h by `MeasuredCurvature.ratio`, but that
-    /// ratio applies only to the loss. So `penaltyPace` undoes the multiplication for the penalty's part of h.
+    private let leastShare: Float
+    private let shareRange: Float
+    /// y = h * `yPerCurvature` + min(h, `penalty`) * `yPerPenalty`.
+    ///
+    /// The first factor includes `MeasuredCurvature.ratio`. That ratio applies only to the loss, so the second term
+    /// undoes it for the part of h that comes from the penalty.
+    private let yPerCurvature: Float
     private let penalty: Float
-    private let penaltyPace: Float
+    private let yPerPenalty: Float
 
     /// The y below which the share is 1.
-    private static var smallest: Float { 0x1p-8 }
+    private static var negligibleY: Float { 0x1p-8 }
 
     /// `steps` is the sum of the step sizes of a replica's rows since its last merge. `measured` corrects `curvatures`
     /// by the curvature that was measured during the run.
     package init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float, measured: MeasuredCurvature) {
         unsafe self.curvatures = unsafe curvatures
-        least = 1 / Float(max(1, replicas))
-        rest = 1 - least
-        let assumed = steps * Float(replicas) / 2
-        pace = measured.ratio * assumed
+        leastShare = 1 / Float(max(1, replicas))
+        shareRange = 1 - leastShare
+        let yPerAssumedCurvature = steps * Float(replicas) / 2
+        yPerCurvature = measured.ratio * yPerAssumedCurvature
         penalty = measured.penalty
-        penaltyPace = (1 - measured.ratio) * assumed
+        yPerPenalty = (1 - measured.ratio) * yPerAssumedCurvature
     }
 
     /// Converts a curvature to the 16-bit format of `curvatures`.
@@ -60,23 +61,28 @@ public import Synchronization
 
     /// The share for a direction in which the objective has this curvature.
     @inline(__always) func share(curvature: Float) -> Float {
-        let excess = (-Self.smallest).addingProduct(min(curvature, penalty), penaltyPace).addingProduct(curvature, pace)
-        return excess > 0 ? least + rest / Float(1).addingProduct(Float(1).addingProduct(excess, 0.5), excess) : 1
+        // By how much y exceeds `negligibleY`. It takes the place of y in the approximation.
+        let excess = (-Self.negligibleY).addingProduct(min(curvature, penalty), yPerPenalty)
+            .addingProduct(curvature, yPerCurvature)
+        guard excess > 0 else { return 1 }
+        let divisor = Float(1).addingProduct(Float(1).addingProduct(excess, 0.5), excess)
+        return leastShare + shareRange / divisor
     }
 
     /// The shares of the eight coordinates from `index` on. A share stays 1 until y exceeds `slack`.
-    @inline(__always) func eight(_ index: Int, slack: Float = smallest) -> SIMD8<Float> {
+    ///
+    /// This is `share(curvature:)` for vectors. `relaxed_where_above8(a, b, c, d)` is `a > b ? c : d` in each lane.
+    @inline(__always) func eight(_ index: Int, slack: Float = negligibleY) -> SIMD8<Float> {
         let curvature = unsafe relaxed_float_of_halves8(curvatures + index)
         // Uses only vectors: if scalars are mixed in, the compiler rearranges the lanes at every step.
         let one = SIMD8<Float>(repeating: 1)
-        let most = SIMD8(repeating: penalty)
-        let fixed = relaxed_fma8(
-            relaxed_where_above8(curvature, most, most, curvature), SIMD8(repeating: penaltyPace),
-            SIMD8(repeating: -slack))
-        let excess = relaxed_fma8(curvature, SIMD8(repeating: pace), fixed)
+        let penalties = SIMD8(repeating: penalty)
+        let penaltyPart = relaxed_where_above8(curvature, penalties, penalties, curvature)
+        let offset = relaxed_fma8(penaltyPart, SIMD8(repeating: yPerPenalty), SIMD8(repeating: -slack))
+        let excess = relaxed_fma8(curvature, SIMD8(repeating: yPerCurvature), offset)
         let divisor = relaxed_fma8(relaxed_fma8(excess, SIMD8(repeating: 0.5), one), excess, one)
         return relaxed_where_above8(
-            excess, SIMD8(repeating: 0), SIMD8(repeating: least) + SIMD8(repeating: rest) / divisor, one)
+            excess, SIMD8(repeating: 0), SIMD8(repeating: leastShare) + SIMD8(repeating: shareRange) / divisor, one)
     }
 
     /// The merged value x of one coordinate. If the share is 1 and no other replica has changed the coordinate, x is
@@ -86,7 +92,7 @@ public import Synchronization
         return share == 1 && total == base ? own : total.addingProduct(share, own - base)
     }
 
-    /// The merged values x of eight coordinates.
+    /// The same for eight coordinates. `relaxed_where_equal8(a, b, c, d)` is `a == b ? c : d` in each lane.
     @inline(__always) func merged(
         _ total: SIMD8<Float>, _ own: SIMD8<Float>, _ base: SIMD8<Float>, _ index: Int
     ) -> SIMD8<Float> {
@@ -114,16 +120,16 @@ package func mergeChanges(
     into total: UnsafeMutablePointer<Float>, from own: UnsafeMutablePointer<Float>,
     since base: UnsafeMutablePointer<Float>, count: Int, shares: MergeShares
 ) {
-    let t = UnsafeMutableRawPointer(total)
-    let w = UnsafeMutableRawPointer(own)
-    let b = UnsafeMutableRawPointer(base)
+    let totalBytes = UnsafeMutableRawPointer(total)
+    let ownBytes = UnsafeMutableRawPointer(own)
+    let baseBytes = UnsafeMutableRawPointer(base)
     var i = 0
     while i &+ 16 <= count {
-        // Another core was the last to write the common copy. Prefetching it for writing saves a second transfer of
-        // each cache line.
-        unsafe relaxed_prefetch_for_writing(t + (4 &* i &+ 1_024))
-        unsafe mergeEight(t, w, b, i, shares)
-        unsafe mergeEight(t, w, b, i &+ 8, shares)
+        // Another core was the last to write the common copy. Prefetching it for writing, 1,024 bytes ahead, saves a
+        // second transfer of each cache line.
+        unsafe relaxed_prefetch_for_writing(totalBytes + (4 &* i &+ 1_024))
+        unsafe mergeEight(totalBytes, ownBytes, baseBytes, i, shares)
+        unsafe mergeEight(totalBytes, ownBytes, baseBytes, i &+ 8, shares)
         i &+= 16
     }
     while i < count {
@@ -137,16 +143,16 @@ package func mergeChanges(
 
 @inline(__always)
 private func mergeEight(
-    _ t: UnsafeMutableRawPointer, _ w: UnsafeMutableRawPointer, _ b: UnsafeMutableRawPointer, _ i: Int,
+    _ total: UnsafeMutableRawPointer, _ own: UnsafeMutableRawPointer, _ base: UnsafeMutableRawPointer, _ i: Int,
     _ shares: MergeShares
 ) {
-    let at = 4 &* i
+    let offset = 4 &* i
     let x = unsafe shares.merged(
-        (t + at).loadUnaligned(as: SIMD8<Float>.self), (w + at).loadUnaligned(as: SIMD8<Float>.self),
-        (b + at).loadUnaligned(as: SIMD8<Float>.self), i)
-    unsafe (t + at).storeBytes(of: x, as: SIMD8<Float>.self)
-    unsafe (w + at).storeBytes(of: x, as: SIMD8<Float>.self)
-    unsafe (b + at).storeBytes(of: x, as: SIMD8<Float>.self)
+        (total + offset).loadUnaligned(as: SIMD8<Float>.self), (own + offset).loadUnaligned(as: SIMD8<Float>.self),
+        (base + offset).loadUnaligned(as: SIMD8<Float>.self), i)
+    unsafe (total + offset).storeBytes(of: x, as: SIMD8<Float>.self)
+    unsafe (own + offset).storeBytes(of: x, as: SIMD8<Float>.self)
+    unsafe (base + offset).storeBytes(of: x, as: SIMD8<Float>.self)
 }
 
 /// Merges `count` floats of a replica while several workers continue to change the replica. Uses relaxed atomics, as
@@ -163,9 +169,9 @@ package func mergeSharedChanges(
     count: Int, shares: MergeShares
 ) {
     for i in 0..<count {
-        let w = unsafe own[i].load(ordering: .relaxed)
-        let x = unsafe shares.merged(total[i], w, base[i], i)
-        if x.bitPattern != w.bitPattern { unsafe own[i].store(x, ordering: .relaxed) }
+        let loaded = unsafe own[i].load(ordering: .relaxed)
+        let x = unsafe shares.merged(total[i], loaded, base[i], i)
+        if x.bitPattern != loaded.bitPattern { unsafe own[i].store(x, ordering: .relaxed) }
         unsafe total[i] = x
         unsafe base[i] = x
     }
@@ -187,13 +193,14 @@ package func copyShared(
 @usableFromInline package typealias LineMarks = UnsafeMutablePointer<Atomic<UInt8>>
 
 /// Marks the cache lines of some coordinates. The release pairs with the acquire in `LineMerge.merge`, so that the
-/// merge sees what was written to these lines before.
+/// merge sees what was written to these lines before. The shift divides by `lineFloats`.
 @inlinable @inline(__always)
 package func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int) {
     for k in 0..<count { unsafe marks[Int(indices[k] &>> 4)].store(1, ordering: .releasing) }
 }
 
-/// Merges a replica into a common copy line by line, skipping the cache lines that neither side has changed.
+/// Merges a replica into a common copy line by line, skipping the cache lines that neither side has changed. `marks`
+/// records the replica's changes, and `stamps` those of the common copy.
 @safe package struct LineMerge {
     let total: UnsafeMutablePointer<Float>
     let own: ParameterPointer
@@ -227,10 +234,10 @@ package func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ c
         var first = lines.lowerBound
         while first < lines.upperBound {
             // Checks eight lines at a time, because most have not changed.
-            let word = unsafe UnsafeMutableRawPointer(marks + first).assumingMemoryBound(to: Atomic<UInt64>.self)
+            let eightMarks = unsafe UnsafeMutableRawPointer(marks + first).assumingMemoryBound(to: Atomic<UInt64>.self)
                 .pointee.load(ordering: .relaxed)
-            let newest = unsafe UnsafeRawPointer(stamps + first).loadUnaligned(as: SIMD8<UInt32>.self)
-            if word != 0 || any(newest .> seen) {
+            let eightStamps = unsafe UnsafeRawPointer(stamps + first).loadUnaligned(as: SIMD8<UInt32>.self)
+            if eightMarks != 0 || any(eightStamps .> seen) {
                 for line in first..<first &+ 8 { count &+= merge(line: line, seen: seen, version: version) }
             }
             first &+= 8
@@ -238,6 +245,7 @@ package func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ c
         return count
     }
 
+    /// Returns 1 if it has merged the line, and 0 if neither side has changed it.
     @inline(__always) private func merge(line: Int, seen: UInt32, version: UInt32) -> Int {
         // The acquire pairs with the release in `markLines` and makes visible what was written before the mark. Lines
         // that are marked later wait for the next merge.
@@ -251,15 +259,16 @@ package func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ c
             }
             unsafe stamps[line] = version
         }
-        let at = line &* lineFloats
+        let start = line &* lineFloats
         if isShared {
             unsafe mergeSharedChanges(
-                into: total + at, from: own + at, since: base + at, count: lineFloats, shares: shares.from(at))
+                into: total + start, from: own + start, since: base + start, count: lineFloats,
+                shares: shares.from(start))
         } else {
             // Atomic<Float> has the layout of a Float.
-            let plain = unsafe UnsafeMutableRawPointer(own + at).assumingMemoryBound(to: Float.self)
+            let plain = unsafe UnsafeMutableRawPointer(own + start).assumingMemoryBound(to: Float.self)
             unsafe mergeChanges(
-                into: total + at, from: plain, since: base + at, count: lineFloats, shares: shares.from(at))
+                into: total + start, from: plain, since: base + start, count: lineFloats, shares: shares.from(start))
         }
         return 1
     }

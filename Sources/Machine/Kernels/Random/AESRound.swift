@@ -18,6 +18,7 @@ package func aesRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UIn
         let s = (0..<4).reduce(into: SIMD4<UInt8>()) { s, row in
             s[row] = substitution[Int(bytes[4 * ((column + row) % 4) + row])]
         }
+        // MixColumns: 2 a + 3 b + c + d in the field, where addition is xor.
         for row in 0..<4 {
             let a = s[row]
             let b = s[(row + 1) % 4]
@@ -30,16 +31,17 @@ package func aesRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SIMD2<UIn
 }
 
 /// x * 2 in the field of AES, GF(2)[x] / (x^8 + x^4 + x^3 + x + 1).
-private func doubled(_ x: UInt8) -> UInt8 { x &<< 1 ^ (x & 0x80 != 0 ? 0x1B : 0) }
+private func doubled(_ x: UInt8) -> UInt8 { (x &<< 1) ^ (x & 0x80 != 0 ? 0x1B : 0) }
 
 /// SubBytes: the inverse in the field (0 for 0), then an affine map of its bits.
 private let substitution: [UInt8] = {
     var table = [UInt8](repeating: 0x63, count: 256)
-    // p runs through the powers of the generator 3, q through their inverses.
+    // p runs through the powers of the generator 3, q through their inverses. 0x63 is the constant of the map.
     var p: UInt8 = 1
     var q: UInt8 = 1
     repeat {
         p ^= doubled(p)
+        // Divides q by 3.
         q ^= q &<< 1
         q ^= q &<< 2
         q ^= q &<< 4
