@@ -1,14 +1,15 @@
 internal import Platform
 internal import Synchronization
 
-/// The first failure of a run.
+/// Records the first failure of a run, and tells all ranks that the run is over.
 package final class FabricFailure: Sendable {
-    private struct First: Sendable {
+    private struct Failure: Sendable {
         let rank: Int
         let error: any Error
     }
 
-    private let first = Locked<First?>(nil)
+    private let first = Locked<Failure?>(nil)
+    /// The memory behind `signals`: 128 shared bytes, then one byte for each rank.
     private let flags: PageBuffer<UInt8>
     package let signals: FailureSignals
 
@@ -25,9 +26,9 @@ package final class FabricFailure: Sendable {
     /// Records a failure, unless there was an earlier one. Wakes all ranks that sleep or pause.
     func note(rank: Int, _ error: any Error) {
         first.withLock { first in
-            if first == nil { first = First(rank: rank, error: error) }
+            if first == nil { first = Failure(rank: rank, error: error) }
         }
-        signals.end()
+        signals.markOver()
         gate.open()
     }
 
@@ -37,7 +38,7 @@ package final class FabricFailure: Sendable {
     var forPeers: FabricError {
         first.withLock { first in
             guard let first else { preconditionFailure("the run is not over") }
-            if let error = first.error as? FabricError, error.namesItsRanks { return error }
+            if let error = first.error as? FabricError, error.reachesPeersUnchanged { return error }
             return .rankFailed(rank: first.rank, reason: "\(first.error)")
         }
     }
@@ -50,8 +51,8 @@ package final class FabricFailure: Sendable {
 /// | --- | --- |
 /// | 0 | `isOver` |
 /// | 1 | `endsWallWaits` |
-/// | 64 | `leaversEnd` |
-/// | 72 | `leavers` |
+/// | 64 | `invertedEndsBefore` |
+/// | 72 | `leaverCounter` |
 /// | 128 + rank | whether the rank has left |
 @safe package struct FailureSignals: @unchecked Sendable {
     // Sendable: the pointer never changes, its memory is only accessed atomically, and the fabric outlives its ranks.
@@ -64,58 +65,59 @@ package final class FabricFailure: Sendable {
         self.sleepers = sleepers
     }
 
-    private func flag(_ index: Int) -> UnsafeMutablePointer<Atomic<Bool>> {
-        unsafe (flags + index).assumingMemoryBound(to: Atomic<Bool>.self)
+    private func flag(atByte offset: Int) -> UnsafeMutablePointer<Atomic<Bool>> {
+        unsafe (flags + offset).assumingMemoryBound(to: Atomic<Bool>.self)
     }
 
     /// Whether the run is over. Relaxed: the flag is never cleared, and the reason is read under the lock.
-    var isOver: Bool { unsafe flag(0).pointee.load(ordering: .relaxed) }
+    var isOver: Bool { unsafe flag(atByte: 0).pointee.load(ordering: .relaxed) }
 
-    func end() {
-        unsafe flag(0).pointee.store(true, ordering: .relaxed)
+    func markOver() {
+        unsafe flag(atByte: 0).pointee.store(true, ordering: .relaxed)
         sleepers.wakeAllForEnd()
     }
 
     /// Whether all waits for the wall clock have been ended. Relaxed, for the same reason as in `isOver`.
-    var endsWallWaits: Bool { unsafe flag(1).pointee.load(ordering: .relaxed) }
+    var endsWallWaits: Bool { unsafe flag(atByte: 1).pointee.load(ordering: .relaxed) }
 
     func endWallWaits() {
-        unsafe flag(1).pointee.store(true, ordering: .relaxed)
+        unsafe flag(atByte: 1).pointee.store(true, ordering: .relaxed)
         sleepers.wakeAllForEnd()
     }
 
     /// Records that `rank` has left the run: it sends nothing more and reads no peer's memory. Wakes the ranks that
-    /// wait for it, and passes on its `endsBefore`.
+    /// wait for it. `endsBefore` is the step before which the rank was asked to stop, or `.max` if it was not asked.
     func leave(_ rank: Int, endsBefore: UInt64 = .max) {
-        // Relaxed: the flag below releases this value. The loop replaces `Atomic.max`, which compares as signed numbers
-        // in Swift 6.3.
-        var known: UInt64 = 0
-        while known < ~endsBefore {
-            known = unsafe leaversEnd.pointee.compareExchange(expected: known, desired: ~endsBefore, ordering: .relaxed)
-                .original
+        // The smallest `endsBefore` has the largest inverted value. The loop replaces `Atomic.max`, which compares as
+        // signed numbers in Swift 6.3. Relaxed: the flag below releases this value.
+        let inverted = ~endsBefore
+        var stored: UInt64 = 0
+        while stored < inverted {
+            stored = unsafe invertedEndsBefore.pointee
+                .compareExchange(expected: stored, desired: inverted, ordering: .relaxed).original
         }
         // Relaxed: the flag below releases the count, so the count is never less than the number of set flags.
-        if !hasLeft(rank) { unsafe leavers.pointee.add(1, ordering: .relaxed) }
+        if !hasLeft(rank) { unsafe leaverCounter.pointee.add(1, ordering: .relaxed) }
         // Releases the rank's sends and reads: pairs with the acquire in `hasLeft`.
-        unsafe flag(128 + rank).pointee.store(true, ordering: .releasing)
+        unsafe flag(atByte: 128 + rank).pointee.store(true, ordering: .releasing)
         sleepers.wakeAll(awaiting: rank)
     }
 
     /// The smallest `endsBefore` of all ranks that have left. The value is stored with its bits inverted, so that
     /// zeroed memory stands for `UInt64.max`, which means no stop.
-    private var leaversEnd: UnsafeMutablePointer<Atomic<UInt64>> {
+    private var invertedEndsBefore: UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (flags + 64).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
     /// The smallest `endsBefore` of all ranks that have left. Relaxed: callers read it after `hasLeft`, which acquires.
-    var endKnownToLeavers: UInt64 { unsafe ~leaversEnd.pointee.load(ordering: .relaxed) }
+    var endKnownToLeavers: UInt64 { unsafe ~invertedEndsBefore.pointee.load(ordering: .relaxed) }
 
-    private var leavers: UnsafeMutablePointer<Atomic<Int>> {
+    private var leaverCounter: UnsafeMutablePointer<Atomic<Int>> {
         unsafe (flags + 72).assumingMemoryBound(to: Atomic<Int>.self)
     }
 
     /// The number of ranks that have left or are leaving. Relaxed: it only tells whether to check `hasLeft`.
-    var leaverCount: Int { unsafe leavers.pointee.load(ordering: .relaxed) }
+    var leaverCount: Int { unsafe leaverCounter.pointee.load(ordering: .relaxed) }
 
     /// Whether all of `count` ranks except `rank` have left.
     package func isAlone(_ rank: Int, of count: Int) -> Bool {
@@ -125,7 +127,7 @@ package final class FabricFailure: Sendable {
     /// Whether the rank has left. If so, everything that it sent before is visible.
     func hasLeft(_ rank: Int) -> Bool {
         // Acquires the rank's sends and reads: pairs with the release in `leave`.
-        unsafe flag(128 + rank).pointee.load(ordering: .acquiring)
+        unsafe flag(atByte: 128 + rank).pointee.load(ordering: .acquiring)
     }
 
     /// Whether `rank` will send nothing more, because it has left or the run is over.
@@ -179,7 +181,7 @@ public enum FabricError: Error, Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Whether peers throw this error unchanged, instead of wrapping it in `rankFailed`.
-    var namesItsRanks: Bool {
+    var reachesPeersUnchanged: Bool {
         switch self {
         case .deadlock, .rankEnded, .windowClosed, .cancelled, .needsNativeClock: true
         default: false

@@ -62,7 +62,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
 
     private static func fault(_ text: Substring, ranks: Int, option: String) throws(InputError) -> Fault {
         if text.hasPrefix("trace:") {
-            let lines = try TextLines(reading: String(text.dropFirst(6)), expected: AbsenceTrace.form)
+            let lines = try TextLines(reading: String(text.dropFirst("trace:".count)), expected: AbsenceTrace.form)
             return .trace(try AbsenceTrace(lines, ranks: ranks))
         }
         let words = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
@@ -75,12 +75,14 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
             }
             return rank
         }
+        /// Reads the last two words, FROM and ROUNDS.
         func rounds() throws(InputError) -> Range<UInt64> {
             let numbers = words.suffix(2).compactMap { UInt32($0) }
             guard numbers.count == 2, numbers[1] > 0 else {
                 throw refusal("rounds \"\(words[2]):\(words[3])\"", "FROM of at least 0 and ROUNDS of at least 1")
             }
-            return UInt64(numbers[0])..<UInt64(numbers[0]) + UInt64(numbers[1])
+            let firstRound = UInt64(numbers[0])
+            return firstRound..<firstRound + UInt64(numbers[1])
         }
         switch (words[0], words.count) {
         case ("loss", 2):
@@ -130,8 +132,9 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
                 if rounds.contains(round) && ends.contains(from) && ends.contains(to) { return .missing }
             case .loss(let rate):
                 // Each combination of sender, receiver, message and `loss` fault has its own random stream.
-                var stream = RandomStream(
-                    seed: seed &+ UInt64(index), for: .fault, rank: UInt32(from), step: message << 24 | UInt64(to))
+                // The stream's `step` holds both the message number and, in its low 24 bits, the receiver.
+                let step = message << 24 | UInt64(to)
+                var stream = RandomStream(seed: seed &+ UInt64(index), for: .fault, rank: UInt32(from), step: step)
                 isLost = isLost || stream.nextUnitDouble() < rate
             }
         }

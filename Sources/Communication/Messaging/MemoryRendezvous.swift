@@ -4,40 +4,41 @@ internal import Synchronization
 
 /// A barrier at which each rank publishes ("shows") a piece of its memory, by its address or as a short copy.
 ///
-/// Each rank has two slots, called places, and alternates between them. A place holds a phase number and the address or
-/// the copy. Every rank reads the places of all others, so one round is enough. That takes N^2 transfers of cache
-/// lines, so large groups of ranks use a `TreeRendezvous` instead.
+/// Each rank has two slots and alternates between them. A slot holds a phase number and the address or the copy.
+/// Every rank reads the slots of all others, so one round is enough. That takes N^2 transfers of cache lines, so
+/// large groups of ranks use a `TreeRendezvous` instead.
 ///
 /// A rank advances its phase when it shows memory, and again when it has finished with the others' memory. Ranks that
-/// exchange copies skip the second phase. That is safe: a place is overwritten only two phases later, and every rank
+/// exchange copies skip the second phase. That is safe: a slot is overwritten only two phases later, and every rank
 /// reads it before it enters the phase in between.
 ///
-/// A waiting rank never reads its own place. Other cores have taken those cache lines, and fetching them back would
+/// A waiting rank never reads its own slot. Other cores have taken those cache lines, and fetching them back would
 /// take as long as the wait itself.
 ///
 /// This is only a view. The fabric owns the memory, which outlives the view. There is no reference count, because all
 /// ranks would write to it.
 @safe public struct MemoryRendezvous: @unchecked Sendable {
-    // Sendable: only the rank itself writes to its place, before it releases the phase. The others read the place after
+    // Sendable: only the rank itself writes to its slot, before it releases the phase. The others read the slot after
     // they have acquired the phase.
 
     /// The maximum number of bytes that a rank can show as a copy.
     package static let mostBytes = 2_048
-    /// A place begins with four words: the phase at byte 0, the memory's address at 8, its length at 16, and
-    /// `endsBefore` at 24. The copy follows them.
+    /// A slot begins with four words: the phase at byte 0, the memory's address at 8, its length at 16, and
+    /// `endsBefore`, the step before which the rank stops, at 24. The copy follows them.
     private static let headBytes = 32
-    /// Rounded up to whole pairs of cache lines.
-    private static let placeBytes = (headBytes + mostBytes + 127) & ~127
+    /// The size of a slot, rounded up to a multiple of 128 bytes, which is a pair of cache lines.
+    private static let slotBytes = (headBytes + mostBytes + 127) & ~127
 
     /// A rank's private state, on cache lines of its own.
     @unsafe private struct State {
         let rank: Int
         let count: Int
-        let places: UnsafeMutableRawPointer
+        let slots: UnsafeMutableRawPointer
         let sleepers: RankSleepers
         let signals: FailureSignals
+        /// If present, the ranks synchronise through this tree and do not use the slots.
         let tree: TreeRendezvous?
-        /// The rank's current phase. It selects which of each rank's two places is read.
+        /// The rank's current phase. It selects which of each rank's two slots is read.
         var phase: UInt64 = 0
         /// The memory that the rank shows.
         var memory = unsafe UnsafeMutableRawBufferPointer(start: nil, count: 0)
@@ -52,10 +53,10 @@ internal import Synchronization
 
     var tree: TreeRendezvous? { unsafe state.pointee.tree }
 
-    /// The number of zeroed bytes that the rendezvous needs. Each rank has its private state, and either two places or
+    /// The number of zeroed bytes that the rendezvous needs. Each rank has its private state, and either two slots or
     /// its part of the tree.
     package static func byteCount(ranks: Int) -> Int { (sharedBytes + stateBytes) * ranks }
-    private static let sharedBytes = max(2 * placeBytes, TreeRendezvous.bytesPerRank)
+    private static let sharedBytes = max(2 * slotBytes, TreeRendezvous.bytesPerRank)
     private static let stateBytes = (unsafe MemoryLayout<State>.size + 127) & ~127
 
     /// The view that `rank` has of `memory`, which `count` ranks share.
@@ -67,45 +68,48 @@ internal import Synchronization
         unsafe state = (memory + Self.sharedBytes * count + Self.stateBytes * rank).assumingMemoryBound(to: State.self)
         unsafe state.initialize(
             to: State(
-                rank: rank, count: count, places: memory, sleepers: sleepers, signals: signals,
+                rank: rank, count: count, slots: memory, sleepers: sleepers, signals: signals,
                 tree: byTree ? tree : nil))
     }
 
-    private func place(_ rank: Int, _ phase: UInt64) -> UnsafeMutableRawPointer {
-        unsafe state.pointee.places + Self.placeBytes &* (2 &* rank &+ Int(truncatingIfNeeded: phase & 1))
+    /// The slot that `rank` uses in `phase`: its first in even phases, and its second in odd ones.
+    private func slot(_ rank: Int, _ phase: UInt64) -> UnsafeMutableRawPointer {
+        unsafe state.pointee.slots + Self.slotBytes &* (2 &* rank &+ Int(truncatingIfNeeded: phase & 1))
     }
 
     /// The rank's `Communicator.endsBefore`.
-    private func publishedEnd(_ place: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
-        unsafe (place + 24).assumingMemoryBound(to: Atomic<UInt64>.self)
+    private func publishedEndsBefore(_ slot: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe (slot + 24).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
-    /// The latest phase that the rank has published in this place.
-    private func publishedPhase(_ place: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
-        unsafe place.assumingMemoryBound(to: Atomic<UInt64>.self)
+    /// The latest phase that the rank has published in this slot.
+    private func publishedPhase(_ slot: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe slot.assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
     /// The memory that `rank` shows. Valid until this rank calls `finish`.
     package func memory(of rank: Int) -> UnsafeMutableRawBufferPointer {
         if let tree { return unsafe tree.shown(by: rank).pointee }
         if rank == self.rank { return unsafe state.pointee.memory }
-        let place = unsafe place(rank, state.pointee.phase)
-        let address = unsafe relaxed_foreseen(place.load(fromByteOffset: 8, as: UInt.self), state.pointee.lastAddress)
+        let slot = unsafe slot(rank, state.pointee.phase)
+        let shownAddress = unsafe slot.load(fromByteOffset: 8, as: UInt.self)
+        // Always equals `shownAddress`, but lets the processor speculate on the last address.
+        let address = unsafe relaxed_foreseen(shownAddress, state.pointee.lastAddress)
         unsafe state.pointee.lastAddress = address
         return unsafe UnsafeMutableRawBufferPointer(
-            start: UnsafeMutableRawPointer(bitPattern: address), count: place.load(fromByteOffset: 16, as: Int.self))
+            start: UnsafeMutableRawPointer(bitPattern: address), count: slot.load(fromByteOffset: 16, as: Int.self))
     }
 
     /// The copied bytes of `rank`. Valid until this rank shows something again.
     func bytes(of rank: Int) -> UnsafeRawPointer {
-        unsafe UnsafeRawPointer(place(rank, state.pointee.phase) + Self.headBytes)
+        unsafe UnsafeRawPointer(slot(rank, state.pointee.phase) + Self.headBytes)
     }
 
     /// The number of bytes that `rank` shows.
     func byteCount(of rank: Int) -> Int {
         if let tree { return unsafe tree.shown(by: rank).pointee.count }
         return unsafe rank == self.rank
-            ? state.pointee.memory.count : place(rank, state.pointee.phase).load(fromByteOffset: 16, as: Int.self)
+            ? state.pointee.memory.count : slot(rank, state.pointee.phase).load(fromByteOffset: 16, as: Int.self)
     }
 
     /// How a rendezvous ended.
@@ -129,20 +133,21 @@ internal import Synchronization
         if tree != nil { return unsafe meetByTree(memory, summing: false, endsBefore: &endsBefore) }
         unsafe state.pointee.memory = memory
         let phase = beginPhase()
-        let shown = unsafe place(rank, phase)
-        if asBytes { unsafe (shown + Self.headBytes).copyMemory(from: memory.baseAddress!, byteCount: memory.count) }
-        unsafe shown.storeBytes(of: UInt(bitPattern: memory.baseAddress), toByteOffset: 8, as: UInt.self)
-        unsafe shown.storeBytes(of: memory.count, toByteOffset: 16, as: Int.self)
+        let ownSlot = unsafe slot(rank, phase)
+        if asBytes { unsafe (ownSlot + Self.headBytes).copyMemory(from: memory.baseAddress!, byteCount: memory.count) }
+        unsafe ownSlot.storeBytes(of: UInt(bitPattern: memory.baseAddress), toByteOffset: 8, as: UInt.self)
+        unsafe ownSlot.storeBytes(of: memory.count, toByteOffset: 16, as: Int.self)
         // Relaxed: released with the phase.
-        unsafe publishedEnd(shown).pointee.store(endsBefore, ordering: .relaxed)
+        unsafe publishedEndsBefore(ownSlot).pointee.store(endsBefore, ordering: .relaxed)
         if let missing = meet(phase, or: isLost) { return .misses(missing) }
-        var differs = false
+        var lengthsDiffer = false
         for other in 0..<count where other != rank {
-            let place = unsafe place(other, phase)
-            endsBefore = unsafe min(endsBefore, publishedEnd(place).pointee.load(ordering: .relaxed))
-            if unsafe place.load(fromByteOffset: 16, as: Int.self) != memory.count { differs = true }
+            let slot = unsafe slot(other, phase)
+            endsBefore = unsafe min(endsBefore, publishedEndsBefore(slot).pointee.load(ordering: .relaxed))
+            let otherByteCount = unsafe slot.load(fromByteOffset: 16, as: Int.self)
+            if otherByteCount != memory.count { lengthsDiffer = true }
         }
-        return differs ? .differs : .all
+        return lengthsDiffer ? .differs : .all
     }
 
     /// See `TreeRendezvous.meet`.
@@ -175,7 +180,7 @@ internal import Synchronization
         let rank = rank
         let count = count
         // Releases what this rank shows or has written: pairs with the acquire in `hasArrived`.
-        unsafe publishedPhase(place(rank, phase)).pointee.store(phase, ordering: .releasing)
+        unsafe publishedPhase(slot(rank, phase)).pointee.store(phase, ordering: .releasing)
         // Orders the store above before the checks below, so that no wake-up is lost. A rank wakes the sleepers only
         // after it has seen all ranks arrive. With this fence, the last rank to arrive sees every rank that is already
         // asleep. Any other rank sees that all have arrived, and does not go to sleep.
@@ -184,7 +189,7 @@ internal import Synchronization
         for other in 0..<count where other != rank && !hasArrived(other, phase) {
             hasWaited = true
             if unsafe !state.pointee.sleepers.spinBriefly(rank, until: { hasArrived(other, phase) }) {
-                return sleep(phase, other, or: isLost)
+                return keepWaiting(phase, firstMissing: other, or: isLost)
             }
         }
         // With two ranks, a rank that had to wait need not wake its peer: the peer arrived later, so it is not asleep.
@@ -192,27 +197,27 @@ internal import Synchronization
         return nil
     }
 
-    /// The slow path of `meet`: keeps spinning, then yields and sleeps. `first` is the first rank that has not arrived.
-    @inline(never) private func sleep(_ phase: UInt64, _ first: Int, or isLost: ((Int) -> Bool)?) -> Int? {
+    /// The slow path of `meet`: keeps spinning, then yields and sleeps. Its result is that of `meet`.
+    @inline(never) private func keepWaiting(_ phase: UInt64, firstMissing: Int, or isLost: ((Int) -> Bool)?) -> Int? {
         let rank = rank
         let count = count
         let sleepers = unsafe state.pointee.sleepers
         let isLost = unsafe isLost ?? state.pointee.signals.isLost
-        var awaited = first
+        var awaited = firstMissing
         func allHaveArrived() -> Bool {
             while awaited < count && (awaited == rank || hasArrived(awaited, phase)) { awaited += 1 }
             return awaited == count
         }
         /// Whether the wait is over: all ranks have arrived, or the awaited rank never will. That rank may have arrived
         /// and left since the last check, so its phase is checked again.
-        func isOver() -> Bool {
+        func isWaitOver() -> Bool {
             while !allHaveArrived() {
                 if !isLost(awaited) { return false }
                 if !hasArrived(awaited, phase) { return true }
             }
             return true
         }
-        sleepers.keepWaiting(rank, for: .anything, until: isOver)
+        sleepers.keepWaiting(rank, for: .anything, until: isWaitOver)
         if awaited < count { return awaited }
         sleepers.wakeAll()
         return nil
@@ -220,9 +225,9 @@ internal import Synchronization
 
     /// Whether the other rank has reached `phase`. Acquires that rank's writes: pairs with the release in `meet`.
     ///
-    /// The test is `>=`, because the other rank may already be ahead. The other rank overwrites its place two phases
+    /// The test is `>=`, because the other rank may already be ahead. The other rank overwrites its slot two phases
     /// later, but only after this rank has reached the phase in between.
     private func hasArrived(_ rank: Int, _ phase: UInt64) -> Bool {
-        unsafe publishedPhase(place(rank, phase)).pointee.load(ordering: .acquiring) >= phase
+        unsafe publishedPhase(slot(rank, phase)).pointee.load(ordering: .acquiring) >= phase
     }
 }

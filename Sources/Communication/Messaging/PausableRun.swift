@@ -1,7 +1,8 @@
 package import Platform
 internal import Synchronization
 
-/// A run that pauses where its ranks call `Communicator.pause`, and continues with `advance`.
+/// A run that pauses where its ranks call `Communicator.pause`, and continues when the coordinator calls `advance`.
+/// The coordinator is the thread that owns this object.
 ///
 /// In a pause messages stay in flight and no clock moves. If this object is deallocated before the run has ended, the
 /// run is cancelled.
@@ -16,10 +17,10 @@ package final class PausableRun<Result: Sendable> {
         let results: Locked<[Result?]>
         /// The communicators are kept until all programs have ended, because a peer may still be reading a rank's
         /// messages.
-        let communicators: Locked<[Holder?]>
+        let communicators: Locked<[SendableCommunicator?]>
 
         /// One rank's communicator, for its traffic counts.
-        struct Holder: @unchecked Sendable {
+        struct SendableCommunicator: @unchecked Sendable {
             // Sendable: the coordinator reads it only while the rank is paused or has ended.
             let communicator: Communicator
         }
@@ -34,7 +35,7 @@ package final class PausableRun<Result: Sendable> {
             // The communicator is created on the rank's own thread, so that it lies in memory of that thread. Otherwise
             // the communicators of two ranks could share cache lines.
             let communicator = Communicator(fabric: fabric, rank: rank)
-            communicators.withLock { $0[rank] = Holder(communicator: communicator) }
+            communicators.withLock { $0[rank] = SendableCommunicator(communicator: communicator) }
             communicator.begin()
             do {
                 let result = try program(communicator)
@@ -50,6 +51,7 @@ package final class PausableRun<Result: Sendable> {
 
     private let ranks: Ranks
     private let team: WorkerTeam
+    /// The connection to the ranks of other processes; nil if there is only one process.
     private var servedRun: ServedRun?
     private var program: (@Sendable (Communicator) throws -> Result)?
     private var stage = Stage.ready
@@ -64,6 +66,7 @@ package final class PausableRun<Result: Sendable> {
     package init(
         _ fabric: Fabric, on team: WorkerTeam? = nil, _ program: @escaping @Sendable (Communicator) throws -> Result
     ) throws(InputError) {
+        // A process of a group may have no rank in this run. Its part of the run then ends at once.
         let count = fabric.localRanks.count
         precondition(team.map { $0.count == count } ?? true, "\(team!.count) workers for \(count) ranks")
         fabric.use()
@@ -98,7 +101,7 @@ package final class PausableRun<Result: Sendable> {
             fabric.gate.open()
         case .ready:
             fabric.lineUpRanks()
-            fabric.gate.ring(team)
+            fabric.gate.setTeamToNotify(team)
             start()
         }
         if awaitPause(whileWaiting) {
@@ -110,20 +113,22 @@ package final class PausableRun<Result: Sendable> {
     }
 
     private func start() {
-        let body: @Sendable (Int) -> Void = { [ranks, program = program!, first = ranks.fabric.localRanks.lowerBound] in
-            ranks.run(first + $0, program)
-        }
+        let firstRank = ranks.fabric.localRanks.lowerBound
+        let body: @Sendable (Int) -> Void = { [ranks, program = program!] in ranks.run(firstRank + $0, program) }
         program = nil
+        // Only the virtual clock has a scheduler. Without one, each thread runs the rank with its own index.
         team.start(ranks.fabric.scheduler?.threadBody(body) ?? body)
     }
 
+    /// Returns true when the ranks have paused, and false when they have ended.
     private func awaitPause(_ whileWaiting: () -> Void) -> Bool {
+        // `awaitEnd` returns false if the gate has reported a pause.
         while !team.awaitEnd(whileWaiting: whileWaiting, every: 0.1) {
             // After a failure the ranks do not pause but run to their ends.
             if ranks.fabric.gate.isClosed && !ranks.fabric.failure.isOver { return true }
         }
         stage = .ended
-        ranks.fabric.gate.ring(nil)
+        ranks.fabric.gate.setTeamToNotify(nil)
         return false
     }
 

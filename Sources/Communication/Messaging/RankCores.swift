@@ -2,7 +2,7 @@ package import Platform
 
 /// Which ranks of a fabric have a core of their own, and therefore how they wait for each other.
 package struct RankCores: Sendable {
-    /// How long each rank spins.
+    /// How long each rank spins while it waits. `.long` is for a core of its own, and `.never` for a shared core.
     package let spinning: [Spinning]
 
     package init(_ spinning: [Spinning]) { self.spinning = spinning }
@@ -15,8 +15,9 @@ package struct RankCores: Sendable {
         let cpus = placement?.workers.prefix(active).compactMap(\.cpu) ?? []
         let unpinnedSpinning = Spinning(threads: active)
         if spansProcesses {
-            self.init(Array(repeating: Spinning(threads: count) == .never ? .never : .briefly, count: count))
-        } else if cpus.count == active {
+            let outnumberCPUs = Spinning(threads: count) == .never
+            self.init(Array(repeating: outnumberCPUs ? .never : .briefly, count: count))
+        } else if cpus.count == active {  // All active ranks are pinned.
             let ranksOnCPU = Dictionary(cpus.map { ($0, 1) }, uniquingKeysWith: +)
             self.init(cpus.map { ranksOnCPU[$0] == 1 ? .long : .never } + Array(repeating: .never, count: passive))
         } else {

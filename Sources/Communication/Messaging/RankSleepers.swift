@@ -9,7 +9,7 @@ internal import Synchronization
 @safe package struct RankSleepers: @unchecked Sendable {
     // Sendable: the pointer never changes, and its memory is only accessed atomically.
 
-    /// The event that a sleeping rank waits for, encoded as a token that is never 0.
+    /// The event that a sleeping rank waits for, as a token that is never 0. Peer p has tokens 2 p + 4 and 2 p + 5.
     struct Awaited: Equatable {
         fileprivate let token: UInt32
 
@@ -27,65 +27,66 @@ internal import Synchronization
 
     private let count: Int
     /// 128 bytes for each rank: its futex word at byte 0, its `Spinning` at 8, and a reference to its log at 16.
-    private let words: UnsafeMutableRawPointer
+    private let base: UnsafeMutableRawPointer
+    /// The fences against lost wake-ups. A rank's word is `order.idle`, or `token | order.idle` while it sleeps.
     let order: AsymmetricFence
 
-    /// Bytes of zeroed memory that the words need.
+    /// The bytes of zeroed memory that `init` needs.
     package static func byteCount(ranks: Int) -> Int { 128 * ranks }
 
     /// Pass true for `sleepsOften` if even ranks with a core of their own sleep regularly, as on the wall clock.
     package init(_ cores: RankCores, sleepsOften: Bool = false, memory: UnsafeMutableRawPointer) {
         count = cores.spinning.count
-        unsafe words = memory
+        unsafe base = memory
         order = AsymmetricFence(sleepsRarely: cores.allSpin && !sleepsOften)
         for (rank, spinning) in cores.spinning.enumerated() {
             // Relaxed: no rank runs yet.
             unsafe word(rank).pointee.store(order.idle, ordering: .relaxed)
-            unsafe words.storeBytes(of: spinning, toByteOffset: 128 * rank + 8, as: Spinning.self)
+            unsafe base.storeBytes(of: spinning, toByteOffset: 128 * rank + 8, as: Spinning.self)
         }
     }
 
     /// How long `rank` spins before it sleeps. This is stored next to its word.
     @inline(__always) func spinning(of rank: Int) -> Spinning {
-        unsafe words.load(fromByteOffset: 128 &* rank &+ 8, as: Spinning.self)
+        unsafe base.load(fromByteOffset: 128 &* rank &+ 8, as: Spinning.self)
     }
 
     /// Makes the waits of `rank` appear in `log`, which must outlive them. Call this before the rank runs.
     func logWaits(of rank: Int, in log: ThreadLog) {
-        unsafe words.storeBytes(of: .passUnretained(log), toByteOffset: 128 * rank + 16, as: Unmanaged<ThreadLog>?.self)
+        unsafe base.storeBytes(of: .passUnretained(log), toByteOffset: 128 * rank + 16, as: Unmanaged<ThreadLog>?.self)
     }
 
     /// Records an activity in the rank's log, if it has one. Waits happen only during transfers, so each wait ends with
     /// `.transfer`.
-    @inline(__always) private func enter(_ activity: Activity, _ rank: Int) {
-        let log = unsafe words.load(fromByteOffset: 128 &* rank &+ 16, as: Unmanaged<ThreadLog>?.self)
+    @inline(__always) private func logActivity(_ activity: Activity, _ rank: Int) {
+        let log = unsafe base.load(fromByteOffset: 128 &* rank &+ 16, as: Unmanaged<ThreadLog>?.self)
         unsafe log?._withUnsafeGuaranteedRef { $0.enter(activity) }
     }
 
     @inline(__always) private func word(_ rank: Int) -> UnsafeMutablePointer<Atomic<UInt32>> {
-        unsafe (words + 128 &* rank).assumingMemoryBound(to: Atomic<UInt32>.self)
+        unsafe (base + 128 &* rank).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
 
     /// Waits until `condition` holds. `awaited` is the event that can make it true. The caller must already have found
     /// the condition false. Only the thread of `rank` may call this.
     @inline(__always) func wait(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
-        enter(.waiting, rank)
+        logActivity(.waiting, rank)
         unsafe order.wait(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
-        enter(.transfer, rank)
+        logActivity(.transfer, rank)
     }
 
     /// The first part of `wait`. Returns whether `condition` came to hold.
     @inline(__always) func spinBriefly(_ rank: Int, until condition: () -> Bool) -> Bool {
-        enter(.waiting, rank)
+        logActivity(.waiting, rank)
         guard order.spinBriefly(spinning(of: rank), until: condition) else { return false }
-        enter(.transfer, rank)
+        logActivity(.transfer, rank)
         return true
     }
 
     /// The part of `wait` that follows `spinBriefly`.
     func keepWaiting(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
         unsafe order.keepWaiting(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
-        enter(.transfer, rank)
+        logActivity(.transfer, rank)
     }
 
     /// Sleeps for at most `nanoseconds`. Returns earlier if `isOver` is true at the start, if the `awaited` event
@@ -116,8 +117,10 @@ internal import Synchronization
         order.afterChange()
         for rank in 0..<count {
             let token = unsafe word(rank).pointee.load(ordering: .relaxed) & ~order.idle
-            // The second test matches both tokens that name the leaver: `message(from:)` and `reading(by:)`.
-            if token == Awaited.anything.token || leaver.map({ token / 2 == UInt32($0) + 2 }) ?? false {
+            if token == Awaited.anything.token {
+                unsafe order.wake(at: word(rank))
+            } else if let leaver, token / 2 == UInt32(leaver) + 2 {
+                // Both tokens of peer p, 2 p + 4 and 2 p + 5, give p + 2 when they are halved.
                 unsafe order.wake(at: word(rank))
             }
         }

@@ -3,7 +3,7 @@
 /// With the default placement, these are the cores of an L3 cache, a NUMA node and a socket of a typical large machine.
 /// The tree does not follow the actual machine, because it also fixes the order of additions, and so the bits of sums.
 package enum RankTree {
-    /// The number of ranks in a full group. Level 0 has the single ranks.
+    /// The number of ranks in a full group. From level 0 on: 1, 8, 32, 64, 256, 1,024 and so on.
     @inlinable package static func span(_ level: Int) -> Int {
         level < 3 ? (level == 0 ? 1 : level == 1 ? 8 : 32) : 64 << (2 * (level - 3))
     }
@@ -17,6 +17,7 @@ package enum RankTree {
 
     /// The group of `rank` at a level. Its first rank is its leader.
     @inlinable package static func group(of rank: Int, level: Int, count: Int) -> Range<Int> {
+        // Rounds down to a multiple of the span, which is a power of two.
         let first = rank & -span(level)
         return first..<min(count, first + span(level))
     }

@@ -32,6 +32,7 @@ public enum Straggler: Sendable, Equatable {
         case .none, .lognormal: 1
         case .constant(_, let factor): max(1, factor)
         case .factors(let factors): max(1, factors.max() ?? 1)
+        // A negative `mean` stands for `memoryless`, whose mean factor is `-mean`.
         case .exponential(let mean, _): max(1, 1 + mean, -mean)
         case .trace(let trace): trace.largestMeanSeconds
         }
@@ -54,14 +55,17 @@ public enum Straggler: Sendable, Equatable {
             return exp(sigma * normal - sigma * sigma / 2)
         case .exponential(let mean, let seed):
             var stream = RandomStream(seed: seed, for: .straggler, rank: UInt32(rank), step: step)
-            return (mean < 0 ? 0 : 1) - abs(mean) * log(1 - stream.nextUnitDouble())
+            let isMemoryless = mean < 0
+            let leastFactor: Double = isMemoryless ? 0 : 1
+            // For a uniform u, -log(1 - u) is an exponential draw with mean 1.
+            return leastFactor - abs(mean) * log(1 - stream.nextUnitDouble())
         case .trace(let trace): return trace.seconds(rank: rank, step: step)
         }
     }
 }
 
 extension Straggler {
-    /// Whether any factor of `rank` differs from 1.
+    /// Whether a factor of `rank` can differ from 1.
     package func affects(_ rank: Int) -> Bool { isDrawn || factor(rank: rank, step: 0) != 1 }
 
     /// Whether a factor can be below 1. Factors below 1 need a modelled clock, because a real computation cannot be
@@ -71,7 +75,7 @@ extension Straggler {
         case .none: false
         case .constant(_, let factor): factor < 1
         case .factors(let factors): factors.contains { $0 < 1 }
-        case .exponential(let mean, _): mean < 0
+        case .exponential(let mean, _): mean < 0  // Only `memoryless`.
         case .lognormal, .trace: true
         }
     }
@@ -90,7 +94,7 @@ extension Straggler {
         "none, constant:RANK:FACTOR, factors:FACTOR,FACTOR,…, lognormal:SIGMA, exponential:MEAN, memoryless:MEAN or trace:FILE"
 
     /// The upper limits for a factor or a mean, and for sigma. With larger values, factors would overflow or become 0.
-    private static let largest = (factor: 1e9, sigma: 10.0)
+    private static let upperLimits = (factor: 1e9, sigma: 10.0)
 
     /// The model in the notation of `forms`, without the seed.
     package var text: String {
@@ -104,7 +108,7 @@ extension Straggler {
         }
     }
 
-    /// Whether factors differ between steps.
+    /// Whether factors can differ between steps, because they are drawn at random or come from a trace.
     package var isDrawn: Bool {
         switch self {
         case .none, .constant, .factors: false
@@ -128,8 +132,9 @@ extension Straggler {
             return
         }
         let words = text.split(separator: ":", omittingEmptySubsequences: false)
+        // The last word is the sigma, the mean or the factor. Nil if it is missing or not a single number.
         let number = words.count > 1 ? Double(words[words.count - 1]) : nil
-        let limit = words[0] == "lognormal" ? Self.largest.sigma : Self.largest.factor
+        let limit = words[0] == "lognormal" ? Self.upperLimits.sigma : Self.upperLimits.factor
         if let number, number > limit, number.isFinite {
             throw InputError(
                 at: option, found: "\"\(text)\"", expected: "at most \(Int(limit)) in place of \(number)")
@@ -148,7 +153,7 @@ extension Straggler {
             self = .constant(rank: rank, factor: factor)
         case ("factors", 2, _):
             let texts = words[1].split(separator: ",", omittingEmptySubsequences: false)
-            let factors = texts.compactMap { Double($0) }.filter { $0 > 0 && $0 <= Self.largest.factor }
+            let factors = texts.compactMap { Double($0) }.filter { $0 > 0 && $0 <= Self.upperLimits.factor }
             guard factors.count == texts.count, factors.count == ranks else {
                 throw InputError(
                     at: option, found: "\"\(text.prefix(60))\"",
@@ -156,8 +161,8 @@ extension Straggler {
             }
             self = .factors(factors)
         default:
-            let nearest = ["none", "constant", "factors", "lognormal", "exponential", "memoryless", "trace"].nearest(
-                to: words[0])
+            let names = ["none", "constant", "factors", "lognormal", "exponential", "memoryless", "trace"]
+            let nearest = names.nearest(to: words[0])
             let hint = nearest.flatMap { $0 == words[0] ? nil : "; did you mean \($0)?" } ?? ""
             throw InputError(at: option, found: "\"\(text)\"", expected: Self.forms + hint)
         }
@@ -196,25 +201,20 @@ public struct ComputeTrace: Sendable, Equatable {
         func refusal(_ line: Int, _ found: some StringProtocol, _ expected: String) -> InputError {
             InputError(at: text.place(line), found: TextLines.shown(found), expected: expected)
         }
-        // Title lines may precede the line with the column names, and the file may have other columns.
-        let headerCandidates = text.lines.prefix(10).lazy.map { text.fields(of: $0).map { $0.lowercased() } }
         let columns = Self.head.split(separator: ",").map(String.init)
-        guard
-            let (headerLine, names) = headerCandidates.enumerated().first(where: { head in
-                columns.allSatisfy(head.element.contains)
-            })
-        else {
+        guard let (headerLine, names) = Self.findHeader(in: text, with: columns) else {
             throw refusal(0, text.lines.first ?? "", "the line \(Self.head)")
         }
         let columnIndices = columns.map { names.firstIndex(of: $0)! }
         let computingRanks = computing ?? ranks
+        let acceptedRanks: Range<Int> = computing == nil ? 0..<ranks : 0..<Int.max
         var seconds = [[Double]](repeating: [], count: computingRanks)
         for row in text.rows where row.line > headerLine {
             guard row.fields.count == names.count else {
                 throw refusal(row.line, text.lines[row.line], "a rank and seconds, such as 0,0.0015")
             }
             let fields = columnIndices.map { row.fields[$0] }
-            guard let rank = Int(whole: fields[0]), (0..<(computing == nil ? ranks : .max)).contains(rank) else {
+            guard let rank = Int(whole: fields[0]), acceptedRanks.contains(rank) else {
                 throw refusal(row.line, fields[0], "a rank from 0 to \(ranks - 1), one for each worker")
             }
             guard let time = Double(fields[1]), (0...Self.longestSeconds).contains(time) else {
@@ -230,12 +230,22 @@ public struct ComputeTrace: Sendable, Equatable {
         self.seconds = seconds
     }
 
+    /// The first of the file's first 10 lines that names all `columns`: its index, and all its names in lower case.
+    /// Title lines may precede it, and it may name other columns too.
+    private static func findHeader(in text: TextLines, with columns: [String]) -> (line: Int, names: [String])? {
+        for (index, line) in text.lines.prefix(10).enumerated() {
+            let names = text.fields(of: line).map { $0.lowercased() }
+            if columns.allSatisfy({ names.contains($0) }) { return (index, names) }
+        }
+        return nil
+    }
+
     /// The number of computations per rank that fit into a trace file of the maximum size, with `ranks` ranks. Longer
     /// runs record only their first computations.
-    package static func mostPerRank(of ranks: Int) -> Int { TextLines.maximumBytes / longestLine / max(1, ranks) }
+    package static func mostPerRank(of ranks: Int) -> Int { TextLines.maximumBytes / longestLineBytes / max(1, ranks) }
 
     /// The maximum length of a line in bytes: a rank of nine digits, a number of 24 characters and three separators.
-    private static let longestLine = 36
+    private static let longestLineBytes = 36
 
     /// The content of a trace file for these computations: `seconds[rank]` lists those of one rank.
     package static func text(of seconds: [[Double]]) -> String {

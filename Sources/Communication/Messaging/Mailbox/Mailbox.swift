@@ -9,27 +9,31 @@ internal import Synchronization
 /// On the native and the wall clock, each rank has one for each of its peers. A program's own threads get theirs from a
 /// `MailboxLink`.
 ///
-/// Up to four messages can be in flight in each direction. A message of up to 1,088 bytes is copied into its slot, which
-/// costs less than waiting until the receiver has read it. The receiver reads a longer one in the sender's memory.
+/// Up to four messages can be in flight in each direction. A message of up to 1,088 bytes is copied into its slot.
+/// That costs less than waiting until the receiver has read it. The receiver reads a longer one in the sender's memory.
 ///
+/// The receiver releases a message when it no longer needs the bytes. For the sender, the message is then complete.
 /// A sender reloads the receiver's count of released messages only when all slots seem to be in use. So a message moves
 /// the cache lines of its slot between the cores, and every fourth message moves one more line. An answer saves even
 /// that, because it brings the count along.
+///
+/// Each message also carries `endsBefore`, the step before which its sender stops. That is how a stop request spreads.
 @safe public struct Mailbox: ~Copyable {
     private let outbox, inbox: MailboxSlots
     private var sentCount: UInt64 = 0
-    /// How many of these messages the peer is known to have released.
+    /// How many of the sent messages the peer is known to have released.
     private var acknowledgedCount: UInt64 = 0
+    /// How many of the peer's messages this end has read, and how many of those it has released.
     private var readCount: UInt64 = 0
     private var releasedCount: UInt64 = 0
     /// The address that each slot of the inbox held last time.
     private var lastAddresses = InlineArray<4, UInt>(repeating: 0)
-    /// The last message that the peer reads in memory which this thread will reuse; nil if none is pending.
+    /// The number of the last message that the peer reads in this thread's own memory; nil if none is pending.
     var lastLent: UInt64?
 
     private let rank, peer: Int
-    /// How often `awaitBriefly` looks again; 0 if this thread shares its core.
-    private let briefRounds: Int
+    /// The most times that `awaitBriefly` polls again; 0 if this thread shares its core.
+    private let spinRounds: Int
     private let sleepers: RankSleepers
     private let signals: FailureSignals
     private let failure: Unmanaged<FabricFailure>
@@ -45,7 +49,7 @@ internal import Synchronization
         sleepers = fabric.sleepers
         signals = fabric.failure.signals
         unsafe failure = .passUnretained(fabric.failure)
-        briefRounds = sleepers.spinning(of: rank) == .never ? 0 : Backoff.spinRounds
+        spinRounds = sleepers.spinning(of: rank) == .never ? 0 : Backoff.spinRounds
     }
 
     deinit { if link != nil { signals.leave(rank) } }
@@ -75,15 +79,16 @@ internal import Synchronization
     @inline(__always) mutating func sendInline(
         byteCount: Int, endsBefore: UInt64, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) {
-        // A short message starts right after the header, in the first cache line, if that saves a line.
-        let start = byteCount <= 96 ? 32 : 64
-        let data = unsafe UnsafeMutableRawBufferPointer(start: outbox.slot(sentCount) + start, count: byteCount)
+        // The sequence word and the header take 32 bytes. Up to 96 bytes follow them directly, and so end within the
+        // second cache line of 64 bytes. Longer data starts at the second line.
+        let dataOffset = byteCount <= 96 ? 32 : 64
+        let data = unsafe UnsafeMutableRawBufferPointer(start: outbox.slot(sentCount) + dataOffset, count: byteCount)
         unsafe fill(data)
         unsafe sendAddress(UnsafeRawBufferPointer(data), endsBefore: endsBefore)
         // Prefetches the lines of the next slot for writing, because the next message is often as long as this one.
         // Leaves out the first line, because the peer may be polling the sequence word in it.
         var offset = 64
-        while offset < start &+ byteCount {
+        while offset < dataOffset &+ byteCount {
             unsafe relaxed_prefetch_for_writing(outbox.slot(sentCount) + offset)
             offset &+= 64
         }
@@ -95,16 +100,18 @@ internal import Synchronization
         sentCount &+= 1
         unsafe outbox.header(number).pointee = MailboxSlots.Header(
             byteCount: bytes.count, address: UInt(bitPattern: bytes.baseAddress), endsBefore: endsBefore)
-        // Releases the message, and the reads of the inbox: pairs with the acquire in `canReceive`.
-        unsafe outbox.sequence(number).pointee.store(releasedCount &<< 8 | sentCount & 0xFF, ordering: .releasing)
-        // The next message will have to reload the count.
+        // The low byte announces this message. The other bytes acknowledge the peer's messages.
+        let sequenceWord = releasedCount &<< 8 | sentCount & 0xFF
+        // Publishes the message, and the reads of the inbox: pairs with the acquire in `canReceive`.
+        unsafe outbox.sequence(number).pointee.store(sequenceWord, ordering: .releasing)
+        // The next send will have to reload the peer's count of released messages.
         if seemsFull { unsafe relaxed_prefetch(outbox.releasedCount) }
         sleepers.wake(peer, from: .message(from: rank))
     }
 
     // MARK: Receiving
 
-    /// Whether the next message has arrived.
+    /// Whether the next message has arrived. The low byte of its slot's sequence word is then its number plus 1.
     @inline(__always) var canReceive: Bool {
         // Acquires the message: pairs with the release in `sendAddress`.
         let word = unsafe inbox.sequence(readCount).pointee.load(ordering: .acquiring)
@@ -113,7 +120,7 @@ internal import Synchronization
 
     /// Like `canReceive`, but spins for a few microseconds.
     @inline(__always) func awaitBriefly() -> Bool {
-        var roundsLeft = briefRounds
+        var roundsLeft = spinRounds
         while !canReceive {
             if roundsLeft == 0 { return false }
             roundsLeft &-= 1
@@ -128,16 +135,17 @@ internal import Synchronization
         let header = unsafe inbox.header(readCount).pointee
         // A slot usually holds the same address as last time. With this guess, the processor can begin to load the
         // data before the header has arrived from the sender's core.
-        let slot = Int(truncatingIfNeeded: readCount & 3)
+        // `relaxed_foreseen` always returns its first argument.
+        let slot = Int(truncatingIfNeeded: readCount & 3)  // Modulo the 4 slots.
         let address = relaxed_foreseen(header.address, lastAddresses[slot])
         lastAddresses[slot] = address
         if header.endsBefore < endsBefore { endsBefore = header.endsBefore }
-        // Relaxed: `canReceive` has acquired this word.
+        // The upper bytes count the messages that the peer has released. Relaxed: `canReceive` has acquired this word.
         let acknowledged = unsafe inbox.sequence(readCount).pointee.load(ordering: .relaxed) &>> 8
-        // An outbox that was never used stays untouched, and so takes no memory.
+        // The test keeps an outbox that was never used untouched, so that it takes no memory.
         if acknowledged > 0 {
-            // A peer that answers will soon get another message, so its cache line travels while this thread reads.
-            // Earlier would be useless if the peer polls that line.
+            // A peer that answers will soon get another message, so this prefetches the slot for that message. An
+            // earlier prefetch would be useless if the peer polls that cache line.
             unsafe relaxed_prefetch_for_writing(outbox.slot(sentCount))
             acknowledgedCount = max(acknowledgedCount, acknowledged)
         }
@@ -174,7 +182,7 @@ internal import Synchronization
 
     /// The only slow path. It spins, yields and sleeps, and throws if the peer will not act any more.
     @inline(never) private mutating func wait(for event: Event) throws(FabricError) {
-        // A copy, because the condition changes this mailbox.
+        // A local copy, because the closure below needs exclusive access to `self`.
         let sleepers = sleepers
         let awaited: RankSleepers.Awaited =
             if case .message = event { .message(from: peer) } else { .reading(by: peer) }

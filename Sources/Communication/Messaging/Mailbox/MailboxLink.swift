@@ -5,19 +5,20 @@ public import Platform
 /// A link between two threads. Each of them takes one of its two ends.
 public final class MailboxLink: Sendable {
     private let fabric: Fabric
-    private let taken = Locked<Set<Int>>([])
+    private let takenEnds = Locked<Set<Int>>([])
 
     /// Allocates the mailboxes for both directions.
     public init() throws(InputError) { fabric = try Fabric(count: 2) }
 
-    /// The end with this number, 0 or 1. Each can be taken once. When an end goes away, the other one still receives
+    /// The end with this number, 0 or 1. Each can be taken once. When an end is destroyed, the other one still receives
     /// what was sent. After that, it throws instead of waiting.
     public func end(_ number: Int) -> Mailbox {
-        precondition((0...1).contains(number) && taken.withLock { $0.insert(number).inserted }, "end \(number)")
+        precondition((0...1).contains(number) && takenEnds.withLock { $0.insert(number).inserted }, "end \(number)")
         return Mailbox(of: number, to: 1 - number, in: fabric, for: self)
     }
 }
 
+// Only the ranks of a run pass on stop requests. So `endsBefore` is always `.max` here, which means no request.
 extension Mailbox {
     /// Sends the bytes, and returns when the caller may change them. Waits while four messages are unread.
     public mutating func send(bytes: UnsafeRawBufferPointer) throws(FabricError) {

@@ -17,13 +17,13 @@ internal import Synchronization
     struct Header {
         var byteCount: Int
         var address: UInt
-        /// The sender's `Communicator.endsBefore`.
+        /// The step before which the sender stops: see `Communicator.endsBefore`.
         var endsBefore: UInt64
     }
 
     /// The number of messages that may be in flight.
     static var count: Int { 4 }
-    /// The count has 128 bytes, because processors prefetch cache lines in pairs.
+    /// All slots, and 128 bytes for `releasedCount`, because processors prefetch cache lines in pairs.
     static var blockBytes: Int { unsafe slotBytes * count + 128 }
     /// One cache line of 64 bytes for the sequence word and the header, and 17 for data: a multiple of 128 bytes.
     private static var slotBytes: Int { 1_152 }
@@ -39,7 +39,7 @@ internal import Synchronization
         unsafe block + Self.slotBytes &* Int(truncatingIfNeeded: number % UInt64(Self.count))
     }
 
-    /// The first word of a slot. Its low byte is that of the message's number plus 1, which tells the message from the
+    /// The first word of a slot. Its low byte is (`number` + 1) mod 256, which distinguishes the message from the
     /// slot's previous one. The other bytes say how many messages the sender has released in the opposite direction.
     @inline(__always) func sequence(_ number: UInt64) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe slot(number).assumingMemoryBound(to: Atomic<UInt64>.self)
@@ -49,7 +49,7 @@ internal import Synchronization
         unsafe (slot(number) + 8).assumingMemoryBound(to: Header.self)
     }
 
-    /// The number of messages that the receiver has released so far.
+    /// The number of messages that the receiver has released, which means that it has finished reading them.
     @inline(__always) var releasedCount: UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (block + Self.slotBytes * Self.count).assumingMemoryBound(to: Atomic<UInt64>.self)
     }

@@ -43,7 +43,8 @@ package struct ControlMessage: Sendable {
 
     package mutating func takeAll<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> [Value] {
         let count = take(Int.self)
-        let range = skip(count * MemoryLayout<Value>.stride)..<readOffset
+        let start = skip(count * MemoryLayout<Value>.stride)
+        let range = start..<readOffset
         return unsafe Array(uninitialised: count) { values, filled in
             unsafe UnsafeMutableRawBufferPointer(values).copyBytes(from: bytes[range])
             filled = count

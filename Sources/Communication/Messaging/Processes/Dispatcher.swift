@@ -7,8 +7,9 @@ internal import Platform
 /// run.
 final class Dispatcher {
     let wire: Wire
+    /// The connection to the ranks of the current run; nil between runs.
     private(set) var bridge: RunBridge?
-    /// The coordinator's unread messages, by sender.
+    /// The unread messages of the coordinator, the thread that sets up and evaluates runs, by sending process.
     var messages: [Int: Deque<ControlMessage>] = [:]
     /// The first error that another process has reported.
     private(set) var failure: GroupFailure?
@@ -42,10 +43,11 @@ final class Dispatcher {
     /// Tells all other processes that this one is closing, with its `error` if it has one. If another process has
     /// failed first, that process's error is sent instead.
     func sayGoodbye(error: String?) {
-        let failure = failure ?? GroupFailure(process: wire.process, text: error ?? "")
-        var header = PacketHeader(.goodbye, from: failure.process)
+        // Receivers ignore the reason unless `hasError` is set.
+        let reason = failure ?? GroupFailure(process: wire.process, text: error ?? "")
+        var header = PacketHeader(.goodbye, from: reason.process)
         header.hasError = error != nil
-        wire.sendToAll(header, failure.text)
+        wire.sendToAll(header, reason.text)
         closedProcesses.insert(wire.process)
     }
 

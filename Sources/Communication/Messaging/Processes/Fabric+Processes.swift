@@ -1,4 +1,4 @@
-// The coordinator's operations on a fabric that spans processes.
+// Operations on a fabric that spans processes. The coordinator, the thread that sets up and evaluates runs, calls them.
 
 package import Platform
 
@@ -60,16 +60,18 @@ final class ServedRun {
     /// Waits until the ranks of all processes have ended, or the run has failed. Until then, other ranks may still need
     /// the windows of this process.
     func awaitOthers() {
-        group.driver.wait(on: group.bell) {
-            if group.isIdle { return nil }
-            return (0..<fabric.count).first { !fabric.failure.signals.hasLeft($0) }
-                .map { "process \(group.process) still waits for rank \($0) to end" }
-        } until: {
-            $0.bridge?.isFinished != false
-        }
+        group.driver.wait(on: group.bell, stall: { stallWarning }, until: { $0.bridge?.isFinished ?? true })
+    }
+
+    /// The warning for a long wait in `awaitOthers`; nil if there is nothing to warn of.
+    private var stallWarning: String? {
+        if group.isIdle { return nil }
+        let runningRank = (0..<fabric.count).first { !fabric.failure.signals.hasLeft($0) }
+        return runningRank.map { "process \(group.process) still waits for rank \($0) to end" }
     }
 
     deinit {
+        // Cancels whatever is left of the run. The rank is -1, because no rank has failed.
         fabric.failure.note(rank: -1, FabricError.cancelled)
         awaitOthers()
         group.driver.withLock { $0.detach() }

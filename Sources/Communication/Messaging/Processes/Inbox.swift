@@ -6,14 +6,17 @@ internal import Platform
 /// An independent stream of messages between two ranks, like an MPI tag. Each task has one lane for each purpose. The
 /// rank's main program counts as task 0.
 struct Lane {
+    /// `collectives` carries the messages of a `Communicator`, and `agreement` those of `allGather`. `messages` and
+    /// `notes` carry the two kinds of messages of a `ProcessRank`.
     enum Purpose: UInt32, CaseIterable { case collectives, messages, agreement, notes }
 
+    /// 4 * task + purpose, because there are four purposes.
     let number: UInt32
 
     init(of header: PacketHeader) { number = header.lane }
     init(_ purpose: Purpose, task: Int) { number = UInt32(truncatingIfNeeded: 4 * task) + purpose.rawValue }
 
-    fileprivate var queueIndex: Int { Int(number % 4) }
+    fileprivate var purposeIndex: Int { Int(number % 4) }
 }
 
 /// A buffer that a waiting rank has provided for the next message from a peer, so that the message need not be copied.
@@ -49,7 +52,7 @@ final class Inbox: @unchecked Sendable {
     init(flowControl: FlowControl?) { self.flowControl = flowControl }
 
     func deliver(_ message: Packet) {
-        messages[Lane(of: message.header).queueIndex].append(message)
+        messages[Lane(of: message.header).purposeIndex].append(message)
         bell.ring()
     }
 
@@ -57,17 +60,17 @@ final class Inbox: @unchecked Sendable {
 
     /// Removes the oldest message from any of `peers`.
     func take(on lane: Lane, from peers: some Collection<Int>) -> Packet? {
-        index(on: lane, from: peers).map {
-            $0 == 0 ? messages[lane.queueIndex].removeFirst() : messages[lane.queueIndex].remove(at: $0)
-        }
+        guard let position = index(on: lane, from: peers) else { return nil }
+        let queue = lane.purposeIndex
+        return position == 0 ? messages[queue].removeFirst() : messages[queue].remove(at: position)
     }
 
     private func index(on lane: Lane, from peers: some Collection<Int>) -> Int? {
-        messages[lane.queueIndex].firstIndex { $0.header.lane == lane.number && peers.contains(Int($0.header.from)) }
+        messages[lane.purposeIndex].firstIndex { $0.header.lane == lane.number && peers.contains(Int($0.header.from)) }
     }
 
     /// Returns the buffer that the rank has posted for exactly this message, and marks it as matched. Nil if there is
-    /// none.
+    /// none, or if an earlier message from the same peer is still unread on that lane.
     func destination(for header: PacketHeader) -> UnsafeMutableRawBufferPointer? {
         guard let receive = postedReceives.first(where: { $0.lane.number == header.lane && $0.peer == header.from }),
             !receive.isMatched, unsafe receive.memory.count == header.byteCount,

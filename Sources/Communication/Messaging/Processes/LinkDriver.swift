@@ -11,12 +11,14 @@ internal import Synchronization
 final class LinkDriver: @unchecked Sendable {
     // Sendable: the lock protects the dispatcher and all variables.
 
-    /// The longest sleeps between two polls, in nanoseconds. `unneeded` applies to the service thread while it has no
-    /// work. That thread must still wake up to notice failures, and to accept long messages for ranks that are
-    /// computing.
-    private static let sleepLimits: (inRun: UInt64, unneeded: UInt64, betweenRuns: UInt64) = (
-        500_000, 5_000_000, 20_000_000
-    )
+    /// The longest sleeps between two polls, in nanoseconds.
+    private enum SleepLimit {
+        static let inRun: UInt64 = 500_000
+        /// For the service thread while it has no work. It must still wake up to notice failures, and to accept long
+        /// messages for ranks that are computing.
+        static let withoutWork: UInt64 = 5_000_000
+        static let betweenRuns: UInt64 = 20_000_000
+    }
 
     private let lock = FutexLock()
     private let dispatcher: Dispatcher
@@ -46,7 +48,9 @@ final class LinkDriver: @unchecked Sendable {
     /// Delivers the packets that have arrived, without waiting. It stops after 256 polls, so that fast senders cannot
     /// keep the caller here indefinitely.
     func drainLink() {
-        withLock { for _ in 0..<256 where !$0.poll() { break } }
+        withLock { dispatcher in
+            for _ in 0..<256 { if !dispatcher.poll() { break } }
+        }
         delegateTransfers()
     }
 
@@ -66,29 +70,30 @@ final class LinkDriver: @unchecked Sendable {
         var backoff = PollBackoff()
         // 0 until this thread has joined `waiters`.
         var waitID = 0
-        var sleepLimit = Self.sleepLimits.inRun
-        var hasRung = true
-        var stallWatch = StallWatch?.none
+        var sleepLimit = SleepLimit.inRun
+        var lastSleepEndedByBell = true
+        // A fresh copy of `stalls` times this wait. Setting it to nil restarts the timer.
+        var stallWatch: StallWatch?
         var rounds = 0
         while true {
             let knownRings = bell.rings
             var isPoller = false
-            var hasWorked = false
-            let hasEnded = withLock { dispatcher in
+            var didWork = false
+            let isWaitOver = withLock { dispatcher in
                 if !isDone(dispatcher) {
                     if waitID == 0 {
                         waitID = addWaiter(bell)
                         sleepLimit = currentSleepLimit
                     }
                     isPoller = waiters[0].waitID == waitID
-                    hasWorked = isPoller && dispatcher.poll(attempts: 8)
-                    guard hasWorked && isDone(dispatcher) else { return false }
+                    didWork = isPoller && dispatcher.poll(attempts: 8)
+                    guard didWork && isDone(dispatcher) else { return false }
                 }
                 if waitID != 0 { removeWaiter(waitID) }
                 return true
             }
-            if hasEnded { return }
-            if hasWorked {
+            if isWaitOver { return }
+            if didWork {
                 backoff.reset()
                 if bell === dispatcher.coordinatorBell { stallWatch = nil }
             } else if isPoller {
@@ -96,10 +101,11 @@ final class LinkDriver: @unchecked Sendable {
                     on: bell, after: knownRings, isTransferring: isTransferring.load(ordering: .relaxed),
                     longestSleep: sleepLimit)
             } else {
-                // Sleeps for at most a millisecond, because the bell does not ring when a caller's deadline passes.
-                hasRung = bell.wait(
-                    after: knownRings, spinNanoseconds: hasRung ? 200_000 : 0,
-                    deadline: monotonicNanoseconds() + 1_000_000)
+                // Another thread polls. This one spins first, unless its last sleep has timed out. It waits for at most
+                // a millisecond, because the bell does not ring when a caller's deadline passes.
+                let spinNanoseconds: UInt64 = lastSleepEndedByBell ? 200_000 : 0
+                lastSleepEndedByBell = bell.wait(
+                    after: knownRings, spinNanoseconds: spinNanoseconds, deadline: monotonicNanoseconds() + 1_000_000)
             }
             rounds += 1
             if rounds.isMultiple(of: 16) {
@@ -110,7 +116,7 @@ final class LinkDriver: @unchecked Sendable {
     }
 
     private var currentSleepLimit: UInt64 {
-        dispatcher.bridge == nil ? Self.sleepLimits.betweenRuns : Self.sleepLimits.inRun
+        dispatcher.bridge == nil ? SleepLimit.betweenRuns : SleepLimit.inRun
     }
 
     private func addWaiter(_ bell: Doorbell) -> Int {
@@ -123,7 +129,7 @@ final class LinkDriver: @unchecked Sendable {
     private func removeWaiter(_ waitID: Int) {
         let index = waiters.firstIndex { $0.waitID == waitID }!
         waiters.remove(at: index)
-        if index == 0 { waiters.first?.bell.ring() }
+        if index == 0 { waiters.first?.bell.ring() }  // The next waiter takes over the polling.
         if waiters.isEmpty && dispatcher.servesRequests { wakeService() }
     }
 
@@ -132,34 +138,31 @@ final class LinkDriver: @unchecked Sendable {
     /// Polls whenever the link needs it and no other thread does. Closes the link once all processes have said goodbye.
     func serve() {
         var backoff = PollBackoff()
-        var isNeeded = true
-        var sleepLimit = Self.sleepLimits.betweenRuns
+        var mustPoll = true
+        var sleepLimit = SleepLimit.betweenRuns
         var knownRings = serviceBell.rings
         while true {
             let knownWaitCount = waitCount.load(ordering: .relaxed)
-            if !isNeeded {
-                let deadline = monotonicNanoseconds() + max(sleepLimit, Self.sleepLimits.unneeded)
+            if !mustPoll {
+                let deadline = monotonicNanoseconds() + max(sleepLimit, SleepLimit.withoutWork)
+                let hasTimedOut = !serviceBell.wait(after: knownRings, deadline: deadline)
                 // If other threads have begun to wait during this sleep, they poll the link themselves.
-                if !serviceBell.wait(after: knownRings, deadline: deadline),
-                    knownWaitCount != waitCount.load(ordering: .relaxed)
-                {
-                    continue
-                }
+                if hasTimedOut && knownWaitCount != waitCount.load(ordering: .relaxed) { continue }
                 backoff.reset()
             }
             knownRings = serviceBell.rings
-            var hasWorked = false
+            var didWork = false
             let hasEnded = withLock { dispatcher in
-                hasWorked = waiters.isEmpty && dispatcher.poll()
-                isNeeded = waiters.isEmpty && (hasWorked || dispatcher.wire.isTransferring || dispatcher.servesRequests)
+                didWork = waiters.isEmpty && dispatcher.poll()
+                mustPoll = waiters.isEmpty && (didWork || dispatcher.wire.isTransferring || dispatcher.servesRequests)
                 sleepLimit = currentSleepLimit
                 if dispatcher.hasEnded { dispatcher.wire.close() }
                 return dispatcher.hasEnded
             }
             if hasEnded { return }
-            if hasWorked {
+            if didWork {
                 backoff.reset()
-            } else if isNeeded {
+            } else if mustPoll {
                 backoff.pause(
                     on: serviceBell, after: knownRings, isTransferring: isTransferring.load(ordering: .relaxed),
                     longestSleep: sleepLimit)

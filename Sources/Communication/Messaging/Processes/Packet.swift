@@ -14,6 +14,7 @@ internal import Platform
     /// The memory of up to 8 freed packets, the oldest first. A packet reuses a block of up to twice its size.
     private static let pool = Locked<[(address: UInt, capacity: Int)]>([])
 
+    /// The packet's own block of `capacity` bytes. It holds the header, and the payload unless that is borrowed.
     private let memory: UnsafeMutableRawPointer
     private let capacity: Int
     private var borrowed: UnsafeMutableRawPointer?
@@ -22,15 +23,16 @@ internal import Platform
     init(_ header: PacketHeader, byteCount: Int = 0) {
         precondition(MemoryLayout<PacketHeader>.size <= Self.headerBytes, "the header would overlap the payload")
         let needed = Self.headerBytes + byteCount
-        let reused =
+        let pooledBlock =
             needed < Self.minPooledBytes
             ? nil
             : Self.pool.withLock { pool in
                 pool.lastIndex { (needed...2 * needed).contains($0.capacity) }.map { pool.remove(at: $0) }
             }
-        capacity = reused?.capacity ?? needed
+        capacity = pooledBlock?.capacity ?? needed
+        // Without a pooled block, the address 0 gives a nil pointer, so new memory is allocated.
         unsafe memory =
-            unsafe UnsafeMutableRawPointer(bitPattern: reused?.address ?? 0)
+            unsafe UnsafeMutableRawPointer(bitPattern: pooledBlock?.address ?? 0)
             ?? .allocate(byteCount: needed, alignment: byteCount > 1_024 ? 64 : 16)
         self.header = header
         self.header.byteCount = byteCount
@@ -59,11 +61,12 @@ internal import Platform
             return
         }
         let block = (address: UInt(bitPattern: unsafe memory), capacity: capacity)
-        let oldest = Self.pool.withLock { pool in
+        // The address is 0 if the pool still has room. That gives a nil pointer, so nothing is freed.
+        let evictedAddress = Self.pool.withLock { pool in
             pool.append(block)
             return pool.count > 8 ? pool.removeFirst().address : 0
         }
-        unsafe UnsafeMutableRawPointer(bitPattern: oldest)?.deallocate()
+        unsafe UnsafeMutableRawPointer(bitPattern: evictedAddress)?.deallocate()
     }
 
     var header: PacketHeader {
@@ -92,6 +95,6 @@ internal import Platform
     /// Fills `vector` from the payload, from byte `offset` on.
     func load(into vector: Vector, at offset: Int = 0) {
         unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(
-            from: .init(rebasing: payload[offset..<offset + 4 * vector.count]))
+            from: .init(rebasing: payload[offset..<offset + MemoryLayout<Float>.size * vector.count]))
     }
 }

@@ -30,23 +30,22 @@ struct PacketHeader: BitwiseCopyable {
     // The widest fields come first, so that the header fits into `Packet.headerBytes`.
     /// The length of the payload.
     var byteCount = 0
-    /// The sender's `Communicator.endsBefore`.
+    /// The step before which the sender stops: see `Communicator.endsBefore`.
     var endsBefore = UInt64.max
     /// For a request to a window: the version that the sender has read or written. For a reply: the window's version.
     var version: UInt64 = 0
-    /// For `update`: the owner drops the update if its staleness is at least this. `submit` uses the field for the
-    /// sender's stamp, and the reply to `submit` uses it for the progress.
+    /// For `update`: the owner drops the update if its staleness is at least this.
     var bound = UInt64.max
     /// The sending process.
     var process: Int32 = 0
     /// The run that the packet belongs to, counted from 1.
     var run: UInt32 = 0
+    /// The sending and the receiving rank. For `goodbye`, `from` is the process that has failed.
     var from: Int32 = 0
     var to: Int32 = 0
     /// The index of a window, in the order in which the windows were opened.
     var window: Int32 = 0
-    /// For `read`: the `WindowParts`. For `borrow`: 1 if the reply must carry a copy. For `submit`: the sender's kind.
-    /// In the reply to `update` or `submit`: the `Window.Receipt.part`.
+    /// For `read`: the `WindowParts`. For `borrow`: 1 if the reply must carry a copy. For `submit`: `Submission.kind`.
     var detail: Int32 = 0
     /// The number of a rank's request.
     var number: UInt32 = 0
@@ -119,6 +118,27 @@ extension PacketHeader {
         get { version }
         set { version = newValue }
     }
+
+    /// For `submit`: `Submission.stamp`.
+    var submissionStamp: UInt64 {
+        get { bound }
+        set { bound = newValue }
+    }
+
+    /// For the reply to `submit`: `Submission.Outcome.progress`.
+    var progress: UInt64 {
+        get { bound }
+        set { bound = newValue }
+    }
+
+    /// For the reply to `update` or `submit`: the request's index among those that are combined into one update.
+    var part: Int32 {
+        get { detail }
+        set { detail = newValue }
+    }
+
+    /// For the reply to `update` or `submit`: the window's version after the request. `version` is the one before.
+    var versionAfterRequest: UInt64 { version + (isUpdate ? 1 : 0) }
 
     /// For `goodbye`: whether the process has failed. The payload is then the error message.
     var hasError: Bool {

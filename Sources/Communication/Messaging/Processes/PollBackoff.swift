@@ -8,14 +8,14 @@ internal import Platform
 struct PollBackoff {
     private static let spinningNanoseconds: UInt64 = 10_000
     private static let yieldingNanoseconds: UInt64 = 500_000
-    private static let shortestSleep: UInt64 = 50_000
+    private static let shortestSleepNanoseconds: UInt64 = 50_000
     /// If a poll takes longer than this, it has probably moved part of a long transfer, and counts as progress.
     private static let busyPollNanoseconds: UInt64 = 15_000
 
     private var isIdle = false
     private var idleSince: UInt64 = 0
     private var lastProgress: UInt64 = 0
-    private var lastPause: UInt64 = 0
+    private var lastPauseEnd: UInt64 = 0
 
     mutating func reset() { isIdle = false }
 
@@ -29,16 +29,17 @@ struct PollBackoff {
             lastProgress = now
         }
         if now - idleSince < Self.spinningNanoseconds {
-            lastPause = now
+            lastPauseEnd = now
             return
         }
-        if isTransferring && now - lastPause > Self.busyPollNanoseconds { lastProgress = now }
+        // The time since the last pause is the duration of the poll in between.
+        if isTransferring && now - lastPauseEnd > Self.busyPollNanoseconds { lastProgress = now }
         if now - lastProgress < Self.yieldingNanoseconds {
             sched_yield()
         } else {
-            bell.wait(
-                after: seen, deadline: now + min(max(Self.shortestSleep, (now - lastProgress) / 32), longestSleep))
+            let sleepNanoseconds = max(Self.shortestSleepNanoseconds, (now - lastProgress) / 32)
+            bell.wait(after: seen, deadline: now + min(sleepNanoseconds, longestSleep))
         }
-        lastPause = monotonicNanoseconds()
+        lastPauseEnd = monotonicNanoseconds()
     }
 }

@@ -33,12 +33,14 @@ package final class ProcessGroup: Sendable {
             let result = Result { () throws(InputError) in
                 var clock = clockid_t()
                 unsafe pthread_getcpuclockid(pthread_self(), &clock)
-                return (LinkDriver(Dispatcher(try connect(), coordinatorBell: bell), stalls: stalls), clock)
+                let dispatcher = Dispatcher(try connect(), coordinatorBell: bell)
+                return (LinkDriver(dispatcher, stalls: stalls), clock)
             }
             connection.result.withLock { $0 = result }
             bell.ring()
-            try? result.get().0.serve()
+            if case .success((let driver, _)) = result { driver.serve() }
         }
+        // The bell's first ring says that the service thread has connected or failed.
         bell.wait(after: 0)
         (driver, serviceClock) = try connection.result.withLock { $0! }.get()
         (process, count) = driver.withLock { ($0.wire.process, $0.wire.count) }

@@ -9,9 +9,9 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     // Sendable: only a task's own thread uses the task's link, until that thread sets `hasEnded`.
 
     package let communicator: Communicator
-    /// `stamp` is attached to every message that this rank sends. `stamps` holds the latest stamp received from each
-    /// peer.
+    /// A number of the caller's choice that is attached to every message that this rank sends.
     package var stamp = 0
+    /// The latest stamp received from each peer.
     package private(set) var stamps: [Int: Int] = [:]
     private let transport: ProcessTransport
     private let origin: Double
@@ -22,7 +22,7 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     private var body: (() throws -> Void)?
     private let hasEnded = Locked(false)
 
-    /// Nil unless the fabric spans processes and has lanes. `now` counts from the communicator's time `origin`.
+    /// Nil unless the fabric spans processes and allows tasks. `now` counts from the communicator's time `origin`.
     package init?(_ communicator: Communicator, origin: Double) {
         guard let transport = communicator.processes, transport.processState.hasTasks else { return nil }
         self.communicator = communicator
@@ -35,12 +35,15 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     package func pass(seconds: Double) {
         let end = now + seconds
         while case let remaining = end - now, remaining > 0, !communicator.signals.isOver {
-            usleep(UInt32(1e6 * min(remaining, 0.05)))
+            // Sleeps for at most 50 ms at a time, to notice the end of the run.
+            let microseconds = 1e6 * min(remaining, 0.05)
+            usleep(UInt32(microseconds))
         }
     }
 
     // MARK: Messages
 
+    /// Without `content`, sends `byteCount` zeros. `passage` has no effect across processes.
     package func send(_ content: [UInt8]?, byteCount: Int, to peer: Int, _ passage: Faults.Passage) throws(FabricError)
     {
         try communicator.check(peer)
@@ -66,6 +69,7 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
         return (Int(message.header.from), message.bytes)
     }
 
+    /// Only runs `body` and returns 0, because no modelled clock charges for messages across processes.
     package func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int {
         try body()
         return 0
@@ -125,9 +129,9 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     }
 
     package func finish() {
-        // If the run is stopping, cancels the remaining tasks, because a peer may end without starting its part of
-        // them.
-        if communicator.endsBefore != .max && !tasks.isEmpty { communicator.withdraw(because: FabricError.cancelled) }
+        let isStopping = communicator.endsBefore != .max
+        // Cancels the remaining tasks, because a peer that stops may end without starting its part of them.
+        if isStopping && !tasks.isEmpty { communicator.withdraw(because: FabricError.cancelled) }
         tasks.keys.forEach(join)
     }
 }

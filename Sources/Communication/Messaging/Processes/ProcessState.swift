@@ -6,13 +6,13 @@ final class ProcessState: Sendable {
     let layout: RankLayout
     /// The ranks of this process.
     let ranks: Range<Int>
-    /// Whether the ranks run a hosted algorithm, which may have background tasks. Sends then never wait for the
-    /// receiver, as on the virtual clock. So a program that works on the virtual clock cannot deadlock here.
+    /// Whether the ranks run a hosted algorithm, such as one in Python, which may have background tasks. Sends then
+    /// never wait for the receiver, as on the virtual clock. So a program that works there cannot deadlock here.
     let hasTasks: Bool
     private let inboxes: [Inbox]
     /// The latest pause that any rank of any process has begun, counted from 1. Relaxed: it publishes no other data.
     let latestPause = Atomic<UInt64>(0)
-    /// See `Fabric.share`.
+    /// The stop request that all processes forward to each other; nil if there is none. See `Fabric.share`.
     let stop = Locked<(any SharedStop)?>(nil)
 
     init(_ layout: RankLayout, count: Int, hasTasks: Bool) {

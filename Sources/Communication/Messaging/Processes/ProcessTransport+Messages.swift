@@ -1,6 +1,7 @@
 // Sends and receives the messages of a rank whose peers may be in other processes. Runs on the rank's own thread.
 //
 // Ranks in the same process use mailboxes, as on the native clock. Messages to other processes travel as packets.
+// `task` is 0 for the rank's main program. Only hosted algorithms, such as those in Python, have other tasks.
 
 internal import Glibc
 internal import Platform
@@ -19,11 +20,12 @@ extension ProcessTransport {
         }
         if bytes.count <= Wire.inlineBytes {
             try send(.collectives, to: peer, byteCount: bytes.count) { unsafe $0.payload.copyMemory(from: bytes) }
-            return Communicator.Posted(peer: peer, number: nil)
+            return .copied(to: peer)
         }
+        // A long message is not copied: the link reads it in the caller's memory.
         let number = zeroCopyCounts.begun
         let message = unsafe Packet(header(.collectives, to: peer), borrowing: .init(mutating: bytes))
-        try send(message.header) { bridge in
+        try awaitAndSend(message.header) { bridge in
             zeroCopyCounts.begun += 1
             zeroCopySends.append((peer, number))
             bridge.sendRemote(message) { [self] in
@@ -44,6 +46,7 @@ extension ProcessTransport {
         noteLocalSend(byteCount, to: peer)
     }
 
+    /// Sends a packet to a rank in another process. `fill` writes its payload, and `stamp` travels in its header.
     func send(
         _ purpose: Lane.Purpose, to peer: Int, stamp: Int = 0, byteCount: Int = 0, _ fill: (Packet) -> Void = { _ in }
     ) throws(FabricError) {
@@ -53,7 +56,7 @@ extension ProcessTransport {
         guard byteCount > Wire.inlineBytes else {
             // Reuses `shortPacket` if the link no longer holds it. The check runs under the lock, because another
             // thread may be the one that completed the packet's last transfer.
-            return try send(header) { bridge in
+            return try awaitAndSend(header) { bridge in
                 let message =
                     isKnownUniquelyReferenced(&shortPacket) ? shortPacket : Packet(header, byteCount: byteCount)
                 message.header = header
@@ -63,7 +66,7 @@ extension ProcessTransport {
         }
         let message = Packet(header, byteCount: byteCount)
         fill(message)
-        try send(header) { $0.sendRemote(message) }
+        try awaitAndSend(header) { $0.sendRemote(message) }
     }
 
     private func header(_ purpose: Lane.Purpose, to peer: Int) -> PacketHeader {
@@ -73,16 +76,17 @@ extension ProcessTransport {
         return header
     }
 
-    /// Waits until the message may leave, and then calls `start` under the lock.
-    @inline(__always) private func send(_ header: PacketHeader, start: (RunBridge) -> Void) throws(FabricError) {
+    /// Waits until the message may leave, and then calls `body` under the lock.
+    @inline(__always) private func awaitAndSend(_ header: PacketHeader, body: (RunBridge) -> Void) throws(FabricError) {
         let peer = Int(header.to)
         var isSent = false
         wait(for: "rank \(peer) to read its messages") { bridge in
             // Limits the unread messages to a peer, as a mailbox does. The collectives rely on this limit when they
             // reuse memory.
             guard zeroCopySends.count(where: { $0.peer == peer }) < Communicator.messagesUnderWay else { return false }
+            // Without flow control, every message may leave at once.
             isSent = inbox.flowControl?.spend(on: header) ?? true
-            if isSent { start(bridge) }
+            if isSent { body(bridge) }
             return isSent || context.signals.isLost(peer)
         }
         guard isSent else { throw context.lost(peer) }
@@ -103,6 +107,7 @@ extension ProcessTransport {
     // The receiving process accepts every message, even if its ranks do not read it. So the waits below always end,
     // even after a failure.
 
+    /// Waits until the memory of a posted message may change again. A message without a number was copied.
     func complete(_ posted: Communicator.Posted) throws(FabricError) {
         guard let number = posted.number else { return }
         guard isLocal(posted.peer) else {
@@ -141,7 +146,7 @@ extension ProcessTransport {
         return unsafe UnsafeRawBufferPointer(message.payload)
     }
 
-    /// See `Communicator.expect`.
+    /// Lets the next message from `peer` be written directly into `memory`, if it is long and from another process.
     func expect(_ memory: UnsafeMutableRawBufferPointer, from peer: Int) {
         // A rank that pauses while it waits must not post a buffer, because the coordinator may read that memory in the
         // pause.
@@ -171,7 +176,6 @@ extension ProcessTransport {
         throws(FabricError) -> Packet?
     {
         let lane = Lane(purpose, task: task)
-        let signals = context.signals
         let postedReceive = nextPostedReceive.take()
         let start = task == 0 ? activity.eventTime : 0
         if let postedReceive { driver.withLock { _ in inbox.postedReceives.append(postedReceive) } }
@@ -179,22 +183,17 @@ extension ProcessTransport {
         var message: Packet?
         var givesUp = false
         if processState.hasTasks { try followPause() }
+        // Each wait ends with a message, by giving up, or for a pause. Only after a pause does the loop repeat.
         while true {
             wait(for: "a message from " + Self.describeRanks(Array(peers))) { bridge in
-                if let spare = spare.take() { bridge.wire.spare = spare }
+                if let sparePacket = sparePacket.take() { bridge.wire.spare = sparePacket }
                 message = inbox.take(on: lane, from: peers)
                 if let message {
                     if let confirmation = inbox.flowControl?.noteRead(message.header) {
                         bridge.sendRemote(Packet(confirmation))
                     }
                 } else {
-                    if signals.isOver {
-                        givesUp = true
-                    } else if let deadline {
-                        givesUp = now >= deadline
-                    } else {
-                        givesUp = peers.allSatisfy(signals.hasLeft)
-                    }
+                    givesUp = shouldGiveUp(on: peers, deadline: deadline)
                     // The link is writing into the posted buffer, so the wait must continue.
                     if postedReceive?.isMatched == true { return false }
                     let stopsWaiting = givesUp || (followsPauses && isPauseDue)
@@ -216,12 +215,20 @@ extension ProcessTransport {
         return message
     }
 
+    /// Whether a wait for a message from `peers` should end without one.
+    private func shouldGiveUp(on peers: some Collection<Int>, deadline: Double?) -> Bool {
+        if context.signals.isOver { return true }
+        if let deadline { return now >= deadline }
+        return peers.allSatisfy(context.signals.hasLeft)
+    }
+
     /// The error for a peer that will not answer. If the peer has stopped on purpose, for example at a time limit, a
     /// hosted algorithm gets `cancelled` instead of a failure.
     private func lost(_ peer: Int) -> FabricError {
         guard processState.hasTasks else { return context.lost(peer) }
         endsBefore = min(endsBefore, context.signals.endKnownToLeavers)
-        return endsBefore == .max ? context.lost(peer) : .cancelled
+        let isStopRequested = endsBefore != .max
+        return isStopRequested ? .cancelled : context.lost(peer)
     }
 
     /// Returns the next note from `peer`, if one has arrived. See `ProcessRank.send(note:to:)`.
@@ -233,6 +240,7 @@ extension ProcessTransport {
     func hasArrived(from peer: Int) throws(FabricError) -> Bool {
         if isLocal(peer) { return try native.hasArrived(from: peer) }
         driver.drainLink()
+        // Read before the queue, so that a message that the peer sent just before it left is not missed.
         let isLost = context.signals.isLost(peer)
         if driver.withLock({ _ in hasQueuedMessage(from: peer) }) { return true }
         if isLost { throw context.lost(peer) }
@@ -269,7 +277,7 @@ extension ProcessTransport {
         if isLocal(peer) { return native.release(from: peer) }
         while let index = peekedMessages.lastIndex(where: { $0.header.from == peer }) {
             let message = peekedMessages.remove(at: index)
-            if message.isReusable { spare = message }
+            if message.isReusable { sparePacket = message }
         }
     }
 

@@ -1,5 +1,6 @@
 // The window operations of a rank whose windows may be in other processes. Only the rank's own thread uses them.
 //
+// A window is a vector that other ranks can read and update without help from its owner's program.
 // Every process opens all windows. If another process owns a window, the local copy is only a mirror. To read or change
 // such a window, a rank locks the mirror, loads the owner's reply into it, and runs its closure there.
 
@@ -27,18 +28,21 @@ extension ProcessTransport {
         _ read: () -> Void
     ) throws(FabricError) {
         if try tryRead(window, .vector, when: condition, read) { return }
-        var backoff = Backoff(threads: .max)
+        var backoff = Backoff(.never)  // No spinning.
         var isDeadlocked = false
         var watch = driver.stalls
-        var version = UInt64(0)
+        var lastSeenVersion = UInt64(0)
+        /// Tests the condition. It also updates `watch` and `isDeadlocked`.
         func holds(_ state: WindowState) -> Bool {
-            if Swift.exchange(&version, with: state.version) != state.version { watch.noteProgress() }
+            if state.version != lastSeenVersion { watch.noteProgress() }
+            lastSeenVersion = state.version
             // Asks the window's owner which ranks have ended. This process's own knowledge could be premature: it may
             // learn that a rank has ended before the owner has applied that rank's last update.
             isDeadlocked = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
             return condition?(state) ?? true
         }
         while true {
+            // Polls only the state, and asks for the vector once the condition holds.
             if try tryRead(window, [], when: holds, {}), try tryRead(window, .vector, when: holds, read) { return }
             if isDeadlocked { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
             watch.check { "rank \(rank) still waits for an update of the window of rank \(window.owner)" }
@@ -54,7 +58,7 @@ extension ProcessTransport {
         }
     }
 
-    /// Calls `read` if the condition holds, and returns whether it does.
+    /// Returns whether the condition holds; nil always holds. If so, and `parts` includes the vector, calls `read`.
     private func tryRead(
         _ window: WindowMemory, _ parts: WindowParts, when condition: ((WindowState) -> Bool)?, _ read: () -> Void
     ) throws(FabricError) -> Bool {
@@ -72,6 +76,7 @@ extension ProcessTransport {
         let requestedParts = condition == nil ? parts : parts.union(.state)
         let reply = try awaitReply(
             to: sendRequest(Packet(requestHeader(.read, window, detail: requestedParts.rawValue))))
+        // In the reply, the state follows the vector, whose floats take 4 bytes each.
         let vectorBytes = parts.contains(.vector) ? 4 * window.vector.count : 0
         guard condition?(WindowState(reply, at: vectorBytes)) ?? true else { return false }
         if parts.contains(.vector) { mirror(reply, in: window, askedAt: start, read) }
@@ -91,6 +96,7 @@ extension ProcessTransport {
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
         let start = activity.eventTime
         let detail = WindowParts.vector.rawValue
+        // Sends all requests before it waits for the first reply. A local owner needs none.
         let requestNumbers =
             isLocal(stream.owner)
             ? [] : stream.windows.map { sendRequest(Packet(requestHeader(.read, $0, detail: detail))) }
@@ -105,7 +111,7 @@ extension ProcessTransport {
 
     func awaitPulled() {}
 
-    // MARK: Closures
+    // MARK: Updates by the caller's closure
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError) {
         try modifyAtomically([window]) { _ = apply() }
@@ -126,20 +132,27 @@ extension ProcessTransport {
     /// Runs `body` atomically on the windows. If all of them are in this process and not lent, it runs at once.
     /// Otherwise this rank first borrows them from their owners.
     private func modifyAtomically(_ windows: [WindowMemory], _ body: () -> Void) throws(FabricError) {
-        let isDone =
-            windows.allSatisfy { isLocal($0.owner) }
-            && withLocks(of: windows[...]) {
-                if windows.contains(where: \.isLent) { return false }
-                body()
-                // Two passes, so that every window learns the smallest value of all.
-                for window in windows + windows { window.synchronize(endsBefore: &endsBefore) }
-                return true
-            }
-        if isDone { return }
+        if !tryModifyLocally(windows, body) { try borrowAndModify(windows, body) }
+    }
+
+    /// Runs `body` under the windows' locks. Returns false without running it if a window is remote or lent.
+    private func tryModifyLocally(_ windows: [WindowMemory], _ body: () -> Void) -> Bool {
+        guard windows.allSatisfy({ isLocal($0.owner) }) else { return false }
+        return withLocks(of: windows[...]) {
+            if windows.contains(where: \.isLent) { return false }
+            body()
+            // Two passes, so that every window learns the earliest stop request of all.
+            for window in windows + windows { window.synchronize(endsBefore: &endsBefore) }
+            return true
+        }
+    }
+
+    /// Borrows the windows from their owners, runs `body` on the local copies, and gives the windows back.
+    private func borrowAndModify(_ windows: [WindowMemory], _ body: () -> Void) throws(FabricError) {
         let start = activity.eventTime
         let loans = try windows.map { window throws(FabricError) in
-            try awaitReply(
-                to: sendRequest(Packet(requestHeader(.borrow, window, detail: isLocal(window.owner) ? 0 : 1))))
+            let needsCopy: Int32 = isLocal(window.owner) ? 0 : 1
+            return try awaitReply(to: sendRequest(Packet(requestHeader(.borrow, window, detail: needsCopy))))
         }
         let packets = withLocks(of: windows[...]) {
             for (window, loan) in zip(windows, loans) where !isLocal(window.owner) {
@@ -174,6 +187,7 @@ extension ProcessTransport {
 
     // MARK: Updates by the window's rule
 
+    /// Implements `Window.send`, which describes the parameters.
     func send(
         _ payload: Vector, from place: Int, to window: WindowMemory, read: UInt64, bound: UInt64,
         onReply: @escaping (PacketHeader) -> Void
@@ -184,6 +198,7 @@ extension ProcessTransport {
         let packet = Packet(header, byteCount: 4 * window.vector.count)
         let start = activity.eventTime
         packet.store(payload, place..<place + window.vector.count)
+        // A local window is updated at once, unless it is lent or earlier updates still await their replies.
         if isLocal(window.owner), pendingUpdates.isEmpty {
             _ = assignNumber(to: packet)
             if let reply = window.withLock({ window.isLent ? nil : window.execute(packet).header }) {
@@ -231,9 +246,9 @@ extension Window {
         communicator.countPushed(4 * count)
         transport.send(payload, from: place, to: memory, read: read, bound: bound) {
             [unowned communicator, memory] reply in
-            communicator.note(version: reply.version + (reply.isUpdate ? 1 : 0), of: memory)
+            communicator.note(version: reply.versionAfterRequest, of: memory)
             onReply(
-                reply.isClosed ? nil : Receipt(t: reply.version, isUpdate: reply.isUpdate, part: Int(reply.detail)))
+                reply.isClosed ? nil : Receipt(t: reply.version, isUpdate: reply.isUpdate, part: Int(reply.part)))
         }
     }
 }

@@ -10,6 +10,7 @@ final class ProcessTransport: Transport {
     let context: RankContext
     let processState: ProcessState
     let activity: RankActivity
+    /// Carries the messages to ranks in the same process.
     let native: NativeTransport
     let driver: LinkDriver
     let inbox: Inbox
@@ -25,13 +26,13 @@ final class ProcessTransport: Transport {
     /// A packet that is reused for short messages, whenever the link has finished sending it.
     var shortPacket = Packet.reusable()
     /// The packet of a released message. The next receive hands it to `Wire.spare` for reuse.
-    var spare: Packet? = .reusable()
+    var sparePacket: Packet? = .reusable()
     /// The buffer that `expect` has provided for the next receive.
     var nextPostedReceive: PostedReceive?
     /// The index at which `firstToArrive` began its last search.
     var searchStart = 0
-    /// For each pending request, the rank to which it was sent.
-    private var requestOwners: [UInt32: Int] = [:]
+    /// By request number, the rank to which each pending request was sent. Barriers have no entry.
+    private var requestReceivers: [UInt32: Int] = [:]
     private var requestCount: UInt32 = 0
     private var barrierCount: UInt64 = 0
     /// The updates in flight, the oldest first, each with the handler for its reply.
@@ -102,16 +103,16 @@ final class ProcessTransport: Transport {
     /// Sends a request to the process of rank `to`, and returns its number.
     func sendRequest(_ request: Packet) -> UInt32 {
         let number = assignNumber(to: request)
-        if request.header.kind != .barrier { requestOwners[number] = Int(request.header.to) }
+        if request.header.kind != .barrier { requestReceivers[number] = Int(request.header.to) }
         send(request)
         return number
     }
 
     func awaitReply(to number: UInt32) throws(FabricError) -> Packet {
         var reply: Packet?
-        let owner = requestOwners.removeValue(forKey: number)
+        let receiver = requestReceivers.removeValue(forKey: number)
         func awaited() -> String {
-            owner.map { "an answer from rank \($0)" }
+            receiver.map { "an answer from rank \($0)" }
                 ?? Self.describeRanks(driver.withLock { $0.bridge!.missingRanks }) + " at a barrier"
         }
         wait(for: awaited()) { _ in
@@ -134,8 +135,8 @@ final class ProcessTransport: Transport {
         barrierCount += 1
         var header = PacketHeader(.barrier)
         header.barrierNumber = barrierCount
-        let missing = try awaitReply(to: sendRequest(Packet(header))).header.missingRank
-        if missing >= 0 { throw context.lost(Int(missing)) }
+        let missingRank = try awaitReply(to: sendRequest(Packet(header))).header.missingRank
+        if missingRank >= 0 { throw context.lost(Int(missingRank)) }  // -1 if all ranks have arrived.
     }
 
     func beginTogether() throws(FabricError) -> Double {
@@ -144,11 +145,13 @@ final class ProcessTransport: Transport {
         return now
     }
 
+    /// Counts an update in process 0, and returns the number of updates before it.
     func countUpdate() throws(FabricError) -> UInt64 {
         try awaitReply(to: sendRequest(Packet(PacketHeader(.countUpdate)))).header.version
     }
 
-    /// Whether a rank of any process has begun a pause in which this process has not taken part yet.
+    /// Whether a rank of any process has begun a pause in which this process has not taken part yet. The gate opens
+    /// once after each pause, so `openings` is the number of pauses that this process has completed.
     var isPauseDue: Bool { processState.latestPause.load(ordering: .relaxed) > context.gate.openings }
 
     func followPause() throws(FabricError) { if followsPauses && isPauseDue { try pause() } }
@@ -161,9 +164,9 @@ final class ProcessTransport: Transport {
         activity.endEvents()
         var header = PacketHeader(.pauseBegan)
         header.pauseNumber = UInt64(context.gate.openings) + 1
-        if processState.latestPause.max(header.pauseNumber, ordering: .relaxed).oldValue < header.pauseNumber {
-            send(Packet(header))
-        }
+        let previousPause = processState.latestPause.max(header.pauseNumber, ordering: .relaxed).oldValue
+        // Announces the pause only if this process did not know of it yet.
+        if previousPause < header.pauseNumber { send(Packet(header)) }
         driver.delegateTransfers()
         try context.pause()
     }
@@ -179,7 +182,7 @@ final class ProcessTransport: Transport {
         driver.delegateTransfers()
     }
 
-    /// See `Communicator.libraryAllReduce`.
+    /// Sums with `MPI_Allreduce`, and returns the seconds that the call took.
     func libraryAllReduce(_ floats: UnsafeMutableBufferPointer<Float>) -> Double {
         driver.withLock {
             let start = monotonicNanoseconds()

@@ -28,6 +28,7 @@ package final class RankActivity: @unchecked Sendable {
     package private(set) var seconds = (real: 0.0, onCore: 0.0)
     package private(set) var events: [Event] = []
     private var eventLimit: Int
+    /// When the run began, in nanoseconds of the monotonic clock; 0 before `begin`.
     private var origin: UInt64 = 0
     /// One in `period` computations is measured. `unmeasured` counts the computations since the last measurement.
     private var period = 1
@@ -50,8 +51,8 @@ package final class RankActivity: @unchecked Sendable {
     }
 
     func compute<Result>(_ body: () throws -> Result) rethrows -> Result {
-        let begin = eventTime
-        defer { note(.computed, since: begin) }
+        let eventStart = eventTime
+        defer { note(.computed, since: eventStart) }
         unmeasured += 1
         if unmeasured < period { return try body() }
         // The two readings of the processor time enclose the two readings of the real time. Otherwise their slow system
@@ -61,6 +62,7 @@ package final class RankActivity: @unchecked Sendable {
         let result = try body()
         let nanoseconds = monotonicNanoseconds() - start
         let real = Double(nanoseconds) / 1e9
+        // This measurement stands for all `period` computations since the last one.
         seconds.real += Double(period) * real
         seconds.onCore += Double(period) * min(real, threadSeconds() - processorStart)
         period = nanoseconds < Self.shortNanoseconds ? Self.samplingPeriod : 1
@@ -70,37 +72,45 @@ package final class RankActivity: @unchecked Sendable {
 
     /// The timeline of the events of all ranks, in a run of `seconds`. A message lasts from its `post` until its
     /// receiver takes it.
-    package static func timeline(of ranks: [[Event]], seconds: Double) -> Timeline {
-        var passages: [Passage] = []
+    package static func timeline(of eventsByRank: [[Event]], seconds: Double) -> Timeline {
+        var transfers: [Passage] = []
         var work: [RankWork] = []
-        func add(_ event: Event, from: Int, to: Int, end: Double) {
+        func addTransfer(_ event: Event, from: Int, to: Int, end: Double) {
             let posting = Posting(at: event.start, from: from, to: to, megabytes: Double(event.byteCount) / 1e6)
             // The arrival may seem to precede the start, because the clocks of two processes differ by up to the
             // latency of a barrier. `max` prevents a negative duration.
-            passages.append(Passage(posting, Switch.Reservation(start: event.start, end: max(event.start, end))))
+            transfers.append(Passage(posting, Switch.Reservation(start: event.start, end: max(event.start, end))))
         }
-        let received = ranks.map { Dictionary(grouping: $0.filter { $0.kind == .received }, by: \.peer) }
-        for (rank, events) in ranks.enumerated() {
-            for (peer, sent) in Dictionary(grouping: events.filter { $0.kind == .sent }, by: \.peer) {
+        let received = eventsByRank.map { groupByPeer($0, kind: .received) }
+        for (rank, events) in eventsByRank.enumerated() {
+            for (peer, sent) in groupByPeer(events, kind: .sent) {
+                // Matches the n-th message that was sent to the peer with the n-th that the peer received.
                 for (event, arrival) in zip(sent, received[peer][rank] ?? []) {
-                    add(event, from: rank, to: peer, end: arrival.end)
+                    addTransfer(event, from: rank, to: peer, end: arrival.end)
                 }
             }
             for event in events {
                 switch event.kind {
                 case .computed: work.append(RankWork(rank: rank, start: event.start, end: event.end))
-                case .pulled: add(event, from: event.peer, to: rank, end: event.end)
-                case .pushed: add(event, from: rank, to: event.peer, end: event.end)
+                case .pulled: addTransfer(event, from: event.peer, to: rank, end: event.end)
+                case .pushed: addTransfer(event, from: rank, to: event.peer, end: event.end)
                 case .sent, .received: break
                 }
             }
         }
-        var timeline = Timeline(recorded: passages, work: work, ranks: ranks.count, cost: .free)
-        let posted = ranks.map { Dictionary(grouping: $0.filter { $0.kind == .sent }, by: \.peer) }
-        let logs = ranks.enumerated().map { rank, events in log(of: events, posted: posted.map { $0[rank] ?? [] }) }
-        timeline.activities = RunActivities(logs, from: 0, to: ranks.compactMap(\.last?.end).min())
+        var timeline = Timeline(recorded: transfers, work: work, ranks: eventsByRank.count, cost: .free)
+        let sentByRank = eventsByRank.map { groupByPeer($0, kind: .sent) }
+        let logs = eventsByRank.enumerated().map { rank, events in
+            log(of: events, posted: sentByRank.map { $0[rank] ?? [] })
+        }
+        let endOfShortestLog = eventsByRank.compactMap(\.last?.end).min()
+        timeline.activities = RunActivities(logs, from: 0, to: endOfShortestLog)
         timeline.activities?.extend(to: seconds)
         return timeline
+    }
+
+    private static func groupByPeer(_ events: [Event], kind: Event.Kind) -> [Int: [Event]] {
+        Dictionary(grouping: events.filter { $0.kind == kind }, by: \.peer)
     }
 
     /// Builds a rank's activity log from its events. `posted` has the messages to this rank, by sender.

@@ -26,28 +26,29 @@ package struct RankLayout: Sendable {
     /// Returns the CPUs of each process, if processes on the same machine are bound to different CPUs, for example by
     /// `mpirun`. Otherwise returns nil. All processes must call this, each with the `cpus` that it may use.
     package func bindings(on cpus: [Int]) throws(InputError) -> [[Int]]? {
-        let cpusByProcess = try allCPUs(cpus)
-        let differs = cpusByProcess.indices.contains { cpusByProcess[$0] != cpus && group.isOnThisMachine($0) }
-        return try group.share(ControlMessage(differs)).contains { $0.first(Bool.self) } ? cpusByProcess : nil
+        let cpusByProcess = try allGatherCPUs(cpus)
+        let differsHere = cpusByProcess.indices.contains { cpusByProcess[$0] != cpus && group.isOnThisMachine($0) }
+        let differsAnywhere = try group.share(ControlMessage(differsHere)).contains { $0.first(Bool.self) }
+        return differsAnywhere ? cpusByProcess : nil
     }
 
-    private func allCPUs(_ cpus: [Int]) throws(InputError) -> [[Int]] {
+    private func allGatherCPUs(_ cpus: [Int]) throws(InputError) -> [[Int]] {
         var message = ControlMessage()
         message.add(all: cpus)
-        var cpusByProcess = try group.share(message)
-        return cpusByProcess.indices.map { cpusByProcess[$0].takeAll(Int.self) }
+        var messages = try group.share(message)
+        return messages.indices.map { messages[$0].takeAll(Int.self) }
     }
 
     /// Returns the highest ratio of workers to CPUs on any machine. All processes must call this, each with the `cpus`
     /// that it may use.
     package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
-        let cpusByProcess = try allCPUs(cpus)
-        let neighbours = cpusByProcess.indices.filter {
+        let cpusByProcess = try allGatherCPUs(cpus)
+        let localProcesses = cpusByProcess.indices.filter {
             !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0)
         }
-        let count = neighbours.reduce(0) { $0 + ranks(of: $1, among: workers).count }
-        let usable = Set(neighbours.flatMap { cpusByProcess[$0] })
-        let ratios = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
+        let localWorkers = localProcesses.reduce(0) { $0 + ranks(of: $1, among: workers).count }
+        let localCPUs = Set(localProcesses.flatMap { cpusByProcess[$0] })
+        let ratios = try group.share(ControlMessage(Double(localWorkers) / Double(max(1, localCPUs.count))))
         return ratios.map { $0.first(Double.self) }.max() ?? 0
     }
 }

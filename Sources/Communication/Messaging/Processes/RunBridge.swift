@@ -6,7 +6,7 @@ internal import Platform
 internal import Synchronization
 
 /// Forwards the traffic of one run between processes: messages, window requests, barriers, and the news that a rank has
-/// ended or failed.
+/// ended or failed. A window is a vector that other ranks can read and update without help from its owner's program.
 final class RunBridge {
     /// Whether other processes send requests to this one, because it owns windows or counts their updates.
     private(set) var servesRequests: Bool
@@ -24,16 +24,16 @@ final class RunBridge {
     /// The queued read requests from other machines. They are answered one at a time. Replies that share the network
     /// would end together and put their workers in lockstep. All workers would then pull together and push together,
     /// which halves the speed.
-    private var reads: Deque<Packet> = []
+    private var queuedReads: Deque<Packet> = []
     private var isReplyingToRead = false
 
-    /// The arrivals so far at each incomplete barrier, by the barrier's number.
+    /// The arrivals so far at each incomplete barrier, by its number. `endsBefore` is the earliest stop request.
     private var arrivals: [UInt64: (processes: [Int], ranks: Int, endsBefore: UInt64)] = [:]
     /// The requests of this process's ranks that wait at a barrier.
-    private var atBarrier: [PacketHeader] = []
+    private var barrierRequests: [PacketHeader] = []
     /// The `rankEnded` packet of the rank that ended after the fewest barriers. No later barrier can complete.
-    private var earliestLeaver: PacketHeader?
-    private var leaverCount = 0
+    private var earliestEnding: PacketHeader?
+    private var endedRankCount = 0
 
     init(_ fabric: Fabric, processState: ProcessState, run: UInt32, wire: Wire) {
         self.fabric = fabric
@@ -49,9 +49,9 @@ final class RunBridge {
     var hasRanks: Bool { !processState.ranks.isEmpty }
 
     /// Whether the run has nothing left to forward, and the link no longer reads the fabric's memory.
-    var isFinished: Bool { (leaverCount == fabric.count || hasAnnouncedFailure) && !wire.isSending }
+    var isFinished: Bool { (endedRankCount == fabric.count || hasAnnouncedFailure) && !wire.isSending }
 
-    /// Ends the run because of an error in another process.
+    /// Ends the run because of an error in another process. The rank is -1, because no local rank has failed.
     func fail(with error: any Error) {
         fabric.failure.note(rank: -1, error)
         hasAnnouncedFailure = true
@@ -73,11 +73,12 @@ final class RunBridge {
         var header = packet.header
         switch header.kind {
         case .barrier:
-            atBarrier.append(header)
-            if atBarrier.count == processState.ranks.count {
-                header.arrivedRanks = Int32(atBarrier.count)
+            barrierRequests.append(header)
+            // When the last local rank has arrived, one packet tells all processes, including this one.
+            if barrierRequests.count == processState.ranks.count {
+                header.arrivedRanks = Int32(barrierRequests.count)
                 header.process = Int32(wire.process)
-                header.endsBefore = atBarrier.map(\.endsBefore).min()!
+                header.endsBefore = barrierRequests.map(\.endsBefore).min()!
                 sendToAll(header)
                 deliver(Packet(header))
             }
@@ -86,7 +87,7 @@ final class RunBridge {
             // Announces a failure first, so that peers do not mistake a failed rank for one that has ended normally.
             announceFailure()
             sendToAll(header)
-            note(leaver: header)
+            noteRankEnded(header)
         case .pauseBegan:
             sendToAll(header)
             deliver(packet)
@@ -137,17 +138,11 @@ final class RunBridge {
             processState.inbox(of: header.to).flowControl?.add(header)
             processState.inbox(of: header.to).bell.ring()
         case .reply: processState.deliverReply(packet)
-        case .barrier:
-            let before = arrivals[header.barrierNumber] ?? ([], 0, .max)
-            arrivals[header.barrierNumber] = (
-                before.processes + [Int(header.process)], before.ranks + Int(header.arrivedRanks),
-                min(before.endsBefore, header.endsBefore)
-            )
-            finishBarrierIfDecided()
+        case .barrier: noteArrival(header)
         case .rankEnded:
             // The rank's last messages have already arrived, because packets keep their order.
             signals.leave(Int(header.from), endsBefore: header.endsBefore)
-            note(leaver: header)
+            noteRankEnded(header)
         case .failed: fail(with: FabricError.rankFailed(rank: Int(header.from), reason: packet.text))
         case .stop:
             stop?.request()
@@ -161,7 +156,7 @@ final class RunBridge {
             reply.version = fabric.countUpdate()
             route(Packet(reply))
         case .read where !wire.link.isOnThisMachine(processState.layout.process(of: Int(header.from))):
-            reads.append(packet)
+            queuedReads.append(packet)
             replyToNextRead()
         case .read, .borrow, .giveBack, .update, .submit: windows.serve(packet, reply: route)
         case .control, .goodbye: preconditionFailure("a \(header.kind) in a run")
@@ -169,7 +164,7 @@ final class RunBridge {
     }
 
     private func replyToNextRead() {
-        guard !isReplyingToRead, let request = reads.popFirst() else { return }
+        guard !isReplyingToRead, let request = queuedReads.popFirst() else { return }
         isReplyingToRead = true
         windows.serve(request) { [self] reply in
             sendRemote(reply) { [self] in
@@ -183,34 +178,45 @@ final class RunBridge {
 
     /// The ranks that this process is still waiting for at the current barrier.
     var missingRanks: [Int] {
-        let arrivedProcesses = atBarrier.first.flatMap { arrivals[$0.barrierNumber]?.processes } ?? []
+        let arrivedProcesses = barrierRequests.first.flatMap { arrivals[$0.barrierNumber]?.processes } ?? []
         return (0..<fabric.count).filter { rank in
-            !arrivedProcesses.contains(processState.layout.process(of: rank)) && !atBarrier.contains { $0.from == rank }
+            let process = processState.layout.process(of: rank)
+            return !arrivedProcesses.contains(process) && !barrierRequests.contains { $0.from == rank }
         }
     }
 
-    private func note(leaver header: PacketHeader) {
-        leaverCount += 1
+    /// Records that all ranks of one process have arrived at a barrier.
+    private func noteArrival(_ header: PacketHeader) {
+        var arrived = arrivals[header.barrierNumber] ?? (processes: [], ranks: 0, endsBefore: .max)
+        arrived.processes.append(Int(header.process))
+        arrived.ranks += Int(header.arrivedRanks)
+        arrived.endsBefore = min(arrived.endsBefore, header.endsBefore)
+        arrivals[header.barrierNumber] = arrived
+        finishBarrierIfDecided()
+    }
+
+    private func noteRankEnded(_ header: PacketHeader) {
+        endedRankCount += 1
         processState.wakeRanks()
-        let earliestBarrier = earliestLeaver?.barrierNumber ?? .max
-        if header.barrierNumber < earliestBarrier { earliestLeaver = header }
+        let earliestBarrier = earliestEnding?.barrierNumber ?? .max
+        if header.barrierNumber < earliestBarrier { earliestEnding = header }
         finishBarrierIfDecided()
     }
 
     /// Replies to the ranks that wait at the barrier, once all ranks have arrived or one rank has ended without
     /// arriving.
     private func finishBarrierIfDecided() {
-        guard let number = atBarrier.first?.barrierNumber else { return }
+        guard let number = barrierRequests.first?.barrierNumber else { return }
         let isComplete = arrivals[number]?.ranks == fabric.count
-        let hasRankEndedEarlier = earliestLeaver.map { $0.barrierNumber < number } ?? false
+        let hasRankEndedEarlier = earliestEnding.map { $0.barrierNumber < number } ?? false
         guard isComplete || hasRankEndedEarlier else { return }
         let endsBefore = arrivals.removeValue(forKey: number)?.endsBefore ?? .max
-        for request in atBarrier {
+        for request in barrierRequests {
             var reply = request.reply
-            reply.missingRank = isComplete ? -1 : earliestLeaver!.from
+            reply.missingRank = isComplete ? -1 : earliestEnding!.from
             reply.endsBefore = endsBefore
             processState.deliverReply(Packet(reply))
         }
-        atBarrier = []
+        barrierRequests = []
     }
 }

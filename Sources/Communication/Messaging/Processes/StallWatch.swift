@@ -26,7 +26,7 @@ package struct StallWatch: Sendable {
         }
         guard Double(now - start) / 1e9 > limit else { return }
         wait = (start, 2 * limit)
-        let time = Int(exactly: limit).map { "\($0)" } ?? "\(limit)"
-        if let text = stall() { report("after \(time) s without progress, \(text)") }
+        let limitText = Int(exactly: limit).map { "\($0)" } ?? "\(limit)"  // Shows 10.0 as "10".
+        if let text = stall() { report("after \(limitText) s without progress, \(text)") }
     }
 }

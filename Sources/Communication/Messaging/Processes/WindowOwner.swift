@@ -6,7 +6,8 @@ internal import Platform
 
 /// How the owner of a window applies the vectors that ranks of other processes send with `Window.send`.
 ///
-/// Both functions run under the window's lock.
+/// Both functions run under the window's lock. x is the window's vector, which other ranks read and update.
+/// `serverState` holds extra floats that only updates use.
 package protocol WindowRule: Sendable {
     /// Called when `rank` reads x.
     func noteRead(of x: Vector, by rank: Int)
@@ -55,7 +56,7 @@ final class WindowOwner {
 }
 
 extension WindowMemory {
-    /// The bytes of x and the server state together.
+    /// The bytes of x and the server state together, at 4 bytes per float.
     var lentBytes: Int { 4 * (vector.count + serverState.count) }
 
     /// Carries out a request and returns the reply. The caller must hold the lock. If a `read` or `borrow` has `detail`
@@ -66,38 +67,43 @@ extension WindowMemory {
         var header = requestHeader.reply
         header.version = version
         header.isClosed = isClosed
+        // The window and the reply both get the earlier of the sender's and the window's stop requests.
         header.endsBefore = requestHeader.endsBefore
         synchronize(endsBefore: &header.endsBefore)
         switch requestHeader.kind {
-        case .read: return copy(WindowParts(rawValue: requestHeader.detail), for: rank, header)
+        case .read: return readReply(WindowParts(rawValue: requestHeader.detail), for: rank, header)
         case .borrow:
             isLent = true
-            if requestHeader.detail == 0 { break }
+            if requestHeader.detail == 0 { break }  // A rank in this process needs no copy.
             let reply = Packet(header, byteCount: lentBytes)
             store(in: reply)
             return reply
         case .submit: if !isClosed { handle(request, reply: &header) }
         case .giveBack:
             isLent = false
-            guard requestHeader.isUpdate else { break }
+            guard requestHeader.isUpdate else { break }  // Here `isUpdate` says that the request has vectors.
             load(from: request)
             if requestHeader.version > version { advanceVersion(updatedBy: rank) }
-        default:
-            guard let (rule, payload) = self.rule else { preconditionFailure("an update of a window without a rule") }
-            if isClosed || version - requestHeader.version >= requestHeader.bound { break }
-            request.load(into: payload)
-            let outcome = rule.apply(
-                payload, from: rank, to: vector, serverState: serverState, t: version,
-                tau: version - requestHeader.version)
-            header.isUpdate = outcome.isUpdate
-            header.detail = Int32(outcome.part)
-            if outcome.isUpdate { advanceVersion(updatedBy: rank) }
+        default: applyUpdate(request, reply: &header)  // Only `update` is left.
         }
         return Packet(header)
     }
 
-    /// The reply to a `read` request.
-    private func copy(_ parts: WindowParts, for rank: Int, _ header: PacketHeader) -> Packet {
+    /// Applies an `update` request by the window's rule, unless the window is closed or the update is too stale.
+    private func applyUpdate(_ request: Packet, reply: inout PacketHeader) {
+        guard let (rule, payload) = self.rule else { preconditionFailure("an update of a window without a rule") }
+        if isClosed { return }
+        let rank = Int(request.header.from)
+        let staleness = version - request.header.version
+        if staleness >= request.header.bound { return }
+        request.load(into: payload)
+        let outcome = rule.apply(payload, from: rank, to: vector, serverState: serverState, t: version, tau: staleness)
+        reply.isUpdate = outcome.isUpdate
+        reply.part = Int32(outcome.part)
+        if outcome.isUpdate { advanceVersion(updatedBy: rank) }
+    }
+
+    private func readReply(_ parts: WindowParts, for rank: Int, _ header: PacketHeader) -> Packet {
         var header = header
         var encodedState = ControlMessage()
         if parts.contains(.state) {

@@ -17,6 +17,7 @@ internal import DequeModule
     /// the other direction, which can double the time of an exchange.
     private static let pieceBytes = (local: 1 << 30, remote: 63 << 10)
 
+    /// A packet in flight. It is complete once the link has finished all its `transfers`.
     private struct Pending {
         let packet: Packet
         var transfers: Deque<LinkTransfer>
@@ -24,6 +25,7 @@ internal import DequeModule
     }
 
     let link: any ProcessLink
+    /// The index of this process, and the number of processes.
     let process: Int
     let count: Int
     private var isOpen = true
@@ -59,6 +61,7 @@ internal import DequeModule
         let payload = unsafe UnsafeRawBufferPointer(packet.payload)
         let isShort = payload.count <= Self.inlineBytes
         let head = unsafe link.send(packet.head(payloadBytes: isShort ? payload.count : 0), to: peer, on: .headers)
+        // Fast path: the link has already sent the whole packet, so nothing needs to be queued.
         if isShort && whenSent == nil && link.isComplete(head) { return extendLifetime(packet) }
         var transfers: Deque = [head]
         for piece in pieces(of: payload.count, peer) {
@@ -80,7 +83,8 @@ internal import DequeModule
 
     // MARK: Progress
 
-    /// Calls `deliver` for packets that have arrived. Returns whether any transfer was completed.
+    /// Calls `deliver` for packets that have arrived. Returns whether a header arrived or a packet was completed. If
+    /// nothing is in flight, it checks up to `attempts` times for a header.
     ///
     /// `destination` can provide a buffer for a long payload. It is only called if all earlier packets from the same
     /// sender have been delivered.
@@ -95,20 +99,21 @@ internal import DequeModule
         guard unsafe link.takeHeader(into: memory, attempts: isTransferring ? 1 : attempts) else { return false }
         let header = receiveBuffer.header
         let peer = Int(header.process)
+        // A packet must queue behind any incomplete packets from the same process, even if it is short.
         let isNextInOrder = incoming.isEmpty || incoming[peer] == nil
         if header.byteCount <= Self.inlineBytes {
-            if isNextInOrder { deliver(takeShort()) } else { receivePayload(of: takeShort(), from: peer) }
+            if isNextInOrder { deliver(takeShortPacket()) } else { enqueueIncoming(takeShortPacket(), from: peer) }
         } else if isNextInOrder, let memory = unsafe destination(header) {
-            receivePayload(of: unsafe Packet(header, borrowing: memory), from: peer)
+            enqueueIncoming(unsafe Packet(header, borrowing: memory), from: peer)
         } else {
-            receivePayload(of: Packet(header, byteCount: header.byteCount), from: peer)
+            enqueueIncoming(Packet(header, byteCount: header.byteCount), from: peer)
         }
         return true
     }
 
     /// The packet in `receiveBuffer`. A message of the main program's collectives (lane 0) keeps that buffer if a spare
     /// one can replace it. Other packets are copied.
-    private func takeShort() -> Packet {
+    private func takeShortPacket() -> Packet {
         if receiveBuffer.header.kind == .message, receiveBuffer.header.lane == 0, let spare = spare.take() {
             return exchange(&receiveBuffer, with: spare)
         }
@@ -117,7 +122,8 @@ internal import DequeModule
         return packet
     }
 
-    private func receivePayload(of packet: Packet, from peer: Int) {
+    /// Queues a packet for delivery, and starts to receive its payload if that is long.
+    private func enqueueIncoming(_ packet: Packet, from peer: Int) {
         let transfers = pieces(of: packet.header.byteCount, peer).map {
             unsafe link.receiveBody(into: .init(rebasing: packet.payload[$0]), from: peer)
         }

@@ -1,4 +1,5 @@
-// Records a rank's activities in its log. Only the rank's own thread may use these functions.
+// Records a rank's activities in its log. Only the rank's own thread may use these functions. The log is
+// `threadLog` on a real thread, and `recorder` on the virtual clock.
 //
 // Sending or receiving starts a transfer, which lasts until the rank computes again. So a collective reads the clock
 // only when it has to wait. The transports record those waits.
@@ -20,6 +21,6 @@ extension Communicator {
         recorder?.enter(activity, rank, at: now)
     }
 
-    /// Whether a message from `peer` has arrived, or the run is over.
+    /// Whether a message from `peer` has arrived, or none will: the peer has ended, or the run is over.
     package func hasMessage(from peer: Int) -> Bool { (try? transport.hasArrived(from: peer)) ?? true }
 }

@@ -8,12 +8,11 @@ final class TimelineRecorder {
     private static var stagesPerEvent: Int { 8 }
 
     private let maxEvents: Int
-    /// The messages.
-    private var passages: [Passage] = []
-    /// The computations.
-    private var work: [RankWork] = []
+    private var messages: [Passage] = []
+    private var computations: [RankWork] = []
+    /// The parts of the ranks' iterations.
     private var stages: [RankStage] = []
-    /// By rank, the index of its last computation in `work`.
+    /// By rank, the index of its last computation in `computations`.
     private var lastComputation: [Int?]
     private var logs: [ActivityLog]
     /// The latest time in any rank's log.
@@ -26,12 +25,12 @@ final class TimelineRecorder {
         logs = Array(repeating: ActivityLog(capacity: nil), count: ranks)
     }
 
-    private var isFull: Bool { passages.count + work.count >= maxEvents }
+    private var isFull: Bool { messages.count + computations.count >= maxEvents }
 
     /// Records a message that was sent at `seconds`. `reservation` says when it occupies the switch.
     func note(_ reservation: Switch.Reservation, at seconds: Double, from sender: Int, to receiver: Int, bytes: Int) {
         if isFull { return }
-        passages.append(
+        messages.append(
             Passage(
                 Posting(at: seconds, from: sender, to: receiver, megabytes: Double(bytes) / 1e6), reservation))
         if isFull { endLogs(at: seconds) }
@@ -40,8 +39,8 @@ final class TimelineRecorder {
     /// Records a computation of `rank`. `isCoding` marks the work of a codec.
     func note(_ rank: Int, isCoding: Bool, from start: Double, to end: Double) {
         if isFull || end == start { return }
-        if !isCoding { lastComputation[rank] = work.count }
-        work.append(RankWork(rank: rank, isCoding: isCoding, start: start, end: end))
+        if !isCoding { lastComputation[rank] = computations.count }
+        computations.append(RankWork(rank: rank, isCoding: isCoding, start: start, end: end))
         if isFull { endLogs(at: end) }
     }
 
@@ -50,14 +49,14 @@ final class TimelineRecorder {
 
     func begin(_ rank: Int, at seconds: Double) { logs[rank].begin(at: seconds) }
 
-    /// See `ActivityLog.enter`. It ignores background tasks, whose numbers follow those of the ranks.
+    /// Logs that `rank` begins `activity`. It ignores background tasks, whose numbers follow those of the ranks.
     func enter(_ activity: Activity, _ rank: Int, at seconds: Double) {
         guard rank < logs.count else { return }
         logs[rank].enter(activity, at: seconds)
         reachedSeconds = max(reachedSeconds, seconds)
     }
 
-    /// See `ActivityLog.queue`.
+    /// Logs a transfer that is requested at `seconds` and must wait for a port until `start`.
     func queue(_ rank: Int, at seconds: Double, until start: Double) {
         if rank < logs.count { logs[rank].queue(at: seconds, until: start) }
     }
@@ -71,12 +70,12 @@ final class TimelineRecorder {
 
     /// Attaches `staleness` to the rank's last recorded computation, unless that already has one.
     func note(staleness: UInt64, of rank: Int) {
-        if let index = lastComputation[rank] { work[index].staleness = staleness }
+        if let index = lastComputation[rank] { computations[index].staleness = staleness }
         lastComputation[rank] = nil
     }
 
     func timeline(cost: NetworkCost) -> Timeline {
-        var timeline = Timeline(recorded: passages, work: work, ranks: lastComputation.count, cost: cost)
+        var timeline = Timeline(recorded: messages, work: computations, ranks: lastComputation.count, cost: cost)
         timeline.stages = stages
         timeline.activities = RunActivities(logs, from: 0, to: reachedSeconds)
         return timeline

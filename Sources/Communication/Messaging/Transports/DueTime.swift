@@ -30,6 +30,7 @@ package struct DueTime: Sendable, Equatable {
 
     /// The moment after a wait for an event of which only the real time is known. The whole wait counts as modelled.
     func delayed(untilSeconds end: Double) -> DueTime {
-        end > seconds ? DueTime(seconds: end, modelled: end - (seconds - modelled)) : self
+        let unmodelledSeconds = seconds - modelled
+        return end > seconds ? DueTime(seconds: end, modelled: end - unmodelledSeconds) : self
     }
 }

@@ -18,6 +18,7 @@ internal import Platform
         /// posting never allocates.
         let lentPeers: UnsafeMutablePointer<Int>
         var lentPeerCount = 0
+        /// The step before which this rank stops. Every message carries it, and a received one may lower it.
         var endsBefore = UInt64.max
         /// The index at which `firstToArrive` began its last search.
         var searchStart = 0
@@ -69,7 +70,7 @@ internal import Platform
     }
 
     @inline(never) private func connect(to peer: Int) -> UnsafeMutablePointer<Mailbox> {
-        // Whole pairs of cache lines, which no other thread writes to.
+        // Rounds up to whole pairs of cache lines, 128 bytes each, so that no other thread writes to them.
         let memory = UnsafeMutableRawPointer.allocate(
             byteCount: (MemoryLayout<Mailbox>.size + 127) & ~127, alignment: 128)
         let mailbox = unsafe memory.bindMemory(to: Mailbox.self, capacity: 1)
@@ -82,6 +83,8 @@ internal import Platform
 
     // MARK: The sender's side
 
+    /// Sends the bytes. A short message is copied. For a long one this rank lends its memory: the peer reads the bytes
+    /// in place, so they must not change until `complete` has returned.
     @inline(__always)
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Communicator.Posted {
         let mailbox = unsafe mailbox(for: peer)
@@ -93,6 +96,7 @@ internal import Platform
             return .copied(to: peer)
         }
         let number = unsafe mailbox.pointee.nextNumber
+        // `lastLent` is nil exactly if the peer is not in `lentPeers` yet.
         if unsafe mailbox.pointee.lastLent == nil {
             unsafe lentPeers[state.pointee.lentPeerCount] = peer
             unsafe state.pointee.lentPeerCount += 1
@@ -102,8 +106,8 @@ internal import Platform
         return Communicator.Posted(peer: peer, number: number)
     }
 
-    /// The fast path of every short message: `fill` writes it into its slot. Returns false at once if the message is too
-    /// long, or if no slot is free.
+    /// The fast path of every short message: `fill` writes it into its slot. Returns false at once if the message is
+    /// too long, or if no slot is free.
     @inline(__always) func trySendInline(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
         -> Bool
     {
@@ -141,6 +145,7 @@ internal import Platform
 
     // MARK: The receiver's side
 
+    /// Waits for the next message from `peer`, and returns its bytes without consuming it.
     @inline(__always) func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         let mailbox = unsafe mailbox(for: peer)
         unsafe try mailbox.pointee.awaitMessage()
@@ -153,6 +158,7 @@ internal import Platform
         return unsafe mailbox.pointee.awaitBriefly() ? mailbox.pointee.open(endsBefore: &state.pointee.endsBefore) : nil
     }
 
+    /// Moves on to the next message. Without `releasing`, the bytes of the current one stay valid until `release`.
     @inline(__always) func finish(from peer: Int, releasing: Bool) {
         let mailbox = unsafe mailbox(for: peer)
         unsafe mailbox.pointee.advance()

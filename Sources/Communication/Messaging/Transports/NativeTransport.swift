@@ -4,7 +4,8 @@ internal import SwitchModel
 internal import Synchronization
 
 /// The transport of the native clock. Messages go through mailboxes, windows are updated under their locks, and no
-/// delay is added.
+/// delay is added. A window is a vector that other ranks can read and update without help from its owner's program.
+/// `endsBefore` is the step before which this rank stops. `synchronize` exchanges that stop request with a window.
 @safe final class NativeTransport: Transport {
     let messages: NativeMessages
     private let context: RankContext
@@ -62,7 +63,9 @@ internal import Synchronization
         let mailbox = unsafe messages.mailbox(for: peer)
         unsafe try mailbox.pointee.awaitFreeSlot()
         if unsafe messages.trySendInline(byteCount: byteCount, to: peer, fill) { return }
-        let key = unsafe peer * MailboxSlots.count + Int(mailbox.pointee.nextNumber % UInt64(MailboxSlots.count))
+        // The message is too long for its slot. The slot is free, so the peer has finished with the slot's buffer too.
+        let slot = unsafe Int(mailbox.pointee.nextNumber % UInt64(MailboxSlots.count))
+        let key = unsafe peer * MailboxSlots.count + slot
         let buffer: SendBuffer
         do {
             if let known = sendBuffers[key] {
@@ -159,8 +162,8 @@ internal import Synchronization
         window.waiters.value.add(1, ordering: .relaxed)
         context.gate.beginWait()
         var isDeadlocked = false
-        // The counts of updates and of ended ranks at the last check. While they stay the same, the lock need not be
-        // taken again. Nil if a rank was just ending during that check.
+        // The counts of updates and of ended ranks ("leavers") at the last check. While they stay the same, the lock
+        // need not be taken again. Nil if a rank was just ending during that check.
         var checked: (changes: UInt64, leavers: Int)?
         sleepers.wait(rank, for: .anything) { [signals] in
             if signals.isOver { return true }
@@ -171,8 +174,10 @@ internal import Synchronization
             // leave.
             isDeadlocked = signals.isAlone(rank, of: context.count)
             let (holds, leavers) = window.withLock { (condition(window.state), window.knownLeavers) }
-            // If a rank has left since the call of `isAlone`, the condition must be checked again.
-            checked = leavers == current.leavers && (isDeadlocked || leavers + 1 < context.count) ? current : nil
+            // If a rank has left during this check, the condition must be checked again.
+            let sawAllLeavers = leavers == current.leavers
+            let missedLastLeaver = !isDeadlocked && leavers + 1 >= context.count
+            checked = sawAllLeavers && !missedLastLeaver ? current : nil
             if holds { isDeadlocked = false }
             return holds || isDeadlocked
         }
@@ -205,10 +210,10 @@ internal import Synchronization
 
     func awaitPosted(atMost count: Int) {
         while pendingPushes.count > count {
-            let first = pendingPushes.removeFirst()
-            for (index, window) in first.stream.windows.enumerated() {
+            let oldest = pendingPushes.removeFirst()
+            for (index, window) in oldest.stream.windows.enumerated() {
                 push(window, byteCount: 0) {
-                    first.apply(index, now)
+                    oldest.apply(index, now)
                     return true
                 }
             }
@@ -233,7 +238,7 @@ internal import Synchronization
             second.withLock {
                 log?.enter(.transfer)
                 apply()
-                // `own` comes twice, so that both windows learn the smallest value.
+                // `own` comes twice, so that both windows learn the smallest `endsBefore`.
                 for each in [own, window, own] { each.synchronize(endsBefore: &endsBefore) }
             }
         }

@@ -9,7 +9,7 @@ package protocol RankLink: AnyObject {
 
     /// Spends `seconds` as if the rank were computing.
     func pass(seconds: Double) throws
-    /// Sends a message that counts as `byteCount` bytes.
+    /// Sends a message that counts as `byteCount` bytes. `passage` says whether an injected fault affects it.
     func send(_ content: [UInt8]?, byteCount: Int, to peer: Int, _ passage: Faults.Passage) throws(FabricError)
     /// Waits for the first message from any of `peers`. Returns nil if none has arrived by `deadline`.
     func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (sender: Int, content: [UInt8])?

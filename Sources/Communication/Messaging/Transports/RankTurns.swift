@@ -33,7 +33,7 @@ protocol RankTurns: AnyObject, Sendable {
     /// The address space that each rank takes.
     static var bytesPerRank: Int { stackBytes + guardBytes }
 
-    /// The argument of `begin`: which rank starts on the new stack.
+    /// The argument of `entryPoint`: which rank starts on the new stack.
     private struct Start {
         unowned(unsafe) let ranks: FiberRanks
         let rank: Int
@@ -88,12 +88,13 @@ protocol RankTurns: AnyObject, Sendable {
         { thread in
             if thread > 0 { return }
             self.body = body
+            // The index `count` stands for the thread's own stack.
             self.handOver(from: self.count, to: first)
             self.body = nil
         }
     }
 
-    /// Saves the current stack pointer in `slot` and switches to the stack of rank `next`.
+    /// Saves the current stack pointer in `slot` and switches to the stack of rank `next`, or starts that rank.
     @inline(__always) private static func jump(
         from slot: UnsafeMutablePointer<UnsafeMutableRawPointer?>, to next: Int,
         _ stackPointers: UnsafeMutablePointer<UnsafeMutableRawPointer?>, _ starts: UnsafeMutablePointer<Start>,
@@ -101,24 +102,24 @@ protocol RankTurns: AnyObject, Sendable {
     ) {
         if let target = unsafe stackPointers[next] { return unsafe relaxed_switch_stack(slot, target) }
         let bottom = unsafe stacks + next * (stackBytes + guardBytes) + guardBytes
-        unsafe relaxed_start_stack(slot, bottom, bottom + stackBytes, begin, starts + next)
+        unsafe relaxed_start_stack(slot, bottom, bottom + stackBytes, entryPoint, starts + next)
     }
 
     /// The first function on a rank's stack.
-    private static let begin: @convention(c) (UnsafeMutableRawPointer?) -> Void = { argument in
+    private static let entryPoint: @convention(c) (UnsafeMutableRawPointer?) -> Void = { argument in
         let start = unsafe argument!.assumingMemoryBound(to: Start.self)
         let next = unsafe FiberRanks.runBody(start)
-        unsafe FiberRanks.leaveForGood(start, for: next)
+        unsafe FiberRanks.abandonStack(start, for: next)
     }
 
     /// Runs the rank's program. It is not inlined, so that all its references are released before the stack is
-    /// abandoned.
+    /// abandoned. Returns the rank to run next, or `count`, the thread's own stack, if all ranks have ended.
     @inline(never) private static func runBody(_ start: UnsafePointer<Start>) -> Int {
         let ranks = unsafe start.pointee.ranks
         return unsafe ranks.body!(start.pointee.rank) ?? ranks.count
     }
 
-    @inline(never) private static func leaveForGood(_ start: UnsafePointer<Start>, for next: Int) {
+    @inline(never) private static func abandonStack(_ start: UnsafePointer<Start>, for next: Int) {
         let stackPointers = unsafe start.pointee.ranks.stackPointers
         let starts = unsafe start.pointee.ranks.starts
         let stacks = unsafe start.pointee.ranks.stacks
@@ -134,6 +135,7 @@ protocol RankTurns: AnyObject, Sendable {
     // Sendable: tokens are only accessed atomically.
 
     private let count: Int
+    /// A futex word for each rank, 128 bytes apart. It is 1 when the rank has been given the token, and otherwise 0.
     private let tokens: PageBuffer<UInt8>
 
     init(count: Int) throws(InputError) {

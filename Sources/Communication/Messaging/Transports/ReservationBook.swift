@@ -17,7 +17,8 @@ package final class ReservationBook: Sendable {
     /// The delays that a thread has yet to pass on from one port of a message to the other. Each thread keeps its own,
     /// so that a reservation allocates nothing.
     package struct Backlog {
-        fileprivate var visits: Deque<(message: PortSchedule.Message, isSendPort: Bool)> = []
+        /// Each delayed message, and the one of its two ports that does not know of the delay yet.
+        fileprivate var delayed: Deque<(message: PortSchedule.Message, isSendPort: Bool)> = []
 
         package init() {}
     }
@@ -32,11 +33,11 @@ package final class ReservationBook: Sendable {
     private let sendPorts: [Port]
     private let receivePorts: [Port]
     /// Used instead of the ports above if the network file limits the capacity of links, with `access` or `site` lines.
-    private let shared: SharedBook?
+    private let sharedBook: SharedBook?
 
     package init(ranks: Int, cost: NetworkCost) {
         self.cost = cost
-        shared = cost.hasCapacities ? SharedBook(ranks: ranks, cost: cost) : nil
+        sharedBook = cost.hasCapacities ? SharedBook(ranks: ranks, cost: cost) : nil
         sendPorts = (0..<ranks).map { _ in Port(isSendPort: true, ranks: ranks) }
         receivePorts = (0..<ranks).map { _ in Port(isSendPort: false, ranks: ranks) }
     }
@@ -44,7 +45,7 @@ package final class ReservationBook: Sendable {
     /// Reserves the ports for a message that should have been posted at `at`. Returns its expected arrival time, which
     /// a late message can still postpone.
     package func reserve(at: DueTime, from: Int, to: Int, bytes: Int, _ backlog: inout Backlog) -> DueTime {
-        if let shared { return shared.reserve(at: at, from: from, to: to, bytes: bytes) }
+        if let sharedBook { return sharedBook.reserve(at: at, from: from, to: to, bytes: bytes) }
         let link = cost.between(from, to)
         let megabytes = Double(bytes) / 1e6
         // Holds both locks, so that no thread finds the message at only one port. This is the only place that does so,
@@ -54,18 +55,20 @@ package final class ReservationBook: Sendable {
                 order: (at.seconds, from, sendPort.count), to: to,
                 sendPortSeconds: link.holdSeconds(megabytes: megabytes),
                 duration: link.messageSeconds(megabytes: megabytes),
+                // With pipelined ports, a message needs the receive port only after its latency.
                 receiveOffset: link.ports == .pipelined ? link.latencySeconds : 0, start: at)
             sendPort.insert(&message)
             receivePorts[to].schedule.withLock { receivePort in
                 receivePort.insert(&message)
-                receivePort.makeRoom(for: message) { backlog.visits.append(($0, isSendPort: true)) }
+                receivePort.makeRoom(for: message) { backlog.delayed.append(($0, isSendPort: true)) }
             }
-            sendPort.makeRoom(for: message) { backlog.visits.append(($0, isSendPort: false)) }
+            sendPort.makeRoom(for: message) { backlog.delayed.append(($0, isSendPort: false)) }
             return message.end
         }
-        while let (message, isSendPort) = backlog.visits.popFirst() {
-            (isSendPort ? sendPorts[message.order.from] : receivePorts[message.to]).schedule.withLock { port in
-                port.makeRoom(for: message) { backlog.visits.append(($0, !isSendPort)) }
+        while let (message, isSendPort) = backlog.delayed.popFirst() {
+            let port = isSendPort ? sendPorts[message.order.from] : receivePorts[message.to]
+            port.schedule.withLock { schedule in
+                schedule.makeRoom(for: message) { backlog.delayed.append(($0, !isSendPort)) }
             }
         }
         return end
@@ -75,19 +78,19 @@ package final class ReservationBook: Sendable {
     /// the message from those in flight.
     package func accept(from: Int, to: Int, at seconds: Double) -> DueTime {
         let end =
-            if let shared { shared.accept(from: from, to: to, at: seconds) } else {
+            if let sharedBook { sharedBook.accept(from: from, to: to, at: seconds) } else {
                 receivePorts[to].schedule.withLock { $0.accept(from: from, at: seconds) }
             }
         guard let end else { preconditionFailure("no message from rank \(from) to rank \(to) is in flight") }
         return end
     }
 
-    /// The expected arrival time of the oldest message from `from` to `to`.
+    /// The expected arrival time of the oldest message from `from` to `to`. The time -infinity removes none.
     package func arrival(from: Int, to: Int) -> DueTime { accept(from: from, to: to, at: -.infinity) }
 
     /// When the send port of `rank` is free for a message that is due at `due`.
     package func sendPortFree(of rank: Int, after due: DueTime) -> DueTime {
-        if let shared { return due.delayed(untilSeconds: shared.sendPortFree(of: rank)) }
+        if let sharedBook { return due.delayed(untilSeconds: sharedBook.sendPortFree(of: rank)) }
         return due.delayed(until: sendPorts[rank].schedule.withLock { $0.freeTime })
     }
 }

@@ -11,7 +11,7 @@ struct SendOrder {
     /// The round of each message.
     private var rounds: [Int]
     /// The message that uses a port in a round, by (port, round).
-    private var users: [SIMD2<Int>: Int] = [:]
+    private var messageAt: [SIMD2<Int>: Int] = [:]
     /// For each port, the round at which the search for a free round starts. The port is in use in all earlier rounds.
     private var searchStarts: [Int: Int] = [:]
 
@@ -21,43 +21,47 @@ struct SendOrder {
         var order = SendOrder(ports: messages.map { (2 * $0.from, 2 * $0.to + 1) }, rounds: messages.map { _ in 0 })
         for index in messages.indices { order.add(index) }
         func pair(_ index: Int) -> SIMD2<Int> { SIMD2(messages[index].from, messages[index].to) }
-        var waiting = Dictionary(grouping: messages.indices.reversed(), by: pair)
-        return messages.indices.sorted { (order.rounds[$0], $0) < (order.rounds[$1], $1) }
-            .compactMap { waiting[pair($0)]?.popLast() }
+        let byRound = messages.indices.sorted { (order.rounds[$0], $0) < (order.rounds[$1], $1) }
+        // The rounds may reorder the messages of one pair of ranks. So each position of a pair goes to its oldest
+        // remaining message, which is the last in its reversed list.
+        var remaining = Dictionary(grouping: messages.indices.reversed(), by: pair)
+        return byRound.compactMap { remaining[pair($0)]?.popLast() }
     }
 
     /// Assigns a round to a message. Round a is free at its send port, and round b at its receive port.
     private mutating func add(_ message: Int) {
         let (send, receive) = ports[message]
-        let a = firstFree(send)
-        let b = firstFree(receive)
-        if users[SIMD2(send, b)] == nil { return place(message, in: b) }
+        let a = firstFreeRound(send)
+        let b = firstFreeRound(receive)
+        if messageAt[SIMD2(send, b)] == nil { return place(message, in: b) }
         // Follows the messages in rounds a, b, a, … from the receive port. Swapping their rounds frees a at that port.
+        func otherRound(than round: Int) -> Int { round == a ? b : a }
         var path = [Int]()
         var port = receive
         var round = a
-        while let next = users[SIMD2(port, round)] {
+        while let next = messageAt[SIMD2(port, round)] {
             path.append(next)
-            port = ports[next].send + ports[next].receive - port
-            round = a + b - round
+            port = port == ports[next].send ? ports[next].receive : ports[next].send
+            round = otherRound(than: round)
         }
         for other in path {
-            users[SIMD2(ports[other].send, rounds[other])] = nil
-            users[SIMD2(ports[other].receive, rounds[other])] = nil
+            messageAt[SIMD2(ports[other].send, rounds[other])] = nil
+            messageAt[SIMD2(ports[other].receive, rounds[other])] = nil
         }
-        for other in path { place(other, in: a + b - rounds[other]) }
+        for other in path { place(other, in: otherRound(than: rounds[other])) }
+        // The swap may have freed round a or b at the last port of the path.
         searchStarts[port] = min(searchStarts[port] ?? 0, a, b)
         place(message, in: a)
     }
 
-    private mutating func firstFree(_ port: Int) -> Int {
-        while users[SIMD2(port, searchStarts[port] ?? 0)] != nil { searchStarts[port, default: 0] += 1 }
+    private mutating func firstFreeRound(_ port: Int) -> Int {
+        while messageAt[SIMD2(port, searchStarts[port] ?? 0)] != nil { searchStarts[port, default: 0] += 1 }
         return searchStarts[port] ?? 0
     }
 
     private mutating func place(_ message: Int, in round: Int) {
         rounds[message] = round
-        users[SIMD2(ports[message].send, round)] = message
-        users[SIMD2(ports[message].receive, round)] = message
+        messageAt[SIMD2(ports[message].send, round)] = message
+        messageAt[SIMD2(ports[message].receive, round)] = message
     }
 }

@@ -24,13 +24,14 @@ final class SharedBook: Sendable {
 
     func reserve(at: DueTime, from: Int, to: Int, bytes: Int) -> DueTime {
         state.withLock { state in
-            let passage = state.ports.reserve(at: at.seconds, from: from, to: to, bytes: bytes)
-            let end = at.delayed(untilSeconds: passage.end)
+            let reservation = state.ports.reserve(at: at.seconds, from: from, to: to, bytes: bytes)
+            let end = at.delayed(untilSeconds: reservation.end)
             state.inFlight[to][from].append(end)
             return end
         }
     }
 
+    /// The arrival time of the oldest message in flight; nil if there is none. Removes it if it arrives by `seconds`.
     func accept(from: Int, to: Int, at seconds: Double) -> DueTime? {
         state.withLock { state in
             guard let end = state.inFlight[to][from].first else { return nil }

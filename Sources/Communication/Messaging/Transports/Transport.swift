@@ -1,6 +1,7 @@
 internal import Platform
 
 /// The clock-specific half of a `Communicator`: it moves messages and lets time pass. Each rank has its own transport.
+/// On a modelled clock, each rank has a send port and a receive port, and messages occupy them.
 ///
 /// All calls block. If one throws, the communicator takes the rank out of the run.
 protocol Transport: AnyObject {
@@ -10,12 +11,12 @@ protocol Transport: AnyObject {
     var dueSeconds: Double { get }
     /// Like `dueSeconds`, but also excludes work outside the model: see `DueTime`.
     var modelledSeconds: Double { get }
-    /// See `Communicator.worksInRealTime`.
+    /// Whether this rank runs on the wall clock with a core of its own.
     var worksInRealTime: Bool { get }
     /// The longest time by which a wait has overrun since the last `beginTogether`, in seconds.
     var largestLatenessSeconds: Double { get }
 
-    /// See `Communicator.endsBefore`. Every outgoing message carries this value, and every incoming one may lower it.
+    /// The step before which this rank stops. Every outgoing message carries it, and every incoming one may lower it.
     var endsBefore: UInt64 { get set }
 
     // MARK: Time
@@ -35,8 +36,9 @@ protocol Transport: AnyObject {
 
     // MARK: Messages
 
-    /// See the functions of the same names in `Communicator`. `peer` is always another rank.
+    /// Begins to send the bytes, which must not change until `complete` returns. `peer` is always another rank.
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Communicator.Posted
+    /// Sends `byteCount` bytes that `fill` writes. A modelled clock charges for `pricedBytes` instead.
     func send(
         byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError)
@@ -45,6 +47,7 @@ protocol Transport: AnyObject {
     /// Waits for the next message from `peer` and returns its bytes, which are valid until `finish`. On the wall clock
     /// the message may still be in flight; `finish` waits until it has arrived.
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer
+    /// Moves on to the next message. With `releasing`, or by a later `release`, the sender may reuse the memory.
     func finish(from peer: Int, releasing: Bool) throws(FabricError)
     func release(from peer: Int)
     /// Whether a message from `peer` has arrived. Takes no modelled time.
@@ -57,11 +60,15 @@ protocol Transport: AnyObject {
     // MARK: All ranks
 
     func barrier() throws(FabricError)
+    /// A barrier that begins a measurement. Returns the time at which the measurement begins.
     func beginTogether() throws(FabricError) -> Double
     /// See `Communicator.pause`.
     func pause() throws(FabricError)
 
     // MARK: Windows
+
+    // A window is a vector that other ranks can read and update without help from its owner's program. A stream is a
+    // list of one owner's windows that travel in one message, and `place` is an index into that list.
 
     /// Waits until `condition` holds, then moves `byteCount` bytes from the window's owner to this rank. Calls `read`
     /// when the transfer begins. With `beforePorts`, calls `read` before waiting for the ports of a modelled clock.

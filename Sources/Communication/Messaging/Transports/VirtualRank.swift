@@ -5,7 +5,7 @@ internal import DequeModule
 internal import SwitchModel
 
 /// The `RankLink` of the virtual clock. Each rank's main program has a `VirtualRank`. So does each of the rank's lanes,
-/// which run its background tasks.
+/// which run its background tasks. The scheduler knows a lane of rank r by the number `transport.laneOffset` + r.
 package final class VirtualRank: RankLink {
     package let communicator: Communicator
     private let transport: VirtualTransport
@@ -14,7 +14,7 @@ package final class VirtualRank: RankLink {
     private var queues: [Int: Deque<(number: Int, body: (VirtualRank) throws -> Void)>] = [:]
     private var taskCount = 0
     /// For a lane: the rank's main program, to which the lane's traffic is added.
-    private var owner: VirtualRank?
+    private var mainProgram: VirtualRank?
     /// The part of this rank's sent bytes that its lanes have sent.
     private var bytesOfLanes = 0
 
@@ -36,30 +36,31 @@ package final class VirtualRank: RankLink {
     package var now: Double { communicator.now }
     package func pass(seconds: Double) throws { try communicator.compute(seconds: seconds, isStep: false) {} }
 
-    /// See `VirtualScheduler.sendTogether`.
+    /// Sends a message in a batch with the others of this instant. Its content waits in `scheduler.contents`.
     package func send(_ content: [UInt8]?, byteCount: Int, to peer: Int, _ passage: Faults.Passage) throws(FabricError)
     {
         try communicator.check(peer)
         if passage == .arrives {
             communicator.count(&communicator.traffic.sent, byteCount)
             if let content {
-                scheduler.contents[SIMD2(transport.rank, transport.first + peer), default: []].append(content)
+                scheduler.contents[SIMD2(transport.rank, transport.laneOffset + peer), default: []].append(content)
             }
         } else {
+            // The peer will never receive this message, so the sender counts it as both sent and received.
             communicator.countAsMessages(1, byteCount: byteCount)
             communicator.count(passage)
         }
         scheduler.sendTogether(
-            byteCount: byteCount, from: transport.rank, to: transport.first + peer, arrives: passage == .arrives)
+            byteCount: byteCount, from: transport.rank, to: transport.laneOffset + peer, arrives: passage == .arrives)
     }
 
     /// Simulates a push to `owner` that gets lost: it takes the usual time, but changes nothing.
     package func losePush(byteCount: Int, to owner: Int) throws(FabricError) {
         communicator.countPushed(byteCount)
         communicator.count(.lost)
-        let passage = scheduler.reserve(byteCount: byteCount, from: transport.rank, to: owner, at: transport.now)
-        transport.queue(until: passage.start)
-        try checkingFailure { scheduler.advance(transport.rank, to: passage.end) }
+        let reservation = scheduler.reserve(byteCount: byteCount, from: transport.rank, to: owner, at: transport.now)
+        transport.logQueueing(until: reservation.start)
+        try checkingFailure { scheduler.advance(transport.rank, to: reservation.end) }
     }
 
     package func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (
@@ -75,32 +76,32 @@ package final class VirtualRank: RankLink {
             if peers.count == 1 { try unsafe communicator.receive(from: peers[0]) { _ in peers[0] } } else {
                 try unsafe communicator.receiveAny(from: peers) { sender, _ in sender }
             }
-        return (sender, scheduler.contents[SIMD2(transport.first + sender, transport.rank)]?.popFirst() ?? [])
+        return (sender, scheduler.contents[SIMD2(transport.laneOffset + sender, transport.rank)]?.popFirst() ?? [])
     }
 
     private func firstToArrive(of peers: [Int], until deadline: Double) throws(FabricError) -> Int? {
         for peer in peers { try communicator.check(peer) }
-        let first = transport.first
-        return try checkingFailure {
-            scheduler.firstToArrive(transport.rank, of: peers.map { first + $0 }, until: deadline)
+        let laneOffset = transport.laneOffset
+        let sender = try checkingFailure {
+            scheduler.firstToArrive(transport.rank, of: peers.map { laneOffset + $0 }, until: deadline)
         }
-        .map { $0 - first }
+        return sender.map { $0 - laneOffset }
     }
 
     package func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int {
-        func bytes() -> Int { communicator.traffic.sent.bytes + communicator.traffic.pushed.bytes - bytesOfLanes }
-        let before = bytes()
+        func ownBytes() -> Int { communicator.traffic.sent.bytes + communicator.traffic.pushed.bytes - bytesOfLanes }
+        let before = ownBytes()
         scheduler.setSizeFactor(of: transport.rank, to: factor)
         try body()
-        defer { owner?.absorb(from: communicator) }
-        return bytes() - before
+        defer { mainProgram?.takeTraffic(from: communicator) }
+        return ownBytes() - before
     }
 
     /// The sender of each message that `body` receives.
     package func senders(during body: () throws -> Void) rethrows -> [Int] {
-        transport.senders = []
+        transport.recordedSenders = []
         try body()
-        return transport.senders.take() ?? []
+        return transport.recordedSenders.take() ?? []
     }
 
     package func closeWindows() { communicator.fabric.closeWindows() }
@@ -113,6 +114,7 @@ package final class VirtualRank: RankLink {
 
     // MARK: Tasks
 
+    /// The lanes of each rank, numbered from 1. The scheduler counts the main program as lane 0.
     private var laneCount: Int { scheduler.count / scheduler.owners - 1 }
 
     /// Starts `body` as a background task. It communicates with the tasks that have the same number on other ranks.
@@ -125,28 +127,28 @@ package final class VirtualRank: RankLink {
         let number = taskCount
         let lane = 1 + taskCount % laneCount
         queues[lane, default: []].append((number, { try body(number, $0) }))
-        if queues[lane]?.count == 1 {
-            scheduler.start(lane: lane * scheduler.owners + transport.rank) { self.serve(lane) }
+        if queues[lane]?.count == 1 {  // The lane was idle.
+            scheduler.start(laneRank: lane * scheduler.owners + transport.rank) { self.serve(lane) }
         }
         return number
     }
 
     /// Runs the tasks of a lane until its queue is empty.
     private func serve(_ lane: Int) {
-        guard let laneRank = VirtualRank(Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: lane))
+        guard let laneLink = VirtualRank(Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: lane))
         else { return }
-        laneRank.owner = self
+        laneLink.mainProgram = self
         while let task = queues[lane]?.first {
-            laneRank.communicator.end(before: communicator.endsBefore)
-            do { try task.body(laneRank) } catch { laneRank.communicator.withdraw(because: error) }
-            communicator.end(before: laneRank.communicator.endsBefore)
+            laneLink.communicator.end(before: communicator.endsBefore)
+            do { try task.body(laneLink) } catch { laneLink.communicator.withdraw(because: error) }
+            communicator.end(before: laneLink.communicator.endsBefore)
             _ = queues[lane]?.popFirst()
-            laneRank.resume(transport.rank)
+            laneLink.resume(transport.rank)
         }
     }
 
     /// Moves the traffic counts of a lane to this rank.
-    private func absorb(from lane: Communicator) {
+    private func takeTraffic(from lane: Communicator) {
         let traffic = lane.traffic
         lane.traffic = Communicator.AllTraffic()
         bytesOfLanes += traffic.sent.bytes

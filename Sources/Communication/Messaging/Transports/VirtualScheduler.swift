@@ -8,7 +8,7 @@ internal import SwitchModel
 /// (time, rank), so the switch sees all messages in that order. It also holds the messages in flight.
 ///
 /// A rank may have lanes, which run its background tasks. The scheduler treats each lane as a rank with the number
-/// `lane * N + rank`. A lane uses the ports of the rank that owns it.
+/// `lane * N + rank`, its lane rank. So `rank % owners` is always the real rank, whose ports the lane uses.
 @safe final class VirtualScheduler: @unchecked Sendable {
     // Sendable: only the running rank accesses the scheduler, and `RankTurns` synchronises each hand-over.
 
@@ -19,8 +19,8 @@ internal import SwitchModel
         var awaited = State.nobody
         var hasEnded = false
         /// While the rank computes: the peer whose message ends the computation early.
-        var interrupter = State.nobody
-        /// The rank's `Communicator.endsBefore`.
+        var interruptingPeer = State.nobody
+        /// The step before which the rank stops: see `Communicator.endsBefore`.
         var endsBefore = UInt64.max
 
         /// The rank's next messages are charged as if they were this many times as long.
@@ -39,8 +39,8 @@ internal import SwitchModel
     let owners, count: Int
     /// The contents of the messages in flight that a `VirtualRank` has sent, by (sender, receiver).
     var contents: [SIMD2<Int>: Deque<[UInt8]>] = [:]
-    /// The program of each lane.
-    private var lanes: [Int: () -> Void] = [:]
+    /// By lane rank, the program that `start` has assigned and that has not begun yet.
+    private var lanePrograms: [Int: () -> Void] = [:]
     /// The messages from `sendTogether` that have not reserved their ports yet, and their senders.
     private var batch: [(from: Int, to: Int, send: () -> Void)] = []
     private var batchSenders: Set<Int> = []
@@ -49,19 +49,19 @@ internal import SwitchModel
     private var actions = ActionQueue()
     private(set) var ports: Switch
     /// Whether a message can overtake one that another rank has posted earlier to the same receiver.
-    private let overtakes: Bool
+    private let canOvertake: Bool
     private let states: UnsafeMutablePointer<State>
-    /// For each lane, the ranks that wait at its barrier.
+    /// By lane, the ranks that wait at its barrier. Lane 0 holds the main programs.
     private var barriers: [Int: [Int]] = [:]
     /// For each rank that waits for a message from any of several peers, those peers.
-    private var peers: [Int: [Int]] = [:]
+    private var awaitedPeers: [Int: [Int]] = [:]
     /// The windows at which ranks may be waiting.
     private var awaitedWindows: [WindowMemory] = []
     private let mail: VirtualMail
     /// The number of ranks and lanes whose programs have not ended.
     private var unfinishedCount: Int
     /// After a failure, the remaining ranks finish in rank order. All ranks below this index have already ended.
-    private var firstActive = 0
+    private var firstUnfinished = 0
     private let failure: FabricFailure
     /// Records the run's first events; nil if none are requested.
     let recorder: TimelineRecorder?
@@ -76,7 +76,7 @@ internal import SwitchModel
         self.count = count
         unfinishedCount = count
         ports = Switch(ranks: owners, cost: cost)
-        overtakes = cost.hasCapacities
+        canOvertake = cost.hasCapacities
         self.failure = failure
         mail = VirtualMail(count: count)
         turns = relaxed_is_sanitized() != 0 ? try ThreadRanks(count: count) : try FiberRanks(count: count)
@@ -93,34 +93,34 @@ internal import SwitchModel
     /// ranks.
     func threadBody(_ body: @escaping @Sendable (Int) -> Void) -> @Sendable (Int) -> Void {
         turns.threadBody(first: runnable.popFirst()!.rank) { rank in
-            if rank < self.owners { body(rank) } else { self.serve(lane: rank) }
-            return self.successor(of: rank)
+            if rank < self.owners { body(rank) } else { self.serve(laneRank: rank) }
+            return self.endProgram(of: rank)
         }
     }
 
     /// The main loop of a lane. It runs each program that `start` assigns, until the owning rank has ended.
-    private func serve(lane: Int) {
-        while unsafe !failure.isOver && !states[lane % owners].hasEnded {
-            if let program = lanes.removeValue(forKey: lane) { program() } else { suspend(lane) }
+    private func serve(laneRank: Int) {
+        while unsafe !failure.isOver && !states[laneRank % owners].hasEnded {
+            if let program = lanePrograms.removeValue(forKey: laneRank) { program() } else { suspend(laneRank) }
         }
-        lanes[lane] = nil
+        lanePrograms[laneRank] = nil
     }
 
     /// Assigns a program to an idle lane. The program starts at the owning rank's current time.
-    func start(lane: Int, _ program: @escaping () -> Void) {
-        lanes[lane] = program
-        resume(lane, by: lane % owners)
+    func start(laneRank: Int, _ program: @escaping () -> Void) {
+        lanePrograms[laneRank] = program
+        resume(laneRank, by: laneRank % owners)
     }
 
     /// Waits until another rank calls `resume`.
     func suspend(_ rank: Int) {
         if failure.isOver { return }
         unsafe states[rank].awaited = State.resumption
-        enter(.waiting, rank)
-        leave(rank)
+        log(.waiting, rank)
+        yieldTurn(rank)
     }
 
-    @inline(__always) private func enter(_ activity: Activity, _ rank: Int) {
+    @inline(__always) private func log(_ activity: Activity, _ rank: Int) {
         recorder?.enter(activity, rank, at: seconds(of: rank))
     }
 
@@ -137,7 +137,9 @@ internal import SwitchModel
     /// Returns the next rank to run, or nil if no rank can continue. It first performs all scheduled actions that are
     /// due before that rank's turn.
     private func nextRank() -> Int? {
-        while let action = actions.first, !failure.isOver, runnable.first.map({ !($0 < action.turn) }) ?? true {
+        while let action = actions.first, !failure.isOver {
+            let isRankEarlier = runnable.first.map { $0 < action.turn } ?? false
+            if isRankEarlier { break }
             actions.popFirst()
             action.body()
         }
@@ -153,7 +155,7 @@ internal import SwitchModel
     }
 
     /// Lets the next rank continue. Returns when it is this rank's turn again, or the run is over.
-    private func leave(_ rank: Int) {
+    private func yieldTurn(_ rank: Int) {
         guard let next = nextRank() else { return reportDeadlock(rank) }
         if next == rank { return }
         turns.handOver(from: rank, to: next)
@@ -169,11 +171,14 @@ internal import SwitchModel
         failure.note(rank: rank % owners, error)
     }
 
-    /// The rank that continues after the program of `rank` has ended; nil if all have ended.
-    private func successor(of rank: Int) -> Int? {
+    /// Records that the program of `rank` has ended. Returns the rank that continues; nil if all have ended.
+    private func endProgram(of rank: Int) -> Int? {
         unsafe states[rank].hasEnded = true
         unfinishedCount -= 1
-        for lane in stride(from: rank + owners, to: count, by: owners) where rank < owners { resume(lane, by: rank) }
+        if rank < owners {
+            // Wakes the rank's lanes, so that they end too.
+            for laneRank in stride(from: rank + owners, to: count, by: owners) { resume(laneRank, by: rank) }
+        }
         // The end of this rank may make conditions true that other ranks wait for.
         for window in awaitedWindows {
             announceChange(of: window, by: rank)
@@ -186,8 +191,8 @@ internal import SwitchModel
             reportDeadlock(rank)
         }
         // The run has failed. Each remaining rank is resumed once, so that it notices the failure and ends.
-        while unsafe states[firstActive].hasEnded { firstActive += 1 }
-        return firstActive
+        while unsafe states[firstUnfinished].hasEnded { firstUnfinished += 1 }
+        return firstUnfinished
     }
 
     // MARK: Calls of the running rank. After a failure they all return at once
@@ -205,18 +210,21 @@ internal import SwitchModel
         if unsafe failure.isOver || time == states[rank].seconds { return }
         unsafe states[rank].seconds = time
         let turn = ReadyQueue.Entry(time: time, rank: rank)
-        let isFirst = runnable.first.map { !($0 < turn) } ?? true
         // Fast path: if this rank is still the earliest, it continues without using the queue.
-        if isFirst && (actions.first.map { turn < $0.turn } ?? true) { return }
+        let precedesAllRanks = runnable.first.map { !($0 < turn) } ?? true
+        if precedesAllRanks {
+            let precedesAllActions = actions.first.map { turn < $0.turn } ?? true
+            if precedesAllActions { return }
+        }
         runnable.push(turn)
-        leave(rank)
+        yieldTurn(rank)
     }
 
     /// Lets the lower ranks run that are ready at this rank's time.
     func giveWay(_ rank: Int) {
         if failure.isOver { return }
         runnable.push(ReadyQueue.Entry(time: seconds(of: rank), rank: rank))
-        leave(rank)
+        yieldTurn(rank)
     }
 
     /// Like `advance`, but at most until the next message from `peer` arrives. Returns whether the rank reached `time`
@@ -230,10 +238,10 @@ internal import SwitchModel
             return arrival >= time
         }
         if unsafe time == state.pointee.seconds { return true }
-        unsafe state.pointee.interrupter = peer
+        unsafe state.pointee.interruptingPeer = peer
         // A message that `peer` sends meanwhile moves this rank's clock back to the message's arrival time.
         advance(rank, to: time)
-        unsafe state.pointee.interrupter = State.nobody
+        unsafe state.pointee.interruptingPeer = State.nobody
         return unsafe state.pointee.seconds == time
     }
 
@@ -256,7 +264,8 @@ internal import SwitchModel
         if failure.isOver { return }
         let time = unsafe states[rank].seconds
         let factor = unsafe states[rank].sizeFactor
-        if batch.isEmpty { actions.push(ReadyQueue.Entry(time: time, rank: count)) { [unowned self] in flush() } }
+        // `count` is above every rank, so the batch leaves after all ranks have had their turn at this instant.
+        if batch.isEmpty { actions.push(ReadyQueue.Entry(time: time, rank: count)) { [unowned self] in sendBatch() } }
         batchSenders.insert(rank)
         let send = { [unowned self] in
             let end = reserve(byteCount: byteCount, times: factor, from: rank, to: peer, at: time).end
@@ -266,13 +275,14 @@ internal import SwitchModel
     }
 
     /// Sends the messages that `sendTogether` has batched.
-    private func flush() {
+    private func sendBatch() {
         let all = batch
         batch = []
         batchSenders = []
         for index in SendOrder.of(all.map { ($0.from, $0.to) }) { all[index].send() }
     }
 
+    /// Queues a message that will arrive at `end`. Wakes or interrupts the receiver if it waits for this message.
     @inline(__always) private func deliver(
         byteCount: Int, from rank: Int, to peer: Int, posted: Double, at end: Double,
         _ fill: (UnsafeMutableRawBufferPointer) -> Void
@@ -287,11 +297,12 @@ internal import SwitchModel
         if awaited == rank {
             recorder?.enter(.transfer, peer, at: posted)
             wake(peer, at: end)
-        } else if awaited == State.anybody && peers[peer]!.contains(rank) {
+        } else if awaited == State.anybody && awaitedPeers[peer]!.contains(rank) {
             recorder?.enter(.transfer, peer, at: posted)
-            if unsafe overtakes || states[peer].hasDeadlines { remind(peer, at: end) } else { wake(peer, at: end) }
+            // If another message or a deadline may end the wait sooner, the receiver must keep waiting for those.
+            if unsafe canOvertake || states[peer].hasDeadlines { setAlarm(peer, at: end) } else { wake(peer, at: end) }
         }
-        if unsafe states[peer].interrupter == rank && end < states[peer].seconds {
+        if unsafe states[peer].interruptingPeer == rank && end < states[peer].seconds {
             unsafe states[peer].seconds = end
             runnable.decreaseKey(peer, to: end)
         }
@@ -306,7 +317,7 @@ internal import SwitchModel
     }
 
     /// Schedules a wake-up at `time`. It only takes effect if the rank is then still waiting in `awaitAny`.
-    private func remind(_ rank: Int, at time: Double) {
+    private func setAlarm(_ rank: Int, at time: Double) {
         actions.push(ReadyQueue.Entry(time: time, rank: rank)) { [unowned self] in
             if unsafe states[rank].awaited == State.anybody { wake(rank, at: time) }
         }
@@ -320,8 +331,8 @@ internal import SwitchModel
             unsafe advance(rank, to: max(states[rank].seconds, message.pointee.arrivalSeconds))
         } else {
             unsafe states[rank].awaited = peer
-            enter(.waiting, rank)
-            leave(rank)
+            log(.waiting, rank)
+            yieldTurn(rank)
         }
         guard !failure.isOver, let message = unsafe mail.first(from: peer, to: rank) else { return nil }
         unsafe states[rank].endsBefore = min(states[rank].endsBefore, message.pointee.endsBefore)
@@ -351,10 +362,10 @@ internal import SwitchModel
             if let first = earliest(to: rank, of: peers) {
                 // Without overtaking, a message that is posted later cannot arrive before this one. With overtaking,
                 // the result is only certain once this message has arrived.
-                if unsafe !overtakes || first.arrival <= states[rank].seconds { return first.peer }
-                remind(rank, at: first.arrival)
+                if unsafe !canOvertake || first.arrival <= states[rank].seconds { return first.peer }
+                setAlarm(rank, at: first.arrival)
             } else {
-                enter(.waiting, rank)
+                log(.waiting, rank)
             }
             awaitAny(rank, of: peers)
         }
@@ -369,8 +380,8 @@ internal import SwitchModel
             if let first, first.arrival <= min(deadline, seconds(of: rank)) { return first.peer }
             if deadline <= seconds(of: rank) { return nil }
             unsafe states[rank].hasDeadlines = true
-            remind(rank, at: min(deadline, first?.arrival ?? deadline))
-            enter(first == nil ? .waiting : .transfer, rank)
+            setAlarm(rank, at: min(deadline, first?.arrival ?? deadline))
+            log(first == nil ? .waiting : .transfer, rank)
             awaitAny(rank, of: peers)
         }
         return nil
@@ -381,23 +392,24 @@ internal import SwitchModel
         for peer in peers {
             guard let message = unsafe mail.first(from: peer, to: rank) else { continue }
             let candidate = (arrival: unsafe message.pointee.arrivalSeconds, peer: peer)
-            if first.map({ candidate < $0 }) ?? true { first = candidate }
+            let isEarliest = first.map { candidate < $0 } ?? true
+            if isEarliest { first = candidate }
         }
         return first
     }
 
-    /// Waits for a message from any of `peers`. It may return early, if `remind` has scheduled a wake-up for an earlier
-    /// wait.
+    /// Waits for a message from any of `peers`. It may return early, because of an alarm from an earlier wait.
     private func awaitAny(_ rank: Int, of peers: [Int]) {
         unsafe states[rank].awaited = State.anybody
-        self.peers[rank] = peers
-        leave(rank)
-        self.peers[rank] = nil
+        awaitedPeers[rank] = peers
+        yieldTurn(rank)
+        awaitedPeers[rank] = nil
     }
 
     /// Reserves the ports for a transfer at `time`, which must be the running rank's time.
     func reserve(byteCount: Int, from sender: Int, to receiver: Int, at time: Double) -> Switch.Reservation {
-        if !batch.isEmpty && batchSenders.contains(sender) { flush() }
+        // The sender's batched messages were sent earlier, so they reserve their ports first.
+        if !batch.isEmpty && batchSenders.contains(sender) { sendBatch() }
         return unsafe reserve(
             byteCount: byteCount, times: states[sender].sizeFactor, from: sender, to: receiver, at: time)
     }
@@ -416,13 +428,13 @@ internal import SwitchModel
     func wait(_ rank: Int, for condition: @escaping (WindowState) -> Bool, of window: WindowMemory) {
         if failure.isOver { return }
         unsafe states[rank].awaited = State.window
-        enter(.waiting, rank)
+        log(.waiting, rank)
         window.waiting.append((rank, condition))
         if !window.isAwaited {
             window.isAwaited = true
             awaitedWindows.append(window)
         }
-        leave(rank)
+        yieldTurn(rank)
     }
 
     /// Wakes every waiting rank whose condition now holds, at the current time of `rank`. `rank` checks the conditions
@@ -441,13 +453,13 @@ internal import SwitchModel
     func barrier(_ rank: Int) {
         if failure.isOver { return }
         let lane = rank / owners
-        if barriers[lane, default: []].count + 1 < owners {
+        if barriers[lane, default: []].count + 1 < owners {  // This rank is not the last to arrive.
             barriers[lane, default: []].append(rank)
-            return leave(rank)
+            return yieldTurn(rank)
         }
         let inBarrier = barriers.removeValue(forKey: lane) ?? []
-        let end = unsafe inBarrier.reduce(states[rank].endsBefore) { unsafe min($0, states[$1].endsBefore) }
-        for other in inBarrier + [rank] { unsafe states[other].endsBefore = end }
+        let earliestStop = unsafe inBarrier.reduce(states[rank].endsBefore) { unsafe min($0, states[$1].endsBefore) }
+        for other in inBarrier + [rank] { unsafe states[other].endsBefore = earliestStop }
         let latest = unsafe inBarrier.reduce(states[rank].seconds) { unsafe max($0, states[$1].seconds) }
         for other in inBarrier {
             unsafe states[other].seconds = latest
@@ -465,20 +477,22 @@ struct ActionQueue {
         let body: () -> Void
 
         static func < (a: Action, b: Action) -> Bool {
-            a.turn < b.turn || !(b.turn < a.turn) && a.number < b.number
+            if a.turn < b.turn { return true }
+            if b.turn < a.turn { return false }
+            return a.number < b.number
         }
 
         static func == (a: Action, b: Action) -> Bool { a.number == b.number }
     }
 
     private var heap = Heap<Action>()
-    private var pushed: UInt64 = 0
+    private var pushCount: UInt64 = 0
 
     var first: Action? { heap.min }
 
     mutating func push(_ turn: ReadyQueue.Entry, _ body: @escaping () -> Void) {
-        heap.insert(Action(turn: turn, number: pushed, body: body))
-        pushed += 1
+        heap.insert(Action(turn: turn, number: pushCount, body: body))
+        pushCount += 1
     }
 
     mutating func popFirst() { _ = heap.popMin() }

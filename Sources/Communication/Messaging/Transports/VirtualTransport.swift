@@ -2,25 +2,27 @@ internal import DequeModule
 internal import Platform
 internal import SwitchModel
 
-/// One rank on the virtual clock.
+/// The transport of one rank on the virtual clock, or of one of its lanes, which run its background tasks.
+/// `endsBefore` is the step before which this rank stops. `synchronize` exchanges that stop request with a window.
 final class VirtualTransport: Transport {
     private let context: RankContext
-    /// The numbers by which the scheduler knows this rank and rank 0. For a background lane, both are offset by `lane *
-    /// N`.
-    let rank, first: Int
+    /// The scheduler knows rank r of this lane by the number `laneOffset` + r. The offset is 0 for the main programs.
+    let laneOffset: Int
+    /// The number by which the scheduler knows this rank. It includes `laneOffset`.
+    let rank: Int
     let scheduler: VirtualScheduler
     /// The senders of the messages that were received; nil if they are not recorded.
-    var senders: [Int]?
+    var recordedSenders: [Int]?
     /// The time at which all of this rank's pending pulls will have arrived.
-    private var pulledSeconds = 0.0
+    private var lastPullArrival = 0.0
     /// The arrival times of this rank's posted pushes. They are in order, because the pushes take turns at the rank's
     /// send port.
-    private var posted: Deque<Double> = []
+    private var pushArrivals: Deque<Double> = []
 
     init(fabric: Fabric, rank: Int, lane: Int = 0, scheduler: VirtualScheduler) {
         context = RankContext(fabric: fabric, rank: rank)
-        first = lane * fabric.count
-        self.rank = first + rank
+        laneOffset = lane * fabric.count
+        self.rank = laneOffset + rank
         self.scheduler = scheduler
     }
 
@@ -32,12 +34,12 @@ final class VirtualTransport: Transport {
 
     func endComputation(seconds: Double) throws(FabricError) { try advance(to: now + seconds) }
     func endComputation(seconds: Double, untilMessageFrom peer: Int) throws(FabricError) -> Bool {
-        let isComplete = scheduler.advance(rank, to: now + seconds, untilMessageFrom: first + peer)
+        let isComplete = scheduler.advance(rank, to: now + seconds, untilMessageFrom: laneOffset + peer)
         try context.check()
         return isComplete
     }
     func awaitSendPort() throws(FabricError) {
-        try advance(to: max(now, scheduler.ports.sendPortFree(of: rank - first)))
+        try advance(to: max(now, scheduler.ports.sendPortFree(of: rank - laneOffset)))
     }
 
     private func advance(to time: Double) throws(FabricError) {
@@ -48,15 +50,15 @@ final class VirtualTransport: Transport {
     // MARK: Messages
 
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) -> Communicator.Posted {
-        unsafe scheduler.send(byteCount: bytes.count, from: rank, to: first + peer) {
+        unsafe scheduler.send(byteCount: bytes.count, from: rank, to: laneOffset + peer) {
             unsafe $0.copyMemory(from: bytes)
         }
-        return Communicator.Posted(peer: peer, number: nil)
+        return .copied(to: peer)
     }
 
     func send(byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
     {
-        unsafe scheduler.send(byteCount: byteCount, pricedAs: pricedBytes, from: rank, to: first + peer, fill)
+        unsafe scheduler.send(byteCount: byteCount, pricedAs: pricedBytes, from: rank, to: laneOffset + peer, fill)
     }
 
     // Messages are copied, so no peer reads this rank's memory.
@@ -66,24 +68,24 @@ final class VirtualTransport: Transport {
     func awaitReaders() {}
 
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
-        guard let message = unsafe scheduler.receive(rank, from: first + peer) else { throw context.failure.forPeers }
-        senders?.append(peer)
+        let sender = laneOffset + peer
+        guard let message = unsafe scheduler.receive(rank, from: sender) else { throw context.failure.forPeers }
+        recordedSenders?.append(peer)
         return unsafe UnsafeRawBufferPointer(message.bytes)
     }
 
-    func finish(from peer: Int, releasing: Bool) { scheduler.finish(rank, from: first + peer) }
+    func finish(from peer: Int, releasing: Bool) { scheduler.finish(rank, from: laneOffset + peer) }
 
     func hasArrived(from peer: Int) throws(FabricError) -> Bool {
-        if scheduler.hasArrived(rank, from: first + peer) { return true }
-        if scheduler.isLost(first + peer, to: rank) { throw context.lost(peer) }
+        if scheduler.hasArrived(rank, from: laneOffset + peer) { return true }
+        if scheduler.isLost(laneOffset + peer, to: rank) { throw context.lost(peer) }
         return false
     }
 
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
-        guard let peer = scheduler.firstToArrive(rank, of: first == 0 ? peers : peers.map { first + $0 }) else {
-            throw context.failure.forPeers
-        }
-        return peer - first
+        let lanePeers = laneOffset == 0 ? peers : peers.map { laneOffset + $0 }
+        guard let peer = scheduler.firstToArrive(rank, of: lanePeers) else { throw context.failure.forPeers }
+        return peer - laneOffset
     }
 
     // MARK: All ranks
@@ -99,7 +101,7 @@ final class VirtualTransport: Transport {
     // MARK: Windows
 
     /// Logs a wait for the ports until `start`, and then a transfer.
-    func queue(until start: Double) { scheduler.recorder?.queue(rank, at: now, until: start) }
+    func logQueueing(until start: Double) { scheduler.recorder?.queue(rank, at: now, until: start) }
 
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
@@ -110,26 +112,26 @@ final class VirtualTransport: Transport {
                 scheduler.wait(rank, for: condition, of: window)
                 try context.check()
             }
-            let passage =
+            let reservation =
                 window.owner == rank
                 ? Switch.Reservation(start: now, end: now)
                 : scheduler.reserve(byteCount: byteCount, from: window.owner, to: rank, at: now)
-            queue(until: passage.start)
-            if !beforePorts { try advance(to: passage.start) }
+            logQueueing(until: reservation.start)
+            if !beforePorts { try advance(to: reservation.start) }
             // Other ranks may have changed the window while this one waited for the ports.
             let holds = condition.map { $0(window.state) } ?? true
             if holds { read() }
             window.synchronize(endsBefore: &endsBefore)
-            try advance(to: passage.end)
+            try advance(to: reservation.end)
             if holds { return }
         }
     }
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError) {
         if window.owner != rank {
-            let passage = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
-            queue(until: passage.start)
-            try advance(to: passage.end)
+            let reservation = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
+            logQueueing(until: reservation.start)
+            try advance(to: reservation.end)
         }
         let isUpdate = apply()
         window.synchronize(endsBefore: &endsBefore)
@@ -137,45 +139,47 @@ final class VirtualTransport: Transport {
     }
 
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
-        var passage = Switch.Reservation(start: now, end: now)
+        var reservation = Switch.Reservation(start: now, end: now)
         var portFreeTime = now
         if stream.owner != rank {
-            passage = scheduler.reserve(byteCount: stream.byteCount, from: stream.owner, to: rank, at: now)
+            reservation = scheduler.reserve(byteCount: stream.byteCount, from: stream.owner, to: rank, at: now)
             portFreeTime = scheduler.ports.sendPortFree(of: stream.owner)
         }
-        queue(until: passage.start)
-        try advance(to: passage.start)
+        logQueueing(until: reservation.start)
+        try advance(to: reservation.start)
         for (place, window) in stream.windows.enumerated() {
             read(place)
             window.synchronize(endsBefore: &endsBefore)
         }
-        pulledSeconds = max(pulledSeconds, passage.end)
+        lastPullArrival = max(lastPullArrival, reservation.end)
         try advance(to: portFreeTime)
     }
 
-    func awaitPulled() throws(FabricError) { try advance(to: max(now, pulledSeconds)) }
+    func awaitPulled() throws(FabricError) { try advance(to: max(now, lastPullArrival)) }
 
     func post(_ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void) {
         let isOwn = stream.owner == rank
         let end =
             isOwn ? now : scheduler.reserve(byteCount: stream.byteCount, from: rank, to: stream.owner, at: now).end
         let link = scheduler.ports.cost.between(rank, stream.owner)
-        let transfer = isOwn ? 0 : link.transferSeconds(megabytes: Double(stream.byteCount) / 1e6)
-        posted.append(end)
-        let knownEnd = endsBefore
+        let transferSeconds = isOwn ? 0 : link.transferSeconds(megabytes: Double(stream.byteCount) / 1e6)
+        pushArrivals.append(end)
+        let endsBeforeWhenPosted = endsBefore
         for (place, window) in stream.windows.enumerated() {
-            let seconds = place == stream.windows.count - 1 ? end : end - (1 - stream.share(until: place)) * transfer
+            // A window's part is complete before `end`, by the time that the rest of the message takes to transfer.
+            let isLast = place == stream.windows.count - 1
+            let seconds = isLast ? end : end - (1 - stream.share(until: place)) * transferSeconds
             scheduler.perform(at: max(seconds, now), for: rank) {
-                var knownEnd = knownEnd
-                window.synchronize(endsBefore: &knownEnd)
+                var carriedEndsBefore = endsBeforeWhenPosted
+                window.synchronize(endsBefore: &carriedEndsBefore)
                 apply(place, seconds)
             }
         }
     }
 
     func awaitPosted(atMost count: Int) throws(FabricError) {
-        while let next = posted.first, posted.count > count || next <= now {
-            posted.removeFirst()
+        while let next = pushArrivals.first, pushArrivals.count > count || next <= now {
+            pushArrivals.removeFirst()
             try advance(to: max(now, next))
         }
     }
@@ -186,11 +190,11 @@ final class VirtualTransport: Transport {
         if window.owner != rank {
             let outbound = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
             let inbound = scheduler.reserve(byteCount: byteCount, from: window.owner, to: rank, at: now)
-            queue(until: max(outbound.start, inbound.start))
+            logQueueing(until: max(outbound.start, inbound.start))
             try advance(to: max(outbound.end, inbound.end))
         }
         apply()
-        // `own` comes twice, so that both windows learn the smallest value.
+        // `own` comes twice, so that both windows learn the smallest `endsBefore`.
         for each in [own, window, own] { each.synchronize(endsBefore: &endsBefore) }
         scheduler.announceChange(of: window, by: rank)
         scheduler.announceChange(of: own, by: rank)
