@@ -42,6 +42,7 @@ struct BestSteps {
     /// The configuration in whose repeats one worker ends at the lowest loss.
     var bestOfOneWorker: StudiedConfig? { lowest(\.baseline?.loss) }
 
+    /// The configuration with the lowest mean of `loss`, among those that have this loss in every repeat.
     private func lowest(_ loss: (RunRecord.Repeat) -> Double?) -> StudiedConfig? {
         guard areEquallyLong else { return nil }
         let means = configs.compactMap { config -> (config: StudiedConfig, loss: Double)? in
@@ -56,8 +57,9 @@ struct BestSteps {
     var excessLoss: LossChange? {
         guard let best, let bestOfOneWorker else { return nil }
         let losses = zip(best.repeats, bestOfOneWorker.repeats).map { ($0.stale.loss, $1.baseline?.loss) }
-        // A loss of 0 has no percentage.
-        return losses.contains { ($0 == 0) != ($1 == 0) } ? nil : LossChange(losses)
+        // If only one loss of a pair is 0, their difference has no percentage.
+        let hasZeroLoss = losses.contains { ($0 == 0) != ($1 == 0) }
+        return hasZeroLoss ? nil : LossChange(losses)
     }
 
     /// The number of step sizes, from the smallest on, at which staleness is harmless.
@@ -70,7 +72,8 @@ struct BestSteps {
 
     /// The largest step size up to which staleness is harmless; nil unless the list has a larger one, too.
     var largestHarmless: StudiedConfig? {
-        areOrdered && (1..<configs.count).contains(harmlessCount) ? configs[harmlessCount - 1] : nil
+        let isBracketed = 0 < harmlessCount && harmlessCount < configs.count
+        return areOrdered && isBracketed ? configs[harmlessCount - 1] : nil
     }
 
     var text: String { [onExcessLoss, onStaleness].compactMap(\.self).joined(separator: " ") }
@@ -103,8 +106,9 @@ struct BestSteps {
 
     /// The step size, and a remark if a better one may lie beyond the list.
     private func text(ofBest best: StudiedConfig) -> String {
-        let ends = [configs[0].name: " (the smallest tried)", configs[configs.count - 1].name: " (the largest tried)"]
-        return best.stepSizeText + (areOrdered ? ends[best.name] ?? "" : "")
+        guard areOrdered else { return best.stepSizeText }
+        if best.name == configs[0].name { return best.stepSizeText + " (the smallest tried)" }
+        return best.stepSizeText + (best.name == configs[configs.count - 1].name ? " (the largest tried)" : "")
     }
 
     /// The sentence on the step size up to which staleness is harmless.
@@ -113,8 +117,9 @@ struct BestSteps {
         let limit = LossPercent.percent(Self.harmlessCost)
         if let largestHarmless {
             let next = configs[harmlessCount]
-            let isAbove = next.cost?.ratio.interval?.lowerBound ?? 0 > 1 + Self.harmlessCost
-            let beyond = isAbove || next.divergedRuns > 0 ? "" : "; at \(next.stepSizeText), that is undecided"
+            let leastRatio = next.cost?.ratio.interval?.lowerBound ?? 0
+            let isNextHarmful = leastRatio > 1 + Self.harmlessCost || next.divergedRuns > 0
+            let beyond = isNextHarmful ? "" : "; at \(next.stepSizeText), that is undecided"
             return
                 "Staleness costs less than \(limit) of the loss up to step size \(largestHarmless.stepSizeText)\(beyond)."
         }
@@ -133,6 +138,7 @@ extension StudiedConfig {
         return (Double(number), stepSizeText.dropFirst(number.count))
     }
 
+    /// For sorting: step sizes without a number, such as `auto`, come last.
     fileprivate var firstStepSize: Double { givenStepSize.first ?? .infinity }
 
     fileprivate var nameWithoutStepSize: String {

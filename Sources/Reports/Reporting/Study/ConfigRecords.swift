@@ -19,8 +19,10 @@ package struct ConfigSpeedUp: Codable {
     }
 }
 
-/// What the twins of one algorithm with one worker count have shown, over all its seeds.
+/// The cost of staleness for one algorithm with one worker count, over all its seeds. It is measured against twins:
+/// copies of the runs with fresh gradients.
 package struct ConfigCost: Codable {
+    /// How one loss differs from another, as a difference and as a ratio.
     struct Change: Codable {
         let difference: Double
         let standardError: Double?
@@ -67,6 +69,7 @@ package struct ConfigBestSteps: Codable {
     let workers: Int
     let stepSize: String?
     let stepSizeOfOneWorker: String?
+    /// The excess loss of N workers at their best step size, over one worker at its best.
     let price: ConfigCost.Change?
     /// The largest step size up to which staleness costs less than 1 percent; nil if the list does not bracket it.
     let largestHarmlessStepSize: String?

@@ -50,14 +50,15 @@ extension ReportFigures {
         }
     }
 
-    /// A line and a band for each combination of the other settings. The axis ends at `highest` percent.
+    /// A curve with a band for each combination of the other settings. The vertical axis ends at `highest` percent.
+    /// If `setting` is nil, the figure is empty.
     private func figure(_ name: String, _ measure: LossMeasure, by setting: SweptSetting?, highest: Double) -> Figure {
         let (x, positions) = setting?.axis ?? (Figure.Axis("step size"), [])
         let key = setting?.name ?? Setting.stepSize.name
-        let measured = groups.filter {
-            setting?.index(of: $0) != nil && $0.runs.flatMap(\.repeats).contains(where: measure.isMeasured)
+        let measured = groups.filter { group in
+            setting?.index(of: group) != nil && group.runs.flatMap(\.repeats).contains(where: measure.isMeasured)
         }
-        // The column of the step size has had this name in released versions.
+        // The CSV table keeps the column names of released versions.
         let column = [Setting.stepSize.name: "stepSize", Setting.workers.name: "value"][key] ?? key
         var table = CSVRow.text([
             "series", "workers", column, "pairs", "diverged", "waitedForCores", "percent", "lowPercent", "highPercent",
@@ -65,8 +66,10 @@ extension ReportFigures {
         let curves = measured.series(without: [key]).enumerated().map { number, series in
             var points: [Figure.Point] = []
             var divergedAt: [Double] = []
-            let placed = series.groups.compactMap { group in setting?.index(of: group).map { ($0, group) } }
-            for (index, group) in placed.sorted(by: { $0.0 < $1.0 }) {
+            let indexed = series.groups.compactMap { group in
+                setting?.index(of: group).map { (index: $0, group: group) }
+            }
+            for (index, group) in indexed.sorted(by: { $0.index < $1.index }) {
                 let config = StudiedConfig(group.runs)
                 let point = measure.change(config.repeats).map { Self.point(at: positions[index], $0.ratio) }
                 if let point { points.append(point) } else { divergedAt.append(positions[index]) }
@@ -75,11 +78,12 @@ extension ReportFigures {
                     config.lackedCores, point?.y, point?.low, point?.high,
                 ])
             }
-            // One worker is its own reference.
-            if key == Setting.workers.name, setting?.values.first == "1", placed.allSatisfy({ $0.0 > 0 }) {
+            // One worker is its own reference, so a curve against N begins at 0 percent.
+            let beginsAtOneWorker = key == Setting.workers.name && setting?.values.first == "1"
+            if beginsAtOneWorker && indexed.allSatisfy({ $0.index > 0 }) {
                 points.insert(Figure.Point(positions[0], 0, low: 0, high: 0), at: 0)
             }
-            // Bands of one hue would hide each other, so each curve has its own.
+            // Bands of one hue would hide each other, so each curve has its own. There are five dash patterns.
             let look = CurveLook(color: Figure.Curve.color(ofSeries: number), dash: number % 5)
             var curve = look.curve(series.name + Self.remarks(on: series.groups), points)
             curve.divergedAt = divergedAt
@@ -116,14 +120,16 @@ extension ReportFigures {
     private static func percentAxis(_ label: String, for curves: [Figure.Curve], highest: Double) -> Figure.Axis {
         var axis = Figure.Axis(label)
         let points = curves.flatMap(\.points)
-        let lowest = min(0, points.map(\.y).min() ?? 0)
-        // A wide band may leave the frame, but no line does unless it exceeds `highest`.
+        let bottomOfLines = min(0, points.map(\.y).min() ?? 0)
+        let bottomOfBands = points.map { $0.low ?? $0.y }.min() ?? 0
         let topOfLines = max(0, points.map(\.y).max() ?? 0)
         let topOfBands = max(0, points.map { $0.high ?? $0.y }.max() ?? 0)
+        // A wide band may leave the frame at either end, but no line does unless it exceeds `highest`.
         let high = min(highest, topOfBands, max(Self.highestCost, 2 * topOfLines))
-        let low = max(points.map { $0.low ?? $0.y }.min() ?? 0, lowest - 0.2 * (high - lowest))
+        let low = max(bottomOfBands, bottomOfLines - 0.2 * (high - bottomOfLines))
         guard low < high else { return axis }
-        axis.least = min(0, low) - 0.03 * (high - low)
+        let margin = 0.03 * (high - low)
+        axis.least = min(0, low) - margin
         axis.most = Figure.top(of: axis, from: low, to: high, curves: curves)
         return axis
     }

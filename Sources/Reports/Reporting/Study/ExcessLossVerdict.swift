@@ -8,9 +8,10 @@ import Platform
 struct ExcessLossVerdict {
     let config: StudiedConfig
 
-    /// Nil if the configuration was not compared with anything.
+    /// Nil if the configuration was not compared with anything, or if the budget has left it untuned.
     init?(_ config: StudiedConfig) {
-        if config.repeats.isEmpty && config.excessLoss == nil || config.record.lacksTuning { return nil }
+        let wasCompared = !config.repeats.isEmpty || config.excessLoss != nil
+        guard wasCompared, !config.record.lacksTuning else { return nil }
         self.config = config
     }
 
@@ -19,7 +20,10 @@ struct ExcessLossVerdict {
     private var repeatsText: String { Quantity.plural(config.repeatCount, "repeat") }
 
     /// Orders verdicts from harmless to harmful.
-    var severity: Double { config.divergedRuns > 0 ? .infinity : (config.excessLoss ?? repeats.cost)?.ratio.value ?? 0 }
+    var severity: Double {
+        if config.divergedRuns > 0 { return .infinity }
+        return (config.excessLoss ?? repeats.cost)?.ratio.value ?? 0
+    }
 
     /// The excess loss, its parts, and advice if they are undecided.
     var text: String {
@@ -46,10 +50,11 @@ struct ExcessLossVerdict {
     // MARK: The whole excess loss
 
     private var onWhole: String {
-        "\(subject) ends at a \(config.lossName) that \(onLoss(against: config.workers > 1 ? "one worker's" : "that without delays"))."
+        let reference = config.workers > 1 ? "one worker's" : "that without delays"
+        return "\(subject) ends at a \(config.lossName) that \(onLoss(against: reference))."
     }
 
-    /// What follows "the loss".
+    /// The predicate of a sentence on the loss, such as `is 12% higher than one worker's`.
     private func onLoss(against reference: String) -> String {
         guard let excessLoss = config.excessLoss else {
             return "cannot be compared with \(reference): \(whyExcessLossIsUnknown)"
@@ -84,11 +89,11 @@ struct ExcessLossVerdict {
 
     // MARK: Its parts
 
-    /// The factors other than staleness, as far as they are clear.
+    /// The sentence on the effects of the step size and of the order of the rows, as far as they are clear.
     private var onOtherParts: String? {
         let cause = config.workers > 1 ? "\(config.workers) workers" : "the delays"
         let steps = config.record.isTuned ? "the step size that \(cause) need" : "shortening the steps"
-        // The twin keeps the workers' states, and the second twin has one worker with one state.
+        // The effect of the order compares two twins, of which only one keeps an optimizer state for each worker.
         let order =
             config.hasSeparateStates
             ? "a separate optimizer state for each worker, together with the order of the rows,"
@@ -108,8 +113,9 @@ struct ExcessLossVerdict {
     /// The subject of sentences on the cost. A twin loses no writes either, so their harm is part of the cost, even if
     /// they could not be counted.
     private var cause: String {
-        let hasLostWrites = config.runs.map(\.staleness).contains {
-            $0.lostUpdateRate ?? 0 > 0 || $0.lostUpdateSamples == 0
+        let hasLostWrites = config.runs.map(\.staleness).contains { summary in
+            let wereUncounted = summary.lostUpdateSamples == 0
+            return (summary.lostUpdateRate ?? 0) > 0 || wereUncounted
         }
         return hasLostWrites ? "Staleness, with lost writes," : "Staleness"
     }
@@ -140,10 +146,10 @@ struct ExcessLossVerdict {
 
     // MARK: Divergence
 
-    /// Whether these runs have all lowered the loss. An absent run has not failed.
+    /// Whether none of these runs has diverged or raised the loss. An absent run has not failed.
     private func trainsWell(_ results: [RunRecord.Repeat.Result?]) -> Bool {
         let initialLoss = config.runs.map { $0.points[0].loss }.max() ?? 0
-        return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && $0.loss ?? initialLoss <= initialLoss }
+        return results.compactMap(\.self).allSatisfy { !$0.hasDiverged && ($0.loss ?? initialLoss) <= initialLoss }
     }
 
     /// Whether runs have diverged although the same steps work with fresh gradients.

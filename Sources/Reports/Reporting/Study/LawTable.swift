@@ -13,20 +13,19 @@ extension StudyTable {
     /// A row for each configuration whose gradients were stale, with the distance of each law (a family of probability
     /// distributions) from the histogram of tau.
     init(lawsOf configs: [StudiedConfig]) {
-        let stale = configs.filter { $0.maxTau ?? 0 > 0 && $0.runs.allSatisfy(\.staleness.countsTau) }
+        let stale = configs.filter { $0.hasStaleGradients && $0.runs.allSatisfy(\.staleness.countsTau) }
         let families = DelayDistribution.Family.allCases
-        let fitted = stale.map { config in
+        let fitsByRow = stale.map { config in
             let pooled = StalenessSummary(poolingHistogramsOf: config.runs.map(\.staleness))
             return DelayFitter(pooled.all, every: pooled.every).candidates(families)
         }
-        let laws = families.enumerated().map { place, family in
+        let laws = families.enumerated().map { column, family in
             StudyColumn(header: Self.namesOfLaws[family] ?? family.rawValue) { config in
-                guard let row = stale.firstIndex(where: { $0.label == config.label && $0.workers == config.workers })
-                else {
-                    return nil
-                }
-                let distance = Quantity.fixed(fitted[row][place].distance, decimals: 2)
-                return fitted[row][place].fits ? distance : "(\(distance))"
+                let row = stale.firstIndex { $0.label == config.label && $0.workers == config.workers }
+                guard let row else { return nil }
+                let law = fitsByRow[row][column]
+                let distance = Quantity.fixed(law.distance, decimals: 2)
+                return law.fits ? distance : "(\(distance))"
             }
         }
         let meaning = "between the tau of an update and that of the same worker's next one; 0 if they are independent"

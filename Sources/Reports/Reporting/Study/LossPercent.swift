@@ -5,10 +5,11 @@ import Measurement
 
 /// What the repeats have shown about a ratio of two losses.
 enum LossPercent {
-    /// The 95% interval excludes no change, and the change is large enough to mention.
+    /// The 95% interval excludes the ratio 1, and the change is large enough to mention.
     case difference(ratio: Double, ClosedRange<Double>)
     /// The 95% interval lies within this share of the loss, on both sides. The share is 0 if no repeat showed a change.
     case bound(Double)
+    /// The 95% interval shows no difference, and is too wide for a bound.
     case undecided(ClosedRange<Double>)
     /// There is only one repeat, and so no error.
     case single(ratio: Double)
@@ -40,8 +41,9 @@ enum LossPercent {
     /// An upper bound on a share, rounded up to one digit. The table shows nothing below 0.01%, so no bound is lower.
     static func roundedUp(_ share: Double) -> String {
         let share = max(share, 1e-4)
-        let unit = pow(10, floor(log10(share) + 1e-9))
-        return percent(ceil(share / unit - 1e-9) * unit)
+        let roundingError = 1e-9  // Without this allowance, an exact 0.07 could become 0.08.
+        let unit = pow(10, floor(log10(share) + roundingError))
+        return percent(ceil(share / unit - roundingError) * unit)
     }
 
     /// The interval of a clear difference, such as ` (95% interval 9% to 15%)`. It is empty if all repeats agree.
@@ -55,8 +57,9 @@ enum LossPercent {
         let change = 100 * (ratio.value - 1)
         let error = 100 * (ratio.standardError ?? 0)
         guard max(abs(change), error) < 1e4 else { return signed(ratio.value) }
-        let scale = error > 0 ? error : abs(change) / 10
-        let decimals = scale > 0 ? min(2, max(0, -Int(floor(log10(scale))))) : 0
+        // The last digit shown is the error's first, or without an error the change's second.
+        let precision = error > 0 ? error : abs(change) / 10
+        let decimals = precision > 0 ? min(2, max(0, -Int(floor(log10(precision))))) : 0
         let digits = Quantity.fixed(abs(change), decimals: decimals)
         let sign = change < 0 ? "-" : "+"
         let value = (Double(digits) == 0 ? "" : sign) + digits + "%"

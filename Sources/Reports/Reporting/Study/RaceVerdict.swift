@@ -9,7 +9,7 @@ struct RaceVerdict {
     private static let noisyRows = 0.15
     /// A configuration that needs this many times the rows is noisy because of its delays, whatever the test rows are.
     private static let manyMoreRows = 1.5
-    /// Within this share of N - 1, the delays of a configuration count as constant.
+    /// Delays count as constant if their mean and their 99th percentile are within about this share of N - 1.
     private static let toleranceOfTau = 0.1
 
     /// The configurations in the race. At least one has a time to the target.
@@ -29,8 +29,8 @@ struct RaceVerdict {
     static func omissions(in configs: [StudiedConfig]) -> [String] {
         configs.filter { $0.race?.omission != nil && !$0.wasOnlyTimed }.grouped(by: \.race?.omission).map { group in
             let titles = group.titles(among: configs)
-            let some = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
-            let which = group.count == configs.count ? "" : some
+            let named = " for " + titles.prefix(3).joined(separator: "; ") + (titles.count > 3 ? " and others" : "")
+            let which = group.count == configs.count ? "" : named
             return "The time to a good model is unknown\(which): \(group[0].race?.omission ?? "")."
         }
     }
@@ -51,41 +51,37 @@ struct RaceVerdict {
         if best.outcome == .sooner {
             guard best.config.isAlternative, let bestStudied = studied.first else { return onWinner(best) }
             // The user has asked about the other algorithms, so their result is given even if the alternative wins.
-            guard bestStudied.outcome == .sooner else { return onWinner(best) + onOthers(studied) }
+            guard bestStudied.outcome == .sooner else { return onWinner(best) + onLosers(studied) }
             let isAhead = (best.speedUp / bestStudied.speedUp).isClear
             return [
                 bestStudied.text,
                 "\(best.workers) \(isAhead ? "are" : "may be") better still, at \(best.times) sooner.",
             ]
         }
+        // No algorithm beats one worker. The user's algorithms come before the alternatives.
         let undecided = (studied + standings).first { $0.outcome == .undecided }
-        let decided = standings.filter { $0.outcome != .undecided }.grouped(by: \.config.isAlternative)
-        let ordered = decided.sorted { !$0[0].config.isAlternative && $1[0].config.isAlternative }
-        return ordered.flatMap(onOthers) + [undecided?.text].compactMap(\.self)
+        let decided = standings.filter { $0.outcome != .undecided }
+        let ofStudied = onLosers(decided.filter { !$0.config.isAlternative })
+        return ofStudied + onLosers(decided.filter(\.config.isAlternative)) + [undecided?.text].compactMap(\.self)
     }
-
-    /// Whether some configuration with several workers has no time to the target.
-    private var hasUnknown: Bool { configs.contains(where: \.lacksTimeToTarget) }
 
     /// The sentences on the configuration that reaches the target first, and on how certain its lead is.
     private func onWinner(_ best: Standing) -> [String] {
         let others = Standing.ranked(configs).dropFirst()
-        if hasUnknown || others.contains(where: { $0.isBound && $0.speedUp.value > best.speedUp.value }) {
+        let hasHigherBound = others.contains { $0.isBound && $0.speedUp.value > best.speedUp.value }
+        if configs.contains(where: \.lacksTimeToTarget) || hasHigherBound {
             return [best.text, "Configurations whose time to the target is unknown may be better."]
         }
-        let runnerUp = others.first { other in
-            !other.isBound && (other.speedUp.value > best.speedUp.value || !(other.speedUp / best.speedUp).isClear)
-        }
+        func isTied(_ other: Standing) -> Bool { !(other.speedUp / best.speedUp).isClear }
+        // An uncertain speed-up ranks below a clear one, so it can be the higher one.
+        let runnerUp = others.first { !$0.isBound && ($0.speedUp.value > best.speedUp.value || isTied($0)) }
         guard let runnerUp else {
             return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
         }
-        // Unless more workers clearly gain, the answer is the fewer.
-        let tied = others.filter {
-            $0.outcome == .sooner && $0.config.name == best.config.name && !($0.speedUp / best.speedUp).isClear
-        }
-        if let fewest = tied.min(by: { $0.config.workers < $1.config.workers }),
-            fewest.config.workers < best.config.workers
-        {
+        // Among tied worker counts of the best algorithm, recommend the smallest.
+        let tied = others.filter { $0.outcome == .sooner && $0.config.name == best.config.name && isTied($0) }
+        let fewest = tied.min { $0.config.workers < $1.config.workers }
+        if let fewest, fewest.config.workers < best.config.workers {
             return [fewest.text, "\(best.workers) are not clearly better."]
         }
         return [
@@ -95,14 +91,16 @@ struct RaceVerdict {
     }
 
     /// The sentence on algorithms that have not won. `standings` has the best first.
-    private func onOthers(_ standings: [Standing]) -> [String] {
+    private func onLosers(_ standings: [Standing]) -> [String] {
         guard let best = standings.first else { return [] }
         guard best.outcome == .later else { return [best.text] }
         let names = standings.map(\.config.label)
         let named = configs.filter { $0.workers > 1 && names.contains($0.label) }
         let sharing = configs.filter { $0.workers > 1 && $0.sharesOneModel }
+        // If the losers are exactly the algorithms that share one model, the sentence names this common trait.
         let isAllSharing = named.count == sharing.count && named.allSatisfy(\.sharesOneModel)
-        let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + (names.count > 1 ? " are" : " is")
+        let verb = names.count > 1 ? " are" : " is"
+        let subject = isAllSharing ? "Sharing one model is" : names.listed("and") + verb
         let scope = named.contains(where: \.lacksTimeToTarget) ? ", as far as it was measured" : ""
         let ofAlgorithm = isAllSharing || names.count > 1 ? " of \(best.config.label)" : ""
         let doubt = best.config.lackedCores ? " (which lacked cores)" : ""
@@ -117,7 +115,7 @@ struct RaceVerdict {
     var onTarget: String {
         let target = timeToTarget.target
         let baseline = configs.first { $0.name == timeToTarget.baseline }
-        // The single worker of a configuration with prescribed delays has none.
+        // An algorithm such as `delayed-sgd` has delays even with one worker, but the baseline runs without them.
         let hasDelays = baseline.map { $0.workers == 1 && $0.race?.own != $0.race?.single } ?? false
         let name = (baseline?.label ?? timeToTarget.baseline) + (hasDelays ? " without its delays" : "")
         let time = timeToTarget.baselineSeconds.map { " and \(Quantity.seconds($0))" } ?? ""
@@ -143,15 +141,17 @@ struct RaceVerdict {
         let settings = varied.sorted(by: <).map { " and \($0) \($1)" }.joined()
         let delays = "At batch size \(config.record.settings.batchSize)\(settings), simulated delays"
         if tolerated.isLowerBound { return "\(delays) up to tau = \(tolerated.text) do not double the rows needed." }
-        // Fewer workers do not show that tau keeps growing with N. Uneven delays do not harm like a constant one.
-        let example = configs.first { config in
-            let others = Double(config.workers - 1)
-            let hasMean = abs((config.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
-            let isEven = Double(config.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
-            return config.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
+        // Look for an algorithm whose tau is a constant N - 1, and reaches the tolerated tau. Fewer workers would not
+        // show that tau keeps growing with N, and uneven delays do not harm like a constant one.
+        let example = configs.first { candidate in
+            let others = Double(candidate.workers - 1)
+            let hasMean = abs((candidate.meanTau?.value ?? 0) - others) <= Self.toleranceOfTau * others
+            let isEven = Double(candidate.p99Tau ?? 0) <= (1 + Self.toleranceOfTau) * others + 1
+            return candidate.race?.toleratedDelay == tolerated && others >= tolerated.tau && hasMean && isEven
         }
-        let count = Quantity.rounded(max(10, tolerated.tau + 1), digits: 2)
-        let near = tolerated.tau < 9 ? Quantity.fixed(tolerated.tau + 1, decimals: 0) : count
+        // N = tau + 1, as a whole number with at most two significant digits.
+        let twoDigits = Quantity.rounded(max(10, tolerated.tau + 1), digits: 2)
+        let near = tolerated.tau < 9 ? Quantity.fixed(tolerated.tau + 1, decimals: 0) : twoDigits
         let workers = example.map { "; \($0.name) has that tau near N = \(near)" } ?? ""
         let about = tolerated.standardError == nil ? "about " : ""
         return "\(delays) of \(about)tau = \(tolerated.text) double the rows needed\(workers)."
@@ -175,11 +175,10 @@ struct RaceVerdict {
     /// do, so this is only a suggestion.
     private var onTestRows: String? {
         let identity = configs[0].record.identity
-        let hasTestFile = timeToTarget.target.isOnTestRows && identity?[.holdOut] == nil && identity?["problem"] == nil
-        let errors = configs.compactMap(\.timeToTarget).filter {
-            !$0.own.isLowerBound && $0.rowsNeeded.value < Self.manyMoreRows
-        }
-        .map { $0.rowsNeeded.standardError / $0.rowsNeeded.value }
+        let isBuiltInModel = identity?["problem"] == nil
+        let hasTestFile = timeToTarget.target.isOnTestRows && identity?[.holdOut] == nil && isBuiltInModel
+        let rowsNeeded = configs.compactMap(\.timeToTarget).filter { !$0.own.isLowerBound }.map(\.rowsNeeded)
+        let errors = rowsNeeded.filter { $0.value < Self.manyMoreRows }.map { $0.standardError / $0.value }
         guard hasTestFile, errors.contains(where: { $0 > Self.noisyRows }) else { return nil }
         return "The rows needed vary much between seeds. If the test rows are unlike the training rows, "
             + "\(Setting.holdOut) 20% in their place gives a steadier target."

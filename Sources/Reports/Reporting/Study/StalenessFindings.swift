@@ -10,11 +10,13 @@ package struct StalenessFindings {
         "The gradient error is the distance between a stale gradient and the fresh one, over the fresh one's length."
 
     private let races: [RaceVerdict]
+    /// The sentences on why configurations have no time to the target.
     let omissions: [String]
     private let excessLosses: [ExcessLossVerdict]
     let bestSteps: [BestSteps]
-    /// For each algorithm, its configuration with the most workers that extra runs have explained.
+    /// For each algorithm, the configuration with the most workers that has control runs or a gradient error.
     private let explained: [StudiedConfig]
+    /// Whether other programs kept the machine busy during any run.
     private let wasBusy: Bool
 
     package init(_ records: [RunRecord]) {
@@ -33,6 +35,7 @@ package struct StalenessFindings {
     /// All findings.
     package var sentences: [String] { bestSteps.map(\.text) + excessLosses.map(\.text) + explanations + onRaces }
 
+    /// The sentences on the times to the target.
     var onRaces: [String] { races.flatMap(\.sentences) + omissions }
 
     /// The answer to the study's question. It gives each algorithm's excess loss only at its largest N, because the
@@ -40,17 +43,19 @@ package struct StalenessFindings {
     var answer: [String] { onRaces + bestSteps.map(\.text) + excessLossesAtLargestN.map(\.text) }
 
     /// What the default output says about the loss: divergences, and the best of a list of step sizes. The highest
-    /// excess loss answers only if no race does.
+    /// excess loss appears only if there is no answer on the time to the target.
     var onLoss: [String] {
         let highest = excessLossesAtLargestN.max { $0.severity < $1.severity }
         let isOnlyAnswer = races.allSatisfy(\.answer.isEmpty) && highest?.config.repeats.isEmpty == false
-        let isNeeded = isOnlyAnswer || highest?.config.divergedRuns ?? 0 > 0
+        let hasDiverged = (highest?.config.divergedRuns ?? 0) > 0
+        let isNeeded = isOnlyAnswer || hasDiverged
         return bestSteps.map(\.text) + [isNeeded ? highest?.brief : nil].compactMap(\.self)
     }
 
     /// The findings that only the details show.
     var furtherSentences: [String] { excessLosses.map(\.text).filter { !onLoss.contains($0) } }
 
+    /// Leaves out the configurations of step-size sweeps, which `bestSteps` sums up.
     private var excessLossesAtLargestN: [ExcessLossVerdict] {
         let summedUp = Set(bestSteps.flatMap(\.configs).map(\.name))
         return excessLosses.filter { !summedUp.contains($0.config.name) }.grouped(by: \.config.name).compactMap(\.last)

@@ -78,19 +78,21 @@ package struct StalenessSpeedUps {
         return singles.min { seconds($0) < seconds($1) }.map { ($0, loss) }
     }
 
+    /// The speed-up of `run` over `single` in rows per second and, if it can be known, in the time to the loss `goal`.
     private static func speedUp(of run: RunRecord, over single: RunRecord, at goal: Double?) -> RunRecord.SpeedUp? {
         guard single.updatesPerSecond > 0, run.updatesPerSecond > 0 else { return nil }
-        // A straggler changes only the speed of a single worker, not its steps.
+        // A straggler changes only the speed of a single worker, not its steps. This factor cancels the slowdown.
         let pace = single.undisturbedRowsPerSecond.map { single.appliedRowsPerSecond / $0 } ?? 1
         var speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: pace * run.updatesPerSecond / single.updatesPerSecond)
         speedUp.inRowsPerSecond =
             single.appliedRowsPerSecond > 0 ? pace * run.appliedRowsPerSecond / single.appliedRowsPerSecond : nil
-        guard var loss = goal, run.status != .interrupted, run.defaults?.shortening == single.defaults?.shortening,
-            run.lacksTuning == single.lacksTuning
-        else { return speedUp }
+        let isComparable =
+            run.defaults?.shortening == single.defaults?.shortening && run.lacksTuning == single.lacksTuning
+        guard var loss = goal, run.status != .interrupted, isComparable else { return speedUp }
         let initialLoss = single.points[0].loss
         speedUp.loss = loss
         guard run.status != .diverged else { return speedUp }
+        // A run that misses the goal is compared at its own final loss.
         if !run.evaluations.contains(where: { $0.loss <= loss }) {
             loss = run.kept.loss
             speedUp.ownLoss = run.kept.loss
@@ -103,12 +105,15 @@ package struct StalenessSpeedUps {
         func isUnknown(_ crossing: Crossing) -> Bool {
             run.settings.workers > 1 && crossing.isBound && crossing.before.updates == 0 && crossing.after.loss < loss
         }
-        var seconds = [ofRun, ofSingle].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
+        func seconds(to crossing: Crossing) -> Double {
+            isUnknown(crossing) ? crossing.after.seconds : crossing.seconds(at: loss)
+        }
         // If both times are unknown, get a lower bound by assuming that the single worker needed only one update.
-        if isUnknown(ofRun) && isUnknown(ofSingle) { seconds[1] = 1 / single.updatesPerSecond }
-        speedUp.secondsToLoss = seconds[0]
-        speedUp.inTimeToLoss = pace * seconds[1] / seconds[0]
-        speedUp.bound = isUnknown(ofRun) ? ">" : isUnknown(ofSingle) ? "<" : nil
+        let areBothUnknown = isUnknown(ofRun) && isUnknown(ofSingle)
+        let secondsOfSingle = areBothUnknown ? 1 / single.updatesPerSecond : seconds(to: ofSingle)
+        speedUp.secondsToLoss = seconds(to: ofRun)
+        speedUp.inTimeToLoss = pace * secondsOfSingle / seconds(to: ofRun)
+        if isUnknown(ofRun) { speedUp.bound = ">" } else if isUnknown(ofSingle) { speedUp.bound = "<" }
         return speedUp
     }
 }

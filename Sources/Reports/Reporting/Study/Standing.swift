@@ -3,18 +3,17 @@
 import Measurement
 import Platform
 
-/// The best that several workers of one algorithm have achieved.
+/// The verdict on one configuration with several workers: whether it beats the best single worker.
 struct Standing {
     /// From best to worst. `level` means about as fast as the single worker.
     enum Outcome: Comparable { case sooner, undecided, level, later }
 
-    /// The configuration that decides the outcome.
     let config: StudiedConfig
     /// The time of the best single worker to the target, over that of these workers.
     let speedUp: MeasuredRatio
     let outcome: Outcome
 
-    /// The standing of each algorithm that has a time to the target with several workers, the best first.
+    /// The best standing of each algorithm that has a time to the target with several workers, the best first.
     static func all(of configs: [StudiedConfig]) -> [Standing] {
         ranked(configs).grouped(by: \.config.name).map { $0[0] }
     }
@@ -22,8 +21,10 @@ struct Standing {
     /// The standing of each configuration, the best first. A configuration that clearly pays comes before a less
     /// certain one with a higher value, because it answers the question.
     static func ranked(_ configs: [StudiedConfig]) -> [Standing] {
-        configs.compactMap(Standing.init).sorted {
-            ($0.outcome, $1.speedUp.value, $0.config.title) < ($1.outcome, $0.speedUp.value, $1.config.title)
+        configs.compactMap(Standing.init).sorted { a, b in
+            if a.outcome != b.outcome { return a.outcome < b.outcome }
+            if a.speedUp.value != b.speedUp.value { return a.speedUp.value > b.speedUp.value }
+            return a.config.title < b.config.title
         }
     }
 
@@ -72,24 +73,25 @@ struct Standing {
 
     /// Why the outcome is undecided, and what would decide it.
     private var doubt: (why: String, remedy: String) {
-        let larger = "A larger \(Setting("budget")) may decide it"
+        let largerBudget = "A larger \(Setting("budget")) may decide it"
         let lacksTrials = config.race?.lacksTrials == true
         let lacksSeeds = lacksTrials || config.race?.lacksSeeds == true
         if isBound {
-            let remedy = lacksTrials ? larger : "More \(Setting.epochs) allow longer ones"
+            let remedy = lacksTrials ? largerBudget : "More \(Setting.epochs) allow longer ones"
             return ("their longest runs ended before the target", remedy)
         }
-        let rowsVaryMore = config.timeToTarget?.rowsNeeded.uncertainty ?? 1 > config.speedOverBaseline?.uncertainty ?? 1
-        if rowsVaryMore {
-            let remedy =
-                lacksSeeds ? larger : "To decide it, see whether studies with other values of \(Setting.seed) agree"
-            return ("the rows that they need vary too much between seeds", remedy)
+        // An uncertainty of 1 stands for no error.
+        let uncertaintyOfRows = config.timeToTarget?.rowsNeeded.uncertainty ?? 1
+        let uncertaintyOfSpeed = config.speedOverBaseline?.uncertainty ?? 1
+        if uncertaintyOfRows > uncertaintyOfSpeed {
+            let otherSeeds = "To decide it, see whether studies with other values of \(Setting.seed) agree"
+            return ("the rows that they need vary too much between seeds", lacksSeeds ? largerBudget : otherSeeds)
         }
         let remedy =
             if config.record.isSimulated {
                 "More \(Setting("repeats")) would decide it"
             } else if lacksTrials && !config.lackedCores {
-                larger
+                largerBudget
             } else {
                 "To decide it, repeat the study on an idle machine"
             }

@@ -7,6 +7,8 @@ import Platform
 ///
 /// The names in a study's code use these terms:
 /// - single: a run with one worker.
+/// - long run: the run that measures a configuration's tau and final loss.
+/// - repeat: a long run with another seed, together with its twins and its own run of one worker (`baseline`).
 /// - twin: a copy of a run with fresh gradients.
 /// - excess loss: the loss over that of one worker on equally many rows. Records call it `price`.
 /// - race: the comparison of the times to a common target loss.
@@ -14,7 +16,8 @@ import Platform
 struct StudiedConfig {
     /// Two ways to sum the same loss differ by less than this share.
     private static let roundingOfLoss = 1e-5
-    /// With two workers, a length in steps gives twice the rows. Whole minibatches alone never give this factor.
+    /// A run is longer than another if it has over this many times its rows. Rounding to whole minibatches never gives
+    /// this factor, but equally many steps of two workers do.
     private static let muchLonger = 1.5
 
     /// The long runs, one for each seed. An alternative has none.
@@ -47,8 +50,10 @@ struct StudiedConfig {
         algorithm = record.settings.algorithm
         race = runs.lazy.compactMap(\.race).first
         // An algorithm that is listed twice gives the same repeats twice, which are no further evidence.
-        let bySeed = runs.grouped(by: \.settings.seed).map { same in
-            same.map(\.repeats).reduce(into: [[RunRecord.Repeat]]()) { if !$0.contains($1) { $0.append($1) } }
+        let bySeed = runs.grouped(by: \.settings.seed).map { sameSeed -> [[RunRecord.Repeat]] in
+            var distinct: [[RunRecord.Repeat]] = []
+            for run in sameSeed where !distinct.contains(run.repeats) { distinct.append(run.repeats) }
+            return distinct
         }
         repeats = Array(bySeed.joined().joined())
     }
@@ -101,6 +106,7 @@ struct StudiedConfig {
         let kind = hasReplicas ? "Hogwild with replicas" : "synchronous SGD"
         return kind + name.dropFirst(algorithm.count)
     }
+    /// Whether this alternative is Hogwild with replicas. The other kind is synchronous SGD.
     var hasReplicas: Bool { isAlternative && algorithm.contains("layout=") }
     /// Whether this alternative was only timed, because it was faster at other N.
     var wasOnlyTimed: Bool { race?.omission == RaceResult.notFastest }
@@ -125,6 +131,7 @@ struct StudiedConfig {
 
     /// Whether workers often had to wait for a core, so that they overlapped less than on N free cores.
     var lackedCores: Bool { tookTurns || MachineLoad(during: runsOnSameCores).isBusy }
+    /// Whether there were more workers than cores.
     var tookTurns: Bool { runsOnSameCores.contains(where: \.workersTookTurns) }
     private var runsOnSameCores: [RunRecord] { runs.isEmpty ? [record] : runs }
 
@@ -152,7 +159,8 @@ struct StudiedConfig {
     var repeatedLosses: [Double] {
         if hasStopped { return [] }
         if !repeats.isEmpty { return repeats.compactMap(\.stale.loss) }
-        // Under faults or with delays of its own, the run of one worker is not the baseline.
+        // A single worker without repeats borrows the one-worker runs from the repeats of the most workers. One of them
+        // must have its loss, because faults or prescribed delays would make it a different run.
         let baselines = repeatsOfMostWorkers.compactMap(\.baseline?.loss)
         let isBaseline = workers == 1 && baselines.contains { abs($0 - record.kept.loss) <= Self.roundingOfLoss * $0 }
         return isBaseline ? baselines : []
@@ -177,7 +185,7 @@ struct StudiedConfig {
         }
     }
 
-    /// The loss over that of the twins.
+    /// The cost of staleness: the loss over that of the twins.
     var cost: LossChange? { hasZeroLoss ? nil : repeats.cost }
 
     /// Whether the study's run of one worker has used fewer rows than this configuration, as with a length in steps.
@@ -218,7 +226,8 @@ struct StudiedConfig {
     /// The fewest rounds whose speeds have a useful error.
     private static let fewestRounds = 3
 
-    /// The distances that the cores had in the timed rounds; nil if they are unknown.
+    /// The timed rounds, grouped by the cache-line latency ("distance") between the cores; nil unless each round has
+    /// one. In a round, each configuration is timed once. The host of a virtual machine can move the cores.
     var distances: DistanceStates? {
         race?.lineSpans.flatMap { $0.count == race?.ownSpeeds?.count ? DistanceStates($0) : nil }
     }
@@ -228,8 +237,8 @@ struct StudiedConfig {
         distances.flatMap { $0.usual.rounds.count >= Self.fewestRounds ? $0.usual : nil }
     }
 
-    /// The speeds from the rounds in which the configurations took turns; nil if there are too few for an error. A
-    /// modelled clock has one round, which serves only configurations without complete runs.
+    /// The rows per second of these workers and of one worker, in `usualRounds` or else in all. Too few rounds for an
+    /// error, as on a modelled clock, count only if no complete run gives a speed-up; otherwise this is nil.
     var timings: (own: [Double], single: [Double])? {
         guard let speeds = speeds(inRounds: usualRounds?.rounds) else { return nil }
         let rounds = min(speeds.own.count, speeds.single.count)
@@ -247,11 +256,12 @@ struct StudiedConfig {
     /// The speed-up in rows per second of each timed round, or else of each repeat.
     var speedUps: [Double] { timings.map { zip($0.own, $0.single).map(/) } ?? speedUpsOfRuns }
 
-    /// If the first repeat has not timed one worker, the study's run of one worker takes its place.
+    /// The speed-up of each repeat. If the first has not timed one worker, the study's run of one worker stands in.
     private var speedUpsOfRuns: [Double] {
         runs.flatMap { run -> [Double] in
-            let ofRepeats = run.repeats.map { repetition in
-                repetition.stale.rowsPerSecond.flatMap { own in repetition.oneWorker?.rowsPerSecond.map { own / $0 } }
+            let ofRepeats = run.repeats.map { repetition -> Double? in
+                guard let own = repetition.stale.rowsPerSecond else { return nil }
+                return repetition.oneWorker?.rowsPerSecond.map { own / $0 }
             }
             let first = ofRepeats.first.flatMap(\.self) ?? run.speedUp?.inRowsPerSecond
             return ([first] + ofRepeats.dropFirst()).compactMap(\.self)
@@ -265,7 +275,7 @@ struct StudiedConfig {
             ?? MeanRatio(singles.map { $0.undisturbedRowsPerSecond ?? $0.appliedRowsPerSecond })
     }
 
-    /// The mean over the repeats, which agrees with `speedUp`.
+    /// The speed of all workers together. It is derived from `speedUp` where possible, so that the two agree.
     var rowsPerSecond: Double? {
         if let speedUp, let alone = speedOfSingles ?? rowsPerSecondAlone { return speedUp.value * alone.value }
         return MeanRatio(runs.map(\.appliedRowsPerSecond))?.value
@@ -308,7 +318,7 @@ struct StudiedConfig {
 
     /// The smallest tau that this share of the updates do not exceed.
     func tau(atShare share: Double) -> UInt64? {
-        meanTau.map { _ in StalenessTable.percentiles([share], of: [delays])[0] }
+        meanTau == nil ? nil : StalenessTable.percentiles([share], of: [delays])[0]
     }
 
     /// The mean and the 99th percentile of the overlap, over the same runs as `meanTau`; nil under a lock.
@@ -321,6 +331,7 @@ struct StudiedConfig {
 
     var p99Tau: UInt64? { tau(atShare: 0.99) }
     var maxTau: UInt64? { tau(atShare: 1) }
+    var hasStaleGradients: Bool { (maxTau ?? 0) > 0 }
 
     /// The mean gradient error. Its standard error is that over the seeds, or that of the sampling for a single seed.
     var gradientError: (value: Double, standardError: Double?)? {

@@ -9,6 +9,7 @@ struct StudyColumn {
     let header: String
     /// What the legend says about the column.
     var meaning: String?
+    /// Whether the cells are aligned as text, and not as numbers.
     var isText = false
     /// Nil if the configuration has no such value. A column without any value is left out.
     let cell: (StudiedConfig) -> String?
@@ -105,6 +106,7 @@ struct StudyColumn {
         ]
     }
 
+    /// The legend's phrase for the worker that the speed-up compares with. It says whether a straggler slowed it.
     private static func singleWorker(of configs: [StudiedConfig]) -> String {
         let single = "worker of the same algorithm"
         guard configs.contains(where: { $0.record.identity?[.straggler] != nil }) else { return "one \(single)" }
@@ -118,13 +120,14 @@ struct StudyColumn {
     /// need more rows than the trials do.
     static var stoppedAfter: StudyColumn {
         StudyColumn(header: "stopped after", meaning: "the updates after which the target ended this run") { config in
-            config.runs.contains(where: \.hasTarget)
-                ? config.updatesToTarget.map { Quantity.count($0) } ?? "missed" : nil
+            guard config.runs.contains(where: \.hasTarget) else { return nil }
+            return config.updatesToTarget.map { Quantity.count($0) } ?? "missed"
         }
     }
 
     // MARK: The trials
 
+    /// The columns on the trials: the runs with which the study has searched for the rows needed.
     static var ofTrials: [StudyColumn] {
         func column(_ header: String, _ meaning: String?, _ cell: @escaping (RowsToTarget) -> String?) -> StudyColumn {
             StudyColumn(header: header, meaning: meaning) { ($0.timeToTarget?.own).flatMap(cell) }
@@ -163,14 +166,14 @@ struct StudyColumn {
     /// The loss comes from the repeats, if there are any, so that it agrees with the excess loss.
     static func loss(like first: RunRecord) -> StudyColumn {
         StudyColumn(header: RunColumn.loss(of: first).header(for: first)) { config in
-            guard let first = config.runs.first else { return nil }
-            if first.lacksTuning && first.status != .interrupted { return "untuned" }
+            guard let run = config.runs.first else { return nil }
+            if run.lacksTuning && run.status != .interrupted { return "untuned" }
             if config.divergedRuns == config.repeatCount { return "diverged" }
             if config.divergedRuns > 0 { return "\(config.divergedRuns)/\(config.repeatCount) diverged" }
             guard let loss = config.loss, !config.repeatedLosses.isEmpty else {
-                return RunSummary(ofAll: config.runs).text(of: .loss(of: first), \.mean)
+                return RunSummary(ofAll: config.runs).text(of: .loss(of: run), \.mean)
             }
-            return QualityFields.lossText(first.points[0])(loss)
+            return QualityFields.lossText(run.points[0])(loss)
         }
     }
 
@@ -211,10 +214,9 @@ extension RunRecord {
             return "ended after \(Quantity.shortest(done, digits: 2)) epochs"
         }
         if let cut = defaults?.shortening { return cut.text }
-        let given = RunIdentity.settingsOfLength.compactMap { setting in
-            settings.options?[setting.name].flatMap { Int($0) }.map {
-                Quantity.plural($0, "\(setting.name.dropLast())")
-            }
+        let given = RunIdentity.settingsOfLength.compactMap { setting -> String? in
+            let singularName = String(setting.name.dropLast())
+            return settings.options?[setting.name].flatMap { Int($0) }.map { Quantity.plural($0, singularName) }
         }
         return given.last ?? Quantity.plural(settings.epochs, "epoch")
     }

@@ -16,7 +16,7 @@ package struct StudyDetails {
     /// The tables on the trials and the runs, with their titles. None is empty.
     var ofRuns: [(title: String, table: StudyTable)] {
         guard let first = configs.first?.record else { return [] }
-        // Without a race, the main table has the speeds.
+        // Without a time to the target, the default output already has the speeds.
         let speeds = RaceVerdict.all(of: configs).isEmpty ? [] : StudyColumn.ofSpeed(configs)
         let all = [
             ("The shortest runs that reach the target", StudyTable(configs, StudyColumn.ofTrials, remarks: onTrials)),
@@ -62,6 +62,7 @@ package struct StudyDetails {
             }.joined()
     }
 
+    /// The remarks under the table of the trials.
     private var onTrials: [String] {
         let alternatives = configs.filter(\.isAlternative).map {
             "To run \($0.label), use \(Setting.algorithm) \($0.algorithm)"
@@ -72,6 +73,7 @@ package struct StudyDetails {
         return (hasOwnTarget ? [target] : []) + alternatives
     }
 
+    /// The remarks under the table of the runs.
     private var onRuns: [String?] {
         let falls = records.contains { $0.settings.stepSize.hasSuffix("*linear") }
         let tuned = records.contains(where: \.isTuned) ? "the best one for this length of run; " : ""

@@ -17,15 +17,13 @@ struct StudyDistance {
 
     /// Empty if no cache line was timed.
     var sentences: [String] {
-        guard let mostTimed = configs.max(by: { $0.race?.lineSpans?.count ?? 0 < $1.race?.lineSpans?.count ?? 0 })
-        else {
-            return []
-        }
-        let times = (mostTimed.race?.lineSpans ?? []).flatMap { [$0.beforeSeconds, $0.afterSeconds] }.filter {
-            $0 < Self.longestSeconds
-        }.sorted()
+        func spans(of config: StudiedConfig) -> [LineSpan] { config.race?.lineSpans ?? [] }
+        guard let mostTimed = configs.max(by: { spans(of: $0).count < spans(of: $1).count }) else { return [] }
+        let probes = spans(of: mostTimed).flatMap { [$0.beforeSeconds, $0.afterSeconds] }
+        let times = probes.filter { $0 < Self.longestSeconds }.sorted()
         guard let least = times.first, let most = times.last else { return [] }
         guard let usual = mostTimed.usualRounds, usual.lineSeconds < Self.longestSeconds else {
+            // No plausible latency occurred in enough rounds to count as the usual one.
             let range = [least, most].map(Self.text).distinct.joined(separator: " to ")
             let mix = most >= 2 * least ? " The speeds mix these distances." : ""
             return ["The cache-line latency between the cores was \(range).\(mix)"]

@@ -5,18 +5,23 @@ import Measurement
 import Platform
 
 extension Quantity {
-    /// A value with its standard error, in at most three digits and two decimals. The error is rounded up to the last
-    /// digit, and an exact value has none.
+    /// Below this value, a conversion to `Int` cannot overflow.
+    fileprivate static let largestWhole = 1e18
+
+    /// A value with its standard error, in at most three digits and two decimals. The error is shown as at least 1 in
+    /// the last digit, and an exact value has none.
     static func short(_ value: Double, error: Double) -> String {
         guard value.isFinite, error.isFinite, value > 0 else { return value == 0 ? "0" : "-" }
         guard value >= 0.05, value < 1e6, error < 1e6 else { return estimate(value, error) }
         let decimalsOfError = error > 0 ? -Int(floor(log10(error))) : 2
-        let decimals = max(0, min(2, decimalsOfError, 2 - Int(floor(log10(value)))))
+        let decimalsOfThreeDigits = 2 - Int(floor(log10(value)))
+        let decimals = max(0, min(2, decimalsOfError, decimalsOfThreeDigits))
         let unit = pow(10, -Double(decimals))
         func text(_ number: Double) -> String {
             decimals == 0 ? grouped(Int(number.rounded())) : fixed(number, decimals: decimals)
         }
-        return text(value) + (error > 1e-3 * unit ? " ± " + text(max(error, unit)) : "")
+        let isExact = error <= 1e-3 * unit
+        return text(value) + (isExact ? "" : " ± " + text(max(error, unit)))
     }
 
     static func short(_ ratio: MeasuredRatio) -> String { short(ratio.value, error: ratio.standardError) }
@@ -41,16 +46,17 @@ extension Quantity {
         return Double(text.prefix { $0 != " " }) == 0 ? String(text.trimmingPrefix("-")) : text
     }
 
-    /// A value that is not negative, with `digits` significant digits: `0.25`, `14.9`, `108,000`.
+    /// A value of at least 0, with `digits` significant digits and at most four decimals: `0.25`, `14.9`, `108,000`.
     static func rounded(_ value: Double, digits: Int = 3) -> String {
-        guard value > 0, value < 1e18 else { return value == 0 ? "0" : number(value, digits: digits) }
+        guard value > 0, value < largestWhole else { return value == 0 ? "0" : number(value, digits: digits) }
         return rounded(value, toPower: max(-4, Int(floor(log10(value))) + 1 - digits))
     }
 
     /// The multiple of 10^`power` that is nearest to `value`.
     fileprivate static func rounded(_ value: Double, toPower power: Int) -> String {
         let unit = pow(10, Double(power))
-        return power < 0 ? fixed(value, decimals: -power) : grouped(Int(min(1e18, (value / unit).rounded() * unit)))
+        if power < 0 { return fixed(value, decimals: -power) }
+        return grouped(Int(min(largestWhole, (value / unit).rounded() * unit)))
     }
 
     /// A count in at most 9 characters.
@@ -66,9 +72,9 @@ extension RowsToTarget {
 extension ToleratedDelay {
     /// The delay, rounded to the first digit of its error: `1.3 ± 0.2` or `1,200 ± 300`. A bound keeps all its digits.
     var text: String {
-        guard tau > 0, tau < 1e18 else { return Quantity.number(tau) }
+        guard tau > 0, tau < Quantity.largestWhole else { return Quantity.number(tau) }
         if isLowerBound { return Quantity.grouped(Int(tau)) }
-        guard let standardError, standardError > 0, standardError < 1e18 else {
+        guard let standardError, standardError > 0, standardError < Quantity.largestWhole else {
             return tau < 10 ? Quantity.shortest(tau, digits: 2) : Quantity.rounded(tau, digits: 2)
         }
         // The value keeps one to three digits, however large or small its error is.

@@ -114,6 +114,7 @@ public struct StudyRow: Codable, Sendable {
         speedOverBaselineStandardError = config.speedOverBaseline?.standardError
         speedUp = config.speedUp?.value
         speedUpStandardError = config.speedUp?.standardError
+        // If the search ended before the target, its values are bounds, and have their own properties.
         let isBound = config.timeToTarget?.own.isLowerBound == true
         let timeToTarget = isBound ? nil : config.timeToTarget
         rowsNeeded = timeToTarget?.rowsNeeded.value
@@ -145,7 +146,7 @@ public struct StudyRow: Codable, Sendable {
         meanTau = config.meanTau?.value
         p99Tau = config.p99Tau
         maxTau = config.maxTau
-        tauUnit = meanTau.map { _ in config.record.delayUnit ?? "updates" }
+        tauUnit = meanTau == nil ? nil : config.record.delayUnit ?? "updates"
         lostUpdateRate = SampleMean(config.runs.compactMap(\.staleness.lostUpdateRate))?.value
         updatesToTarget = config.updatesToTarget
     }

@@ -11,7 +11,7 @@ struct StudyTable {
     private let remarks: [String]
 
     /// The table has N, and those of `columns` in which some configuration has a value. Configurations without any
-    /// value are left out.
+    /// value are left out, unless `keepsEmptyRows`.
     init(_ configs: [StudiedConfig], _ columns: [StudyColumn], remarks: [String?] = [], keepsEmptyRows: Bool = false) {
         let filled = columns.filter { column in configs.contains { column.cell($0) != nil } }
         self.configs = configs.filter { config in keepsEmptyRows || filled.contains { $0.cell(config) != nil } }
@@ -34,6 +34,7 @@ struct StudyTable {
     /// legends that need no other text.
     static func main(of configs: [StudiedConfig]) -> [(title: String, table: StudyTable)] {
         let errors = "± is a standard error"
+        // The first column is N, which every table has.
         let ofTau = StudyColumn.ofTau.dropFirst().map { StudyColumn(header: $0.header + " tau", cell: $0.cell) }
         let races = RaceVerdict.all(of: configs)
         let ofTime = races.isEmpty ? StudyColumn.ofSpeed(configs) + [.stoppedAfter] : StudyColumn.ofGains
@@ -52,7 +53,7 @@ struct StudyTable {
             ("What the workers gain", StudyTable(configs, ofTime, remarks: onGains + StudyDistance(configs).sentences)),
             ("The final loss", StudyTable(excessLossesOf: configs)),
         ]
-        return all.filter { !$1.configs.isEmpty }
+        return all.filter { _, table in !table.configs.isEmpty }
     }
 
     private static func remarks(onExcessLossesOf configs: [StudiedConfig]) -> [String?] {

@@ -23,26 +23,28 @@ struct TauTable {
     init(_ configs: [StudiedConfig], showsNames: Bool = true) {
         all = configs
         self.showsNames = showsNames
-        let byUnit = all.filter { $0.maxTau ?? 0 > 0 }.grouped(by: \.record.delayUnit)
+        let byUnit = all.filter(\.hasStaleGradients).grouped(by: \.record.delayUnit)
         let byWorkers = byUnit.flatMap { $0.grouped(by: \.workers).sorted { $0[0].workers < $1[0].workers } }
         groups = byWorkers.flatMap(Self.sharingAxes)
     }
 
+    /// Divides `configs` into groups of neighbours whose histograms need about the same axis.
     private static func sharingAxes(_ configs: [StudiedConfig]) -> [[StudiedConfig]] {
         var groups: [[StudiedConfig]] = []
         for config in configs {
-            let ends = ((groups.last ?? []) + [config]).map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
-            let fits = ends.count > 1 && (ends.max() ?? 0) <= mostSqueezing * (ends.min() ?? 0)
+            let extendedGroup = (groups.last ?? []) + [config]
+            let axisEnds = extendedGroup.map { Double(max(lastTau(of: $0), UInt64($0.workers))) }
+            let fits = !groups.isEmpty && (axisEnds.max() ?? 0) <= mostSqueezing * (axisEnds.min() ?? 0)
             if fits { groups[groups.count - 1].append(config) } else { groups.append([config]) }
         }
         return groups
     }
 
-    /// The largest tau that gets its own bar. The limit keeps a long tail of interrupted updates from squeezing the
-    /// other bars.
+    /// The largest tau that gets its own bar: the 99.5th percentile, but at most twice the 90th percentile or N,
+    /// whichever is larger. The limit keeps a long tail of interrupted updates from squeezing the other bars.
     private static func lastTau(of config: StudiedConfig) -> UInt64 {
         let percentiles = StalenessTable.percentiles([0.9, 0.995], of: [config.delays])
-        let bulk = min(1 << 60, max(percentiles[0], UInt64(config.workers)))
+        let bulk = min(1 << 60, max(percentiles[0], UInt64(config.workers)))  // Doubling it must not overflow.
         return max(1, min(percentiles[1], 2 * bulk))
     }
 
@@ -108,12 +110,12 @@ struct TauTable {
     private var onFreshGradients: [String] {
         let fresh = all.filter { $0.maxTau == 0 && ($0.workers > 1 || groups.isEmpty) }
         // Racing threads can miss each other in a short run, which says nothing about their algorithm.
-        func hasRaced(_ config: StudiedConfig) -> Bool {
+        func mayOverlap(_ config: StudiedConfig) -> Bool {
             showsNames && config.workers > 1 && config.record.variesBy == .threads && config.record.staleness.countsTau
         }
-        return fresh.grouped(by: hasRaced).map { group in
+        return fresh.grouped(by: mayOverlap).map { group in
             let which = showsNames ? " for \(group.titles(among: all).listed("and"))" : ""
-            if hasRaced(group[0]) { return "The workers never overlapped in this run, so tau was 0\(which)." }
+            if mayOverlap(group[0]) { return "The workers never overlapped in this run, so tau was 0\(which)." }
             let isAlone = group.allSatisfy { $0.workers == 1 }
             return isAlone ? "With one worker, tau is always 0\(which)." : "Tau is always 0\(which)."
         }

@@ -7,26 +7,28 @@ import Writers
 extension ReportFigures {
     /// The speed-ups in time to the target and in rows per second, against N. Empty unless a study has searched for it.
     var speedUpToTarget: Figure {
-        let named = groups.series(without: [Setting.workers.name])
-        let ofRuns = named.map { StudiedConfig.byWorkers($0.groups.flatMap(\.runs)) }
-        var remaining = StudiedConfig.withTimesToTarget(ofRuns.flatMap(\.self))[...]
-        // `remaining` has the configurations series by series, followed by the alternatives.
-        let names =
-            zip(named, ofRuns).map { (name: $0.name, count: $1.count) }
-            + remaining.filter(\.isAlternative).grouped(by: \.name).map { (name: $0[0].name, count: $0.count) }
+        let allSeries = groups.series(without: [Setting.workers.name])
+        let studied = allSeries.map { StudiedConfig.byWorkers($0.groups.flatMap(\.runs)) }
+        // Series may share a baseline, so they are compared in one list: series by series, and then the alternatives.
+        var remaining = StudiedConfig.withTimesToTarget(studied.flatMap(\.self))[...]
+        let alternatives = remaining.filter(\.isAlternative).grouped(by: \.name)
+        let namesAndCounts =
+            zip(allSeries, studied).map { (name: $0.name, count: $1.count) }
+            + alternatives.map { (name: $0[0].name, count: $0.count) }
         var curves: [Figure.Curve] = []
         var table = CSVRow.text([
             "series", "workers", "speedUp", "rowsNeeded", "sooner", "soonerLow", "soonerHigh", "soonerAtMost",
         ])
-        for (number, series) in names.enumerated() {
+        for (number, series) in namesAndCounts.enumerated() {
             let configs = Array(remaining.prefix(series.count))
             remaining.removeFirst(configs.count)
             guard configs.contains(where: { $0.timeToTarget?.speedUp != nil }) else { continue }
             for row in configs.map(StudyRow.init) {
-                let errors = [-1.0, 1].map { sign in row.sooner.map { $0 + sign * (row.soonerStandardError ?? 0) } }
+                let error = row.soonerStandardError ?? 0
+                let low = row.sooner.map { $0 - error }
+                let high = row.sooner.map { $0 + error }
                 table += CSVRow.text([
-                    series.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, errors[0], errors[1],
-                    row.soonerAtMost,
+                    series.name, row.workers, row.speedUp, row.rowsNeeded, row.sooner, low, high, row.soonerAtMost,
                 ])
             }
             let name = configs[0].isAlternative ? configs[0].label : series.name
@@ -37,7 +39,8 @@ extension ReportFigures {
         var y = Figure.Axis("speed-up over one worker", .logarithmic)
         x.tics = counts.count <= 8 ? counts : []
         let values = curves.flatMap(\.points).map(\.y)
-        let factors = values.max() ?? 1 > 100 * (values.min() ?? 1) ? [1] : [1, 2, 5]
+        let spansTwoDecades = (values.max() ?? 1) > 100 * (values.min() ?? 1)
+        let factors = spansTwoDecades ? [1] : [1, 2, 5]
         y.tics = (-3...5).flatMap { power in factors.compactMap { Double("\($0)e\(power)") } }
         var figure = Figure(
             "sooner", title: "Speed-up in time to the target",
@@ -66,12 +69,9 @@ extension ReportFigures {
         }
         var atMost = CurveLook(color: color).curve("\(name): in time to target, at most", bounds, style: .points)
         atMost.isUpperBound = true
-        // An alternative has one N, at which a dot for its speed-up would look like its result.
-        return [
-            measured,
-            CurveLook(color: color, dash: 1).curve("\(name): in rows/s", configs[0].isAlternative ? [] : speeds),
-            atMost,
-        ]
-        .filter { !$0.points.isEmpty }
+        // An alternative may have only one N, where a dot for its rows per second would look like its result.
+        let inRows = CurveLook(color: color, dash: 1).curve(
+            "\(name): in rows/s", configs[0].isAlternative ? [] : speeds)
+        return [measured, inRows, atMost].filter { !$0.points.isEmpty }
     }
 }

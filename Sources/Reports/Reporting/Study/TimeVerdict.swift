@@ -3,8 +3,8 @@
 import Measurement
 import Platform
 
-/// Where the time of workers on one shared model went, and why. Errors are standard errors over the rounds
-/// of all seeds.
+/// Where the time of workers on one shared model went, and why. A control run is a short run that leaves out one cost,
+/// such as sharing the model. Errors are standard errors over the rounds of control runs of all seeds.
 struct TimeVerdict {
     /// A part of the run time is mentioned only if it has at least this share.
     private static let smallestShare = 0.05
@@ -40,11 +40,11 @@ struct TimeVerdict {
             (\.computing, "computing"), (\.parallel, "memory, shared cores and start-up"),
             (\.measuring, "measuring tau"), (\.unexplained, "not explained by the controls"),
         ]
-        let named = parts.compactMap { part in
-            SampleMean(shares.map { $0[keyPath: part.share] }).map { ($0, part.name) }
+        let means = parts.compactMap { part in
+            SampleMean(shares.map { $0[keyPath: part.share] }).map { (share: $0, name: part.name) }
         }
-        .filter { $0.0.value >= Self.smallestShare }.sorted { $0.0.value > $1.0.value }
-        .map { "\(Self.percent($0)) \($1)" }
+        let mentioned = means.filter { $0.share.value >= Self.smallestShare }.sorted { $0.share.value > $1.share.value }
+        let named = mentioned.map { "\(Self.percent($0.share)) \($0.name)" }
         return "Time of \(config.title): \(named.joined(separator: ", "))."
             + (omitted.map { " Controls with private models were left out: they need \(Quantity.bytes($0))." } ?? "")
     }
@@ -57,14 +57,15 @@ struct TimeVerdict {
         }
         guard !tested.isEmpty else { return nil }
         let extra = "of the time that sharing adds"
-        if let cause = tested.first(where: { $0.saved.value > 0.5 && $0.saved.interval?.lowerBound ?? 0 > 0 }) {
+        func isMainCause(_ saved: SampleMean) -> Bool { saved.value > 0.5 && (saved.interval?.lowerBound ?? 0) > 0 }
+        if let cause = tested.first(where: { isMainCause($0.saved) }) {
             return "Cause: \(cause.name). A control without this sharing saved \(Self.percent(cause.saved)) \(extra)."
         }
         let trials = tested.map { "\(Self.percent($0.saved)) without sharing \($0.name)" }
         return "No main cause was found. Controls saved this much \(extra): \(trials.joined(separator: ", "))."
     }
 
-    /// A share such as `64% ± 2`.
+    /// A share such as `64% ± 2`. The error is shown as at least 1, unless it is only rounding noise.
     private static func percent(_ share: SampleMean) -> String {
         let error = share.standardError.map { " ± " + Quantity.fixed(max($0 > 1e-9 ? 1 : 0, 100 * $0), decimals: 0) }
         return Quantity.fixed(100 * share.value, decimals: 0) + "%" + (error ?? "")

@@ -8,7 +8,7 @@ import Platform
 struct UnusualWorkers {
     private typealias Worker = (id: Int, mean: Double, updates: Double)
 
-    /// A worker's first updates are fresher than its later ones, and a short run may end before a worker's first update.
+    /// A worker's first updates are fresher than its later ones, and a short run may end before its first one.
     /// So a low mean, or a lack of updates, counts only if a typical worker has made this many.
     private static let fewestUpdates = 10.0
     private static let mostNamed = 3
@@ -46,7 +46,7 @@ struct UnusualWorkers {
         values.isEmpty ? 0 : values.sorted()[(values.count - 1) / 2]
     }
 
-    /// One update more is no difference, however small tau is.
+    /// Whether `tau` is over twice `other`. The added 1 keeps a difference of one update from counting if tau is small.
     private static func isFar(_ tau: Double, above other: Double) -> Bool { tau > 2 * other + 1 }
 
     /// Sentences that begin in lower case. Empty if no worker stands out.

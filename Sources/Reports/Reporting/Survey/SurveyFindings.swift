@@ -49,7 +49,7 @@ extension ReportFigures {
         return Finding(text: text, figures: networkFigures)
     }
 
-    /// The speed-up in time to the target of the workers, their excess loss, and where their time goes.
+    /// The findings on the time to the target, on the excess loss, and on where the workers' time goes.
     private var answers: [Finding?] {
         let findings = StalenessFindings(groups.flatMap(\.runs))
         let onExcessLosses = findings.answer.filter { !findings.onRaces.contains($0) }
@@ -77,29 +77,31 @@ extension ReportFigures {
     }
 
     private func meanStaleness(_ configs: [StudiedConfig]) -> Finding? {
-        let shared = only { !$0.isOfTrain }
+        let studied = only { !$0.isDefaultTraining }
         return Self.onMeanTau(configs).map {
-            Finding(text: $0, figures: [shared.stalenessHistogram, shared.stalenessByWorkers])
+            Finding(text: $0, figures: [studied.stalenessHistogram, studied.stalenessByWorkers])
         }
     }
 
     /// The recommended number of workers for the default training.
     private func bestWorkers(_ configs: [StudiedConfig]) -> Finding? {
-        let parallel = configs.filter { $0.record.isOfTrain && !$0.record.workersTookTurns && $0.workers > 1 }
+        let parallel = configs.filter { $0.record.isDefaultTraining && !$0.record.workersTookTurns && $0.workers > 1 }
         guard let first = parallel.first else { return nil }
         let gains = parallel.filter { $0.runs.allSatisfy { $0.reachesLoss(of: $0.speedUp) } }
             .compactMap { config in config.speedUp.map { (config: config, gain: $0) } }
-        // Recommend the fewest workers whose speed-up is within 5% of the best, because smaller gains may be noise.
+        // Recommend the fewest workers whose speed-up is within the noise of the best.
+        let noiseFactor = 1.05
         let top = gains.map(\.gain.value).max() ?? 0
-        let best = gains.filter { $0.gain.value >= top / 1.05 }.min { $0.config.workers < $1.config.workers }
+        let best = gains.filter { $0.gain.value >= top / noiseFactor }.min { $0.config.workers < $1.config.workers }
         let run = (best?.config ?? first).record
         let name =
             run.settings.algorithm + (run.network != nil && run.defaults == nil ? "" : ", the default of relaxed train")
         var sentence = "Use 1 worker for \(name), on these data: more do not reach its loss."
         if let (config, gain) = best {
             let speed = "train \(Quantity.short(MeasuredRatio(gain))) times as many rows per second"
+            let isClearGain = gain.value > noiseFactor && (gain.interval?.lowerBound ?? gain.value) > 1
             sentence =
-                gain.value > 1.05 && gain.interval?.lowerBound ?? gain.value > 1
+                isClearGain
                 ? "Use \(config.workers) workers for \(name): they \(speed) as one, and reach its loss."
                 : "Use 1 worker for \(name), on these data: at best, \(config.workers) workers \(speed)."
         }
@@ -117,9 +119,10 @@ extension ReportFigures {
     private func spreadOfStaleness(_ configs: [StudiedConfig]) -> Finding? {
         guard let hogwild = Self.largest(SurveyFacts.hogwild, among: configs) else { return nil }
         let taus = [0.5, 0.99, 1].map { Quantity.whole(hogwild.tau(atShare: $0) ?? 0) }
+        // The table's text is "?" if the share of lost writes is unknown.
         let lost = StalenessTable.lostWrites(of: hogwild.runs.map(\.staleness))
             .flatMap { $0 == "?" ? nil : " Other workers overwrite \($0) of its writes." }
-        let shown = only { !$0.isOfTrain && $0.settings.workers == hogwild.workers }
+        let shown = only { !$0.isDefaultTraining && $0.settings.workers == hogwild.workers }
         return Finding(
             text:
                 "The tau of hogwild has a median of \(taus[0]), a 99th percentile of \(taus[1]) and a maximum of \(taus[2])."
@@ -132,9 +135,9 @@ extension ReportFigures {
         let rows = benchRows.filter { $0.algorithm != nil && $0.seconds != nil }
         guard let small = rows.map(\.bytes).min(), let large = rows.map(\.bytes).max() else { return nil }
         let parts = [small, large].distinct.compactMap { bytes -> String? in
-            let ranked = rows.filter { $0.bytes == bytes }.sorted { $0.time ?? 0 < $1.time ?? 0 }
+            let ranked = rows.filter { $0.bytes == bytes }.sorted { ($0.time ?? 0) < ($1.time ?? 0) }
             guard let best = ranked.first else { return nil }
-            let notSlower = ranked.dropFirst().filter { $0.standing ?? "slower" != "slower" }
+            let notSlower = ranked.dropFirst().filter { $0.standing != nil && $0.standing != "slower" }
             let alternatives = notSlower.map(\.contestant).listed("and")
             let doubt = best.standing == "equal" ? "; a tie with " : "; undecided against "
             return "\(best.contestant) for \(best.size(bytes)) (\(Quantity.seconds(best.time ?? 0))"
@@ -170,7 +173,7 @@ extension ReportFigures {
 
 extension RunRecord {
     /// Whether this is the survey's run of the default training, `relaxed train` without `--algorithm`.
-    fileprivate var isOfTrain: Bool { !SurveyFacts.algorithms.contains(settings.algorithm) }
+    fileprivate var isDefaultTraining: Bool { !SurveyFacts.algorithms.contains(settings.algorithm) }
 
     /// Whether the run has reached the target loss of `speedUp`.
     fileprivate func reachesLoss(of speedUp: SpeedUp?) -> Bool {

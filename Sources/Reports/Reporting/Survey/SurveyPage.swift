@@ -34,7 +34,9 @@ extension ReportFigures {
     /// The HTML page of a survey. If gnuplot is missing, the page has no figures, and `hint` tells the user to add them
     /// later with `command`.
     package func surveyPage(command: String) throws -> (html: String, hint: String?) {
-        do { return (try page(theme: nil, targetLoss: nil, title: nil), nil) } catch is InputError {
+        do {
+            return (try page(theme: nil, targetLoss: nil, title: nil), nil)
+        } catch is InputError {
             let lack = "gnuplot is not installed, so the page has no figures. Where it is, this adds them: "
             // The page must not name the user's files.
             let inPage = lack + "relaxed report survey.html --out figures.html"
@@ -96,11 +98,11 @@ extension ReportFigures {
     private func surveyTables(targetLoss: Double?) -> String {
         let collectives = benchRows.filter { $0.algorithm != nil }
         let sizes = collectives.map(\.bytes).distinct
+        func time(of algorithm: String, bytes: Double) -> String {
+            collectives.first { $0.algorithm == algorithm && $0.bytes == bytes }?.time.map(Quantity.seconds) ?? "-"
+        }
         let times = collectives.compactMap(\.algorithm).distinct.map { name in
-            [name]
-                + sizes.map { bytes in
-                    collectives.first { $0.algorithm == name && $0.bytes == bytes }?.time.map(Quantity.seconds) ?? "-"
-                }
+            [name] + sizes.map { time(of: name, bytes: $0) }
         }
         let codecs = benchRows.filter { $0.algorithm == nil }.map { row in
             let numbers = [

@@ -31,6 +31,7 @@ package struct SurveyFacts: Codable, Sendable {
     ]
     /// The largest number of workers.
     let workers: Int
+    /// The number of NUMA nodes.
     let nodes: Int
     let budgetSeconds: Double
     package var seconds = 0.0
@@ -62,6 +63,7 @@ package struct SurveyFacts: Codable, Sendable {
 ///
 /// Users publish this record. Of its parts, only the runs have read their data, and `ShareableRun` filters these.
 package struct SurveyRecord: Encodable {
+    /// What the survey takes from the record of one of its commands.
     private struct PartRecord: Decodable {
         var runs, networkRuns: [UntypedValue]?
         let rows: [UntypedValue]?

@@ -3,13 +3,16 @@
 import Measurement
 import Platform
 
-/// A configuration: one algorithm with N workers, with its plan, its progress and its
-/// results so far. README.md in this folder defines the study's other terms.
+/// A configuration: one algorithm with N workers, with its plan, its progress and its results so far.
+///
+/// Its **long runs** measure tau and the final loss. Its **trials** are further runs of various lengths and step sizes,
+/// with which searches find the best step size and the rows needed. README.md in this folder defines all terms.
 final class Config: Hashable {
     /// The position in the study's plan.
     let number: Int
     let plan: ConfigPlan
     let losses: ConfigLosses
+    /// Nil if this configuration is its own `single`.
     private var otherSingle: Config?
     /// For an alternative: the configuration whose cores it uses in another way.
     private(set) var alternativeTo: Config?
@@ -25,7 +28,7 @@ final class Config: Hashable {
     var isLeftUntuned = false
     /// How long a long run takes, if that differs from a trial; nil until `Ledger` has timed some.
     var paceOfRuns: Ledger.Pace?
-    /// The final number of seeds; nil until the spread of its planned seeds is known.
+    /// The final number of seeds for each trial; nil until the spread of the first `Seeds.planned` is known.
     var chosenSeeds: Int?
 
     // Results. Each search may be repeated with more seeds, and then replaces its result.
@@ -42,13 +45,13 @@ final class Config: Hashable {
     var rowsOfPlannedSeeds: RowsToTarget?
     /// The constant delay at which plain SGD needs twice the rows, and the number of seeds that found it.
     var tolerated: (delay: ToleratedDelay, seeds: Int)?
-    /// Where the latest searches have ended. The next ones begin there.
+    /// Where the latest searches for the rows and for the tolerated tau have ended. The next ones begin there.
     var placeOfRows, placeOfDelay: LossTable.Place?
     /// Why it has left the race to the target loss.
     var omission: String?
     /// The error with which one of its trials has ended.
     var failure: (any Error)?
-    /// See `ConfigProgress`. It is 0 until the long runs have counted it.
+    /// The work of passes over the whole model, divided by that of the rows. It is 0 until long runs have counted it.
     var passOverRows = 0.0
 
     private init(_ number: Int, _ plan: ConfigPlan, _ losses: ConfigLosses, _ trials: any StudyTrials) {
@@ -73,6 +76,7 @@ final class Config: Hashable {
         return configs
     }
 
+    /// A copy whose trials run on its own N threads, with a separate table of losses.
     private func withoutReplay() -> Config {
         var realPlan = plan
         realPlan.identity["trials"] = "on threads"

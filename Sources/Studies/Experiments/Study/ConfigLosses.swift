@@ -7,6 +7,7 @@ import Measurement
 /// Idle cores make **spare trials**, which a search will probably ask for. These enter the table only when it does. So
 /// the table, which is saved, does not depend on the number of cores.
 final class ConfigLosses {
+    /// The length, step size and delay of a trial.
     typealias Place = LossTable.Place
     typealias Trial = StudyTrials.Trial
 
@@ -20,8 +21,9 @@ final class ConfigLosses {
 
     /// The trials of the first `seeds` seeds that have not been made.
     func missing(at places: some Sequence<Place>, seeds: Int) -> [Trial] {
-        places.flatMap { place in
-            (0..<seeds).dropFirst(table[place].losses.count).filter { pending[place]?[$0] == nil }.map { (place, $0) }
+        places.flatMap { place -> [Trial] in
+            let notInTable = (0..<seeds).dropFirst(table[place].losses.count)
+            return notInTable.filter { pending[place]?[$0] == nil }.map { (place, $0) }
         }
     }
 

@@ -5,6 +5,7 @@ import Measurement
 /// What is known about a configuration (one algorithm with N workers) before the study begins. README.md in this folder
 /// defines the study's terms.
 struct ConfigPlan {
+    /// The rows of a long run. `shortening` is nil for the planned length.
     typealias Length = (shortening: ChosenDefaults.Shortening?, rows: Double)
 
     /// Configurations with the same identity share their table of losses.
@@ -30,6 +31,7 @@ struct ConfigPlan {
     var lengths: [Length] = []
     /// The length that a resumed record has fixed.
     var storedLength: Length?
+    /// The user's limit on the real time of a run.
     var mostSeconds = Double.infinity
 
     /// The step size `auto`.
@@ -40,11 +42,13 @@ struct ConfigPlan {
     var isTuned = false
     /// The repeats of each long run.
     var repeatCount = 0
+    /// Whether the user has chosen their number.
     var hasGivenRepeats = false
     var hasControls = false
     /// Whether the study only measures its tau and speed.
     var isQuick = false
 
+    /// Whether the clock is modelled (`wall` or `virtual`).
     var isModelled = false
     var isVirtual = false
     /// Whether real threads pad their gradients in the long runs and the timings. Trials never do.
@@ -70,10 +74,11 @@ struct ConfigPlan {
     /// The same for a long run, which is never replayed. It includes an estimate for passes over the whole model.
     var workOfRun = (perRow: 100.0, perTrial: 1e6)
 
-    /// The rows that judge the trials. Its loss has a meaning only if it is given.
+    /// Says on which rows the trials are evaluated. Its `loss` has a meaning only if the user has given it.
     var target = RaceTarget(loss: 0, isOnTestRows: true, isSample: false, isGiven: false)
     /// The loss of the best constant prediction; nil for a program's own model.
     var constantLoss: Double?
+    /// Whether training starts from a given model.
     var continuesModel = false
 
     /// Whether counted work chooses the length of the runs, so that it does not depend on the machine.

@@ -11,6 +11,7 @@ package import Training
 package struct StudyPlan {
     /// The configurations: one for each series of the experiment, followed by those that only have trials.
     package var configs: [PreparedConfig]
+    /// The time to plan for, in seconds.
     let budget: Double
     let clock: BudgetClock
 
@@ -35,29 +36,27 @@ extension Experiment {
         let plans = plan.configs.enumerated().map { $1.plan(number: $0, in: plan, mostAtOnce: mostAtOnce) }
         let owner = Study(plans, trials, budget: plan.budget, on: plan.clock)
         study = (plan, owner, trials)
-        var shortened: [(run: PreparedRun, length: ChosenDefaults.Shortening)] = []
-        for (config, seeds) in zip(owner.configs, scheduler.series) {
-            guard let length = config.length.shortening, let shorten = trials.prepared(config).shortened else {
-                continue
-            }
-            for (index, var run) in zip(seeds, try shorten(length)) {
+        var shortenedNames: [String] = []
+        for (config, runIndices) in zip(owner.configs, scheduler.series) {
+            let prepared = trials.prepared(config)
+            guard let length = config.length.shortening, let shorten = prepared.shortened else { continue }
+            for (index, var run) in zip(runIndices, try shorten(length)) {
                 run.origin.options = runs[index].origin.options
                 run.origin.notes = runs[index].origin.notes
                 scheduler.runs[index] = run
             }
-            shortened.append((runs[seeds.lowerBound], length))
+            shortenedNames.append(runs[runIndices.lowerBound].options.algorithm.name)
         }
         let budget = Setting("budget")
         let overrun = owner.secondsOverBudget.map {
             "\(Self.overrunPrefix) \(Quantity.seconds($0)), which is longer than its \(budget) of "
                 + "\(Quantity.seconds(plan.budget)); fewer \(Setting.workers) or \(Setting.epochs) would shorten it"
         }
-        let names = shortened.map(\.run.options.algorithm.name).distinct.listed("and")
+        let names = shortenedNames.distinct.listed("and")
         let shorteningNote = "to fit \(budget), runs of \(names) are shortened; \(Setting.epochs) sets their length"
-        let isShortAnyway = plan.configs[0].isQuick
-        let notes = [shortened.isEmpty || isShortAnyway ? nil : shorteningNote, overrun].compactMap {
-            $0.map { Note($0) }
-        }
+        // The runs of a quick study are short anyway.
+        let needsShorteningNote = !shortenedNames.isEmpty && !plan.configs[0].isQuick
+        let notes = [needsShorteningNote ? shorteningNote : nil, overrun].compactMap(\.self).map { Note($0) }
         for index in runs.indices { scheduler.runs[index].origin.notes += notes }
         return overrun
     }
@@ -71,7 +70,7 @@ extension Experiment {
             try scheduler.run(call)
             return noteMissingRuns(wasStopped: call.stop.isRequested)
         }
-        // The closures of the call refer to this experiment.
+        // The closures of the call refer to this experiment, so keeping the study would be a reference cycle.
         defer { study = nil }
         trials.call = call
         for index in runs.indices {
@@ -79,7 +78,7 @@ extension Experiment {
         }
         try owner.make()
         // A host that is not told of runs knows only the state of the latest, such as the statistics of batch
-        // normalisation. So the last run must come after all trials.
+        // normalisation. So the last run is made again after all trials.
         let last = runs.count - 1
         guard unguidedHost != nil, !call.stop.isRequested, let studied = records[last],
             plan.configs.contains(where: { $0.entersRace || $0.scope.repeatCount > 0 })
@@ -89,7 +88,7 @@ extension Experiment {
         scheduler.records[last]?.takeStudy(of: studied)
     }
 
-    /// The problem of a host program that is not told when runs begin.
+    /// The problem of a host (a program in Python or C that supplies the model), if it is not told when runs begin.
     private var unguidedHost: HostedProblem? {
         (runs[0].problem as? HostedProblem).flatMap { $0.facts.followsRuns ? nil : $0 }
     }

@@ -4,8 +4,10 @@
 import Measurement
 import Platform
 
-/// The repeats and control runs that follow the long runs. Their number never depends on their results, because repeats
-/// that stop when their spread happens to be small give intervals that are too narrow.
+/// The runs that follow the long runs: repeats with new seeds, and control runs that explain the speed.
+///
+/// Their number never depends on their results, because repeats that stop when their spread happens to be small give
+/// intervals that are too narrow.
 struct ExtraRuns {
     /// The fewest repeats that give a standard error.
     static let fewestRepeats = 2
@@ -28,13 +30,15 @@ struct ExtraRuns {
     /// A configuration that the budget has left untuned gets none, because its excess loss would be unfair.
     private func missingRepeats(upTo count: Int, of config: Config) -> Int {
         let progress = config.progress
-        guard let made = progress.repeatCount, progress.isTuned || !config.plan.isTuned else { return 0 }
+        let lacksTuning = config.plan.isTuned && !progress.isTuned
+        guard let made = progress.repeatCount, !lacksTuning else { return 0 }
         return max(0, min(count, config.plan.repeatCount) - made)
     }
 
     /// Makes the control runs and the first repeats of each algorithm's largest N, the quickest algorithm first.
     func makeFirst(of configs: [Config]) throws {
-        let largest = configs.grouped(by: \.plan.algorithm).compactMap { $0.max { $0.plan.workers < $1.plan.workers } }
+        let byAlgorithm = configs.grouped(by: \.plan.algorithm)
+        let largest = byAlgorithm.compactMap { group in group.max { $0.plan.workers < $1.plan.workers } }
         let pending = largest.filter { lacksControls($0) || missingRepeats(upTo: Self.fewestRepeats, of: $0) > 0 }
         let seconds = pending.map { ledger.secondsOfRun($0, rows: $0.rows) }
         for (config, _) in zip(pending, seconds).sorted(by: { $0.1 < $1.1 }) {
@@ -54,7 +58,8 @@ struct ExtraRuns {
     func makeRepeats(of configs: [Config], upTo count: Int) throws {
         var orders: [StudyTrials.RepeatOrder] = []
         for config in configs where missingRepeats(upTo: count, of: config) > 0 {
-            let order = {
+            // Tuning the single worker may need trials, so the queue runs this closure like a search.
+            let addOrder = {
                 // A single worker whose trials fail cannot be tuned, and the excess loss would be unfair.
                 guard config.single.failure == nil else { return }
                 // The queue repeats this closure after each trial of that worker, so the last check follows them all.
@@ -63,7 +68,7 @@ struct ExtraRuns {
                 let stepSize = try stepOfOneWorker(of: config)
                 orders.append((config, min(count, config.plan.repeatCount), stepSize))
             }
-            try search.queue.complete([(config, order)])
+            try search.queue.complete([(config, addOrder)])
         }
         try ledger.attempt { try ledger.trials.makeRepeats(orders) }
     }

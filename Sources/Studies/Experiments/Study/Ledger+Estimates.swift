@@ -37,16 +37,16 @@ extension Ledger: TimeEstimates {
         if let known = losses.pace { return known }
         let pace = measure(config) { rows in
             let place = LossTable.Place(rows: rows, stepSize: Self.safeShareOfStep * config.plan.automaticStep)
-            let order = TrialOrder(
-                config: config, trials: [(place, 0)], delays: config.plan.isReplayed ? [[0, 1]] : nil)
+            let delays = config.plan.isReplayed ? TrialRecipe.noDelays : nil
+            let order = TrialOrder(config: config, trials: [(place, 0)], delays: delays)
             return try trials.make([order])[0].get()[0].rows
         }
         losses.pace = pace
         return pace
     }
 
-    /// Times ever longer runs, until training outweighs setting them up. A pause of the machine can spoil a timing, so
-    /// the last one is repeated. A configuration that fails here counts as free: its real work will report the error.
+    /// Times ever longer runs, until training outweighs setting them up. The shortest timing counts as the set-up.
+    /// `train` returns the rows that it has used. If it fails, the pace is 0: the real work will report the error.
     private func measure(_ config: Config, _ train: (_ rows: Double) throws -> Double) -> Pace {
         var setUpSeconds = Double.infinity
         func time(_ rows: Double) throws -> (rows: Double, seconds: Double) {
@@ -67,13 +67,16 @@ extension Ledger: TimeEstimates {
         while true {
             rows = min(mostRows, growth * rows)
             guard var latest = try? time(rows) else { return (0, 0) }
+            // A pause of the machine can spoil a timing, so the one that would be the last is repeated.
             for retry in 0..<Self.mostRetries
             where isEnough(latest.seconds) && (retry == 0 || latest.seconds < Self.secondsOfWait) {
                 if let again = try? time(rows) { latest.seconds = min(latest.seconds, again.seconds) }
             }
             if isEnough(latest.seconds) {
                 let trainingSeconds = max(latest.seconds - setUpSeconds, Self.leastShareOfTraining * latest.seconds)
-                return (trainingSeconds / max(latest.rows - first.rows, latest.rows / 2), setUpSeconds)
+                // The set-up includes the rows of the first timing.
+                let trainedRows = max(latest.rows - first.rows, latest.rows / 2)
+                return (trainingSeconds / trainedRows, setUpSeconds)
             }
             let neededGrowth = (requiredSeconds / (latest.seconds - setUpSeconds)).rounded(.up)
             growth = min(Self.growth.upperBound, max(Self.growth.lowerBound, neededGrowth))

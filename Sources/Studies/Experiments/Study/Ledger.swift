@@ -10,7 +10,7 @@ package let realClock: BudgetClock = { Double(monotonicNanoseconds()) / 1e9 }
 
 /// The time budget of a study. No other part of a study uses the clock to decide which work is done.
 ///
-/// Work is asked for in the order of its importance. A piece that does not fit is skipped, and later ones may still fit.
+/// The study asks for the most important work first. A piece that does not fit is skipped; later ones may still fit.
 final class Ledger {
     struct OutOfTime: Error {}
 
@@ -19,7 +19,9 @@ final class Ledger {
     let now: BudgetClock
     private let start: Double
     private var end: Double
+    /// Infinite outside `stage`.
     private var endOfStage = Double.infinity
+    /// How often `allow` has refused work for lack of time.
     private var refusals = 0
 
     init(budget: Double, _ trials: any StudyTrials, on clock: @escaping BudgetClock) {
@@ -48,7 +50,8 @@ final class Ledger {
 
     /// Whether work of this length would end within its stage. Outside a stage, there is time for all work.
     func hasTime(for seconds: @autoclosure () -> Double) -> Bool {
-        !endOfStage.isFinite || now() < endOfStage && seconds() <= endOfStage - now()
+        guard endOfStage.isFinite else { return true }
+        return now() < endOfStage && seconds() <= endOfStage - now()
     }
 
     /// Throws unless work of this length may begin.

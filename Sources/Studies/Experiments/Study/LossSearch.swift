@@ -5,9 +5,12 @@ import Measurement
 import Platform
 import Training
 
-/// Orders each trial when it is first needed, so these functions must run within `TrialQueue.complete`. A search sees
-/// only the trials that it asks for, so its result does not depend on what else a table holds.
+/// Gives the final losses of trials, and searches for the step size with the lowest.
+///
+/// It asks the queue for each trial when that is first needed, so its functions must run within `TrialQueue.complete`.
+/// A search sees only the trials that it asks for, so its result does not depend on what else a table holds.
 struct LossSearch {
+    /// The length, step size and delay of a trial.
     typealias Place = LossTable.Place
 
     /// The step sizes that a search tries. The raw value is the distance between their binary logarithms.
@@ -49,6 +52,7 @@ struct LossSearch {
         for place in places { config.losses.enter(at: place, seeds: seeds) }
         let missing = config.losses.missing(at: places, seeds: seeds)
         if !missing.isEmpty {
+            // A constant delay is a histogram with one pair of a tau and its count.
             let delays = try places[0].tau.map { [[$0, 1]] } ?? delays(of: config)
             let order = TrialOrder(config: config, trials: missing, delays: delays)
             try queue.wait(for: order, likelyNext: config.losses.missing(at: likelyNext(), seeds: seeds))
@@ -71,7 +75,7 @@ struct LossSearch {
     private func delays(of config: Config) throws -> StudyTrials.Delays? {
         let plan = config.plan
         guard plan.isReplayed else { return nil }
-        if !plan.hasDelays { return [[0, 1]] }
+        if !plan.hasDelays { return TrialRecipe.noDelays }
         if config.losses.table.delays == nil {
             // Real workers need longer than simulated ones to show their usual delays.
             let usual = max(Self.stepsOfDelays.usual * plan.fewestRows, plan.isModelled ? 0 : plan.epochRows)
@@ -79,6 +83,7 @@ struct LossSearch {
             try queue.allowAlone(seconds: ledger.secondsOfRun(config, rows: rows))
             config.losses.table.delays = try trials.time(config, rows: rows, seconds: nil, forSpeed: false).delays ?? []
         }
+        // An empty histogram means that the timed run has recorded no delays.
         let counted = (config.losses.table.delays ?? []).filter { $0.count == 2 && $0[1] > 0 }
         return counted.isEmpty ? nil : counted
     }
@@ -102,6 +107,7 @@ struct LossSearch {
             let stepSize = moved == moved.rounded() ? exp2(moved) : StepSize.rounded(exp2(moved))
             return Place(rows: start.rows, stepSize: stepSize, tau: start.tau)
         }
+        // Until the first move, the search may go either way. Then this holds only the direction of the latest move.
         var directions = [1.0, -1]
         for _ in 0..<Self.mostMoves {
             let ahead = Self.movesAhead.flatMap { moves in directions.map { $0 * moves } }
@@ -120,8 +126,8 @@ struct LossSearch {
         return [0, -1, 1].map(place)
     }
 
-    /// Where the searches of a table begin: at the best step size of one seed in short trials. One worker shows how far
-    /// from `auto` that is.
+    /// Where the searches of a table begin: at the best step size of one seed in short trials. The search for it starts
+    /// at the step size `auto`, times the factor by which the single worker's best step size differs from its `auto`.
     func firstPlace(of config: Config) throws -> Place {
         // Configurations that share a table must begin at the same place, so the first of them decides.
         let owner = configs.first { $0.losses === config.losses } ?? config
@@ -137,7 +143,8 @@ struct LossSearch {
     /// The best step size of one seed for trials of this length.
     func guess(for config: Config, rows: Double) throws -> Place {
         let first = try firstPlace(of: config)
-        let start = Place(rows: rows, stepSize: first.stepSize / (rows > Self.lengthsPerHalving * first.rows ? 2 : 1))
+        let isMuchLonger = rows > Self.lengthsPerHalving * first.rows
+        let start = Place(rows: rows, stepSize: isMuchLonger ? first.stepSize / 2 : first.stepSize)
         return try bestSteps(of: config, from: start, seeds: 1)[0]
     }
 
@@ -145,15 +152,16 @@ struct LossSearch {
     func tuning(of config: Config, rows: Double) throws -> (tuning: StepSizeTuning, loss: Double) {
         var tried = try bestSteps(of: config, from: guess(for: config, rows: rows))
         var best = tried[0]
-        // A network can blow up, and yet end at a finite loss. So a trial has failed if it loses half of the gain, and
-        // ends 50 percent above the best median.
+        // A neural network can blow up, and yet end at a finite loss. So a trial counts as diverged if it ends above
+        // both of these: halfway between the first loss and the best median, and 50 percent above that median.
         let lowest = try median(of: config, at: best)
         let limit = max((try firstLoss(of: config) + lowest) / 2, lowest + abs(lowest) / 2)
         func diverges(_ places: [Place], seeds: Int) throws -> Bool {
             try losses(of: config, at: places, seeds: seeds).joined().contains { $0 > limit }
         }
+        // If the best step size or the next larger one diverges, halve it until more seeds show that it is safe.
         if try !config.plan.hasGivenStep && diverges([best, tried[2]], seeds: Seeds.fewest) {
-            // Steps that are far too small would exceed the limit, too, but with the median of their seeds.
+            // Once the median exceeds the limit, too, the steps have become too small, and halving ends.
             while try diverges([best], seeds: Seeds.atEdgeOfStability(of: config)),
                 try median(of: config, at: best) <= limit, tried.count < Self.mostMoves
             {

@@ -54,6 +54,7 @@ extension PreparedConfig {
     private func describeTrials(in plan: inout ConfigPlan, _ recipe: TrialRecipe, single: PreparedRun, mostAtOnce: Int)
     {
         let run = firstRun
+        // A replay is plain SGD on one thread, with delays drawn from those that the workers had.
         let isPlain = run.needs.isPlainSGDWithDelays && !run.hasHostedParts
         let isSmall = run.problem.operationsPerRow * Double(run.options.rowsPerUpdate) < Self.fewOperations
         let differsFromSingle =
@@ -67,8 +68,7 @@ extension PreparedConfig {
         plan.needsRealTrials =
             plan.isReplayed && plan.hasDelays && run.needs.isInPlace && run.placement.oversubscription <= 1
         plan.longestDelay = isPlain && run.needs.hasTwin ? recipe.longestDelay : 0
-        // In this histogram, tau is always 0.
-        let plain = recipe.replaying([[0, 1]])
+        let plain = recipe.replaying(TrialRecipe.noDelays)
         let used = plan.isReplayed ? plain : recipe
         plan.width = TrialRecipe.width(of: [used], most: mostAtOnce)
         plan.stepsPerPass = used.stepsPerPass
@@ -76,18 +76,21 @@ extension PreparedConfig {
         let trial = (isPlain && !plan.hasDelays ? plain : recipe).complete(rows: plan.lengths[0].rows, step: 1, seed: 0)
         plan.identity = run.identity.ofRace
         plan.identity.add(trial)
-        for setting in [.seed, "code", .targetLoss] + (plan.hasDelays ? [.workers, .placement] : []) as [Setting] {
+        // "code" is the fingerprint of a host program's own parts.
+        let ofDelays: [Setting] = plan.hasDelays ? [.workers, .placement] : []
+        for setting in [.seed, "code", .targetLoss] + ofDelays {
             plan.identity[setting] = run.identity[setting]
         }
     }
 
-    /// Says which rows judge the trials, and where their loss begins.
+    /// Says on which rows the trials are evaluated, and where their loss begins.
     private func describeLoss(in plan: inout ConfigPlan, _ recipe: TrialRecipe) {
         let run = firstRun
         plan.target = RaceTarget(
             loss: run.options.targetLoss ?? 0, isOnTestRows: run.problem.summary.test != nil,
             isSample: recipe.judgesSample, isGiven: run.options.targetLoss != nil)
-        let builtIn = plan.isTuned || entersRace ? run.problem as? any SampledProblem : nil
+        let needsConstantLoss = plan.isTuned || entersRace
+        let builtIn = needsConstantLoss ? run.problem as? any SampledProblem : nil
         plan.constantLoss = plan.target.isOnTestRows ? builtIn?.constantLoss : builtIn?.constantTrainingLoss
         plan.continuesModel = run.options.startParameters != nil
     }
@@ -102,12 +105,13 @@ extension PreparedConfig {
         /// A dense step passes over each parameter several times.
         static let ofParameter = 0.5
         static let ofCallToHost = 3e5
-        /// Training on a row takes as long as judging this many.
+        /// Training on a row takes as long as evaluating this many.
         static let judgedRowsPerRow = 3.0
         /// A sample has one of this many rows.
         static let rowsPerSampledRow = 8.0
     }
 
+    /// The work of a trial for each row that it trains on, and its fixed work of setting up and evaluating.
     private func countedWork(isReplayed: Bool, _ recipe: TrialRecipe) -> (perRow: Double, perTrial: Double) {
         let run = firstRun
         let problem = run.problem

@@ -9,10 +9,12 @@ package import Training
 
 /// The checked runs of one configuration (an algorithm with N workers), and what the study adds to them.
 package struct PreparedConfig {
-    /// `run` is a row of the study's table, and only these get long runs. `single` is a baseline with one worker, and
-    /// `alternative` another use of another configuration's cores. Both only have trials.
     package enum Role: Equatable {
-        case run, single
+        /// A row of the study's table. Only these get long runs; the others have only trials.
+        case run
+        /// One worker, which another configuration is compared with.
+        case single
+        /// Another algorithm on the cores of the configuration with this index.
         case alternative(to: Int)
     }
 
@@ -31,6 +33,7 @@ package struct PreparedConfig {
     /// The index of the configuration that has one worker of this algorithm; nil if that is this one, or if none is
     /// needed.
     package var single: Int?
+    /// Whether the study searches for its rows to the target. `ConfigPlan` describes the next four properties.
     package var entersRace = false
     package var hasGivenStep = false
     package var hasGivenRepeats = false
@@ -55,14 +58,18 @@ package struct PreparedConfig {
 
     // MARK: Lengths
 
-    /// The planned length, followed by the shorter ones that the budget may choose.
+    /// The planned length, and the shorter ones that the budget may choose. `fewestRows` give each worker one step.
     func lengths(fewestRows: Double) -> [ConfigPlan.Length] {
         let all = ([nil] + shortenings).map(length)
         guard isQuick else { return all }
-        // A configuration without runs is only timed, at any length.
-        let rows = Self.quickSteps * fewestRows
-        let quick: ConfigPlan.Length =
-            role == .run ? all.first { $0.rows <= rows } ?? all[all.count - 1] : (nil, min(rows, all[0].rows))
+        let quickRows = Self.quickSteps * fewestRows
+        let quick: ConfigPlan.Length
+        if role == .run {
+            quick = all.first { $0.rows <= quickRows } ?? all[all.count - 1]
+        } else {
+            // A configuration without runs is only timed, at any length.
+            quick = (nil, min(quickRows, all[0].rows))
+        }
         let clock = firstRun.options.clock.kind
         if clock.isVirtual { return [quick] }
         // A program's own model, or a modelled network, may be so slow that the budget must cut runs further.
@@ -85,6 +92,7 @@ package struct PreparedConfig {
         return all.filter { length($0).rows < Self.mostShareOfShorter * run.usualRows }
     }
 
+    /// The length of a run with this shortening; nil gives the planned length.
     private func length(_ shortening: ChosenDefaults.Shortening?) -> ConfigPlan.Length {
         let epochs = shortening.map { Double($0.epochs) / Double(max(1, $0.epochParts ?? 1)) } ?? .infinity
         let epoch = Double(runs[0].problem.rowCount)

@@ -11,16 +11,17 @@ extension Race {
     /// Sets `chosenSeeds` for the configurations that have all their planned seeds, and for their baselines.
     func chooseSeeds() {
         for config in admitted {
-            guard let rowsNeeded = config.rowsOfPlannedSeeds, !rowsNeeded.isLowerBound,
-                case let baselines = possibleBaselines(for: config), let baseline = baselines.first,
-                let baselineRows = baseline.rowsOfPlannedSeeds
-            else { continue }
+            guard let rowsNeeded = config.rowsOfPlannedSeeds, !rowsNeeded.isLowerBound else { continue }
+            let baselines = possibleBaselines(for: config)
+            guard let baseline = baselines.first, let baselineRows = baseline.rowsOfPlannedSeeds else { continue }
             let seeds =
                 config.chosenSeeds
                 ?? Seeds.needed(for: rowsNeeded, over: baselineRows, errorOfSpeed: config.errorOfSpeed(over: baseline))
             config.chosenSeeds = max(seeds, rowsNeeded.seeds ?? seeds)
-            // The luck of the baseline counts as much. Configurations with the same trials must keep the same result.
-            for other in admitted where (baselines + [config]).contains(where: { $0.losses === other.losses }) {
+            // The baseline's error counts as much, so it gets these seeds, too. So do all configurations that share a
+            // table of losses with either, because they must keep the same result.
+            let compared = baselines + [config]
+            for other in admitted where compared.contains(where: { $0.losses === other.losses }) {
                 other.chosenSeeds = max(seeds, other.chosenSeeds ?? Seeds.planned(for: other))
             }
         }

@@ -4,7 +4,8 @@ import Glibc
 import Measurement
 
 extension Race {
-    /// Makes trials of twice the rows that a single worker of plain SGD needs, with growing delays, until they miss.
+    /// Sets `tolerated` for a single worker of plain SGD. It makes trials of twice the rows that this worker needs,
+    /// with growing delays, until they miss the target.
     func findToleratedDelay(of config: Config, seeds: Int) throws {
         let planned = Seeds.planned(for: config)
         let seedsSoFar = config.tolerated?.seeds ?? 0
@@ -17,13 +18,14 @@ extension Race {
         // With a delay of over half the updates, much of the trial would not see it.
         let longestDelay = min(config.plan.longestDelay, UInt64(rows / config.plan.fewestRows / 2))
         guard longestDelay >= 2 else { return }
-        // The tolerated tau grows about like the square root of the updates.
+        // The tolerated tau grows about like the square root of the updates, so start at a power of two near that root.
         let guess = UInt64(exp2((log2(Double(longestDelay)) / 2).rounded()))
         let start = config.placeOfDelay ?? LossTable.Place(rows: rows, stepSize: undelayed.stepSize / 2, tau: guess)
         try config.unlessOmitted(in: search.ledger) {
             func rung(near place: LossTable.Place, seeds: Int) throws -> Target.Rung {
                 try target.rung(of: config, near: place, seeds: seeds, on: .halfSteps, search)
             }
+            // Two rungs without delays show how unlucky the seeds are. The target is eased by as much.
             let reached = try rung(near: placeOfRows, seeds: planned)
             let fresh = try rung(near: LossTable.Place(rows: rows, stepSize: start.stepSize), seeds: seeds)
             let (lastRung, crossing) = try target.eased(for: fresh, after: reached).enclose(

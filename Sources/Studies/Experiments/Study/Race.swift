@@ -4,8 +4,11 @@ import Measurement
 import Platform
 import Reporting
 
-/// The search for the rows with which each configuration (`Config`) reaches a target loss. Those on one problem and one
-/// clock share a target. README.md in this folder has the method, and defines waves, rungs and the other terms.
+/// The search for the rows with which each configuration reaches a target loss. Those on one problem and one clock
+/// share a target.
+///
+/// A **rung** is the trials of one length, at their best step size and its neighbours. A **wave** is a group of
+/// configurations that the study finishes together. README.md in this folder has the method and the other terms.
 final class Race {
     /// With this many times the counted work per row of another, a configuration is timed late, and sets no target.
     private static let farMoreWork = 8.0
@@ -25,10 +28,11 @@ final class Race {
     let configs: [Config]
     let search: LossSearch
     private let timings: Timings
+    /// The target of each race, by `raceKey`.
     private(set) var targets: [RunIdentity?: Target] = [:]
     /// The configurations whose wave has begun.
     private(set) var admitted: [Config] = []
-    /// Those with far more work than the lightest single worker.
+    /// The configurations with `farMoreWork` per row than the lightest single worker.
     private var heavyConfigs: Set<Config> = []
     /// The configurations of these waves that have long runs, whether they race or not.
     private var withRuns: [Config] = []
@@ -42,6 +46,7 @@ final class Race {
         timings = Timings(configs: configs, ledger: search.ledger)
         for config in search.configs {
             let stored = config.progress.stored
+            // The speeds of a single worker without runs are stored with the configurations that are compared with it.
             let ofOthers = search.configs.filter { $0.single == config }.compactMap(\.progress.stored?.singleSpeeds)
             config.speeds = stored?.ownSpeeds ?? ofOthers.first ?? []
             config.spans = stored?.lineSpans ?? []
@@ -56,7 +61,8 @@ final class Race {
     /// made.
     func admit(_ wave: [Config]) {
         withRuns = (withRuns + wave).sorted { $0.number < $1.number }
-        let compared = withRuns + search.configs.filter { $0.alternativeTo.map(withRuns.contains) == true }
+        let alternatives = search.configs.filter { $0.alternativeTo.map(withRuns.contains) == true }
+        let compared = withRuns + alternatives
         admitted = configs.filter { config in compared.contains { $0 == config || $0.single == config } }
         heavyConfigs = Set(search.configs.filter(isHeavy))
     }
@@ -84,9 +90,8 @@ final class Race {
         timings.time(admitted.filter { withSlowConfigs || !isSlowToTime($0) }, rounds: rounds)
     }
 
-    /// Such a configuration is timed when its own search begins, because its timing could take the time of all other
-    /// answers.
-    /// On a modelled clock, only an alternative needs a run of several workers, and that run is as long as the others.
+    /// Whether timing a configuration could take the time of all other answers. It is then timed when its own search
+    /// begins. On a modelled clock, long runs give the speeds, so only an alternative needs an extra run of N workers.
     private func isSlowToTime(_ config: Config) -> Bool {
         config.plan.isModelled ? !config.hasRuns && !config.isSingle : heavyConfigs.contains(config)
     }
@@ -104,7 +109,7 @@ final class Race {
     }
 
     /// The work for each row, as a multiple of its gradient's. Only long runs count it, so a single worker without runs
-    /// takes the count of a configuration that it serves.
+    /// takes the count of a configuration that is compared with it.
     private func workPerRow(of config: Config) -> Double {
         let counted = withRuns.first { $0.single == config } ?? config
         return 1 + counted.passOverRows
@@ -129,9 +134,10 @@ final class Race {
     /// The single workers that set the target of a configuration. Of those with the same trials, the longest stands for
     /// all.
     private func targetSetters(for config: Config) -> [Config] {
-        singles(beside: config).filter { !heavyConfigs.contains($0) }
-            .grouped { $0.plan.hasGivenStep ? ObjectIdentifier($0) : ObjectIdentifier($0.losses) }
-            .compactMap { same in same.max { $0.rows < $1.rows } }
+        let light = singles(beside: config).filter { !heavyConfigs.contains($0) }
+        // With a given step size, configurations that share a table can still have different trials.
+        let byTrials = light.grouped { $0.plan.hasGivenStep ? ObjectIdentifier($0) : ObjectIdentifier($0.losses) }
+        return byTrials.compactMap { same in same.max { $0.rows < $1.rows } }
     }
 
     /// The rows and seconds that the baseline needs, as estimated by the first searches.
@@ -148,6 +154,7 @@ final class Race {
 
     /// Gives a configuration its `rowsToTarget`, with `seeds` seeds.
     func findRows(of config: Config, seeds: Int) throws {
+        // Until the first search has ended, `rowsToTarget` is only a provisional bound.
         let known = config.placeOfRows == nil ? nil : config.rowsToTarget
         if let known, known.isLowerBound || (known.seeds ?? 0) >= seeds { return }
         try timeLate(config)
@@ -165,6 +172,7 @@ final class Race {
             if targetSetters.contains(where: { $0.losses === config.losses }) {
                 start = try config.placeOfRows ?? target.approach(for: config, search)
             } else {
+                // Start at the baseline's rows, and stop when the configuration is clearly slower than the baseline.
                 let baseline = try firstBaseline(among: targetSetters)
                 start =
                     try config.placeOfRows
@@ -195,6 +203,7 @@ final class Race {
     private func climb(_ config: Config, to target: Target, from start: LossTable.Place, mostRows: Double, seeds: Int)
         throws
     {
+        /// Stores the result. Without a `crossing`, it is the length of `rung` itself.
         func keep(_ rung: Target.Rung, _ crossing: TargetCrossing?) {
             var rows = RowsToTarget(
                 rows: [crossing?.position ?? rung.side.position], isLowerBound: !rung.reaches,
@@ -206,9 +215,7 @@ final class Race {
             config.rowsToTarget = rows
         }
         let isFirst = config.placeOfRows == nil
-        let (lastRung, crossing) = try target.enclose(for: config, from: start, isNear: !isFirst, seeds: seeds, search)
-        {
-            rung in
+        func nextPlace(after rung: Target.Rung) -> LossTable.Place? {
             // This bound stays if the time runs out, or if no longer trial reaches the target.
             if isFirst && rung.missesWithAllSeeds { keep(rung, nil) }
             var next = rung.best
@@ -217,9 +224,11 @@ final class Race {
             let mayContinue = rung.reaches ? next.rows >= config.plan.fewestRows : mayLengthen
             return mayContinue ? next : nil
         }
+        let (lastRung, crossing) = try target.enclose(
+            for: config, from: start, isNear: !isFirst, seeds: seeds, search, next: nextPlace)
         if lastRung.reaches {
             keep(lastRung, crossing)
-            config.firstRows = isFirst ? config.rowsToTarget?.meanRows : config.firstRows
+            if isFirst { config.firstRows = config.rowsToTarget?.meanRows }
         } else if !isFirst {
             // With only the first seeds, a bound needs all of them to miss. With more, their median is enough.
             keep(lastRung, nil)

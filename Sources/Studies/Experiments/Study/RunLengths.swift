@@ -34,8 +34,7 @@ struct RunLengths {
         self.ledger = ledger
         let timed = configs.filter { $0.hasRuns && $0.plan.mayBeTimedFirst }
         let missing = timed.filter { $0.plan.storedLength == nil }
-        // The stored configurations take part, so that a resumed study has the lengths and the waves of an undisturbed
-        // one.
+        // Those that a resumed record holds take part, so that the lengths and waves are those of an undisturbed study.
         if !missing.isEmpty { fit(timed) }
         seconds = missing.map { cost(of: $0, by: ledger) }.reduce(0, +)
         secondsOfRuns = missing.map { secondsOfRuns(of: $0, by: ledger) }.reduce(0, +)
@@ -48,12 +47,14 @@ struct RunLengths {
         }
     }
 
+    /// Takes the costliest configuration, and shortens it, or else leaves it untuned, or else accepts its cost.
     private func fit(_ timed: [Config]) {
         var adjustable = timed
         var allowedSeconds = Self.shareOfBudget * ledger.budget
-        while case let costs = adjustable.map(cost), costs.reduce(0, +) > allowedSeconds,
-            let (config, cost) = zip(adjustable, costs).max(by: { $0.1 < $1.1 })
-        {
+        while true {
+            let costs = adjustable.map(cost)
+            guard costs.reduce(0, +) > allowedSeconds else { break }
+            guard let (config, seconds) = zip(adjustable, costs).max(by: { $0.1 < $1.1 }) else { break }
             let sameAlgorithm = adjustable.filter { $0.plan.algorithm == config.plan.algorithm }
             if let shorter = config.plan.lengths.first(where: { $0.rows < config.rows }) {
                 shorten(config, to: shorter, with: sameAlgorithm)
@@ -63,7 +64,7 @@ struct RunLengths {
                 for other in sameAlgorithm { other.length = other.plan.lengths[0] }
             } else {
                 adjustable.removeAll { $0 == config }
-                allowedSeconds = max(allowedSeconds - cost, Self.leastShare * ledger.budget)
+                allowedSeconds = max(allowedSeconds - seconds, Self.leastShare * ledger.budget)
             }
         }
         // Make the lengths of each algorithm equal again, in case some were reset above.
@@ -123,6 +124,7 @@ struct RunLengths {
         if config.plan.hasGivenRepeats { seconds += times.seconds(ofRepeats: config.plan.repeatCount, of: config) }
         if config.isLeftUntuned { return seconds }
         if config.plan.isTuned {
+            // Configurations with the same trials divide their cost.
             let sharing = configs.count { $0.losses === config.losses && $0.rows == config.rows && $0.hasRuns }
             seconds += times.seconds(ofTrials: Self.tuningTrials, of: config, rows: config.rows) / Double(sharing)
         }

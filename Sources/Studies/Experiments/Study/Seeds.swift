@@ -21,7 +21,7 @@ enum Seeds {
     private static let longRunsOfCell = 5.0
     /// The trials near the target usually have this share of a long run.
     private static let shareOfTrial = 0.125
-    /// If the speeds are noisier than the wanted error, seeds cannot make up for it. They then only bring the rows to this error.
+    /// If the speeds are noisier than the wanted error, seeds cannot make up for it. They then aim only at this error.
     private static let leastErrorOfRows = 0.05
     /// A normal value exceeds this with a probability of 2.5 percent.
     private static let normalQuantile = 1.96
@@ -29,7 +29,8 @@ enum Seeds {
     /// The seeds that the counted work allows for the trials near the target.
     static func planned(for config: Config) -> Int { affordable(for: config, rows: shareOfTrial * config.plannedRows) }
 
-    /// The seeds that test whether a long run's step size is safe. Three would often miss that a fifth of all diverge.
+    /// The seeds that test whether a long run's step size is safe: `fewest`, and twice the affordable ones beyond that.
+    /// Three would often miss that a fifth of all diverge.
     static func atEdgeOfStability(of config: Config) -> Int {
         2 * affordable(for: config, rows: config.plannedRows) - fewest
     }
@@ -46,10 +47,12 @@ enum Seeds {
         let allowedVariance = max(
             leastErrorOfRows * leastErrorOfRows, wantedError * wantedError - otherErrors * otherErrors)
         let smallSampleFactor = StudentT.quantile(above: 0.025, freedom: Double(seeds - 1)) / normalQuantile
+        // The variance falls like 1 / seeds.
         let needed = Double(seeds) * pow(smallSampleFactor * error, 2) / allowedVariance
         return levels.first { $0 >= seeds && Double($0) >= needed } ?? TargetCrossing.mostSeeds
     }
 
+    /// The highest level of seeds whose trials of this length fit both `workOfCell` and `longRunsOfCell`.
     private static func affordable(for config: Config, rows: Double) -> Int {
         let trial = config.work(rows: rows)
         let byLongRuns = max(Double(usual), longRunsOfCell * config.work(rows: config.plannedRows) / trial)

@@ -4,7 +4,10 @@
 import Measurement
 import Platform
 
-/// The owner of a study. All training goes through `StudyTrials`, and all time through the `Ledger`.
+/// Orders the work of a study. All training goes through `StudyTrials`, and all time through the `Ledger`.
+///
+/// The **long runs** measure tau. An **answer** is a configuration's speed and its rows to the target. A **wave** is a
+/// group of configurations that are finished together.
 final class Study {
     /// The share of the budget that the searches get even if the long runs take all of it. Tuning gets as much.
     private static let leastShare = 0.3
@@ -15,7 +18,7 @@ final class Study {
     private static let shareOfFirstAnswers = 0.75
     /// The first repeats leave half of the time to the seeds, without which the answer is often undecided.
     private static let shareOfFirstRepeats = 0.5
-    /// A configuration's first answer is worth ten times the work of further seeds.
+    /// When searches are sorted by their work, that of a first answer is divided by this factor, so it comes early.
     private static let worthOfFirstAnswer = 10.0
     /// The time after which new results are saved again.
     private static let secondsBetweenSaves = 5.0
@@ -44,15 +47,17 @@ final class Study {
     /// The expected time of the whole study, if the work that it cannot do without exceeds the budget.
     var secondsOverBudget: Double? {
         let needed = ledger.secondsUsed + lengths.seconds
-        // The searches of a first wave may use the whole budget.
-        let shares = lengths.waves.count > 1 ? 1 + Self.leastShare * Double(lengths.waves.count - 1) : Self.leastShare
-        return needed > ledger.budget ? needed + shares * ledger.budget : nil
+        // The searches of the first of several waves may use the whole budget. All others get `leastShare` of it.
+        let laterWaves = Double(lengths.waves.count - 1)
+        let shareOfSearches = laterWaves > 0 ? 1 + Self.leastShare * laterWaves : Self.leastShare
+        return needed > ledger.budget ? needed + shareOfSearches * ledger.budget : nil
     }
 
     /// Makes what is missing, the most important first. It ends when the plan is done or the budget is spent.
     func make() throws {
         restore()
         if configs[0].plan.isQuick { return try makeQuickly() }
+        // The kinds of work that have not fitted into the budget.
         var lacking: [String] = []
         defer { save(reason: trials.isStopped ? "the study was interrupted" : RaceResult.noTime, lacking) }
 
@@ -135,7 +140,7 @@ final class Study {
         try extraRuns.makeRepeats(of: answered.filter { !$0.plan.hasGivenRepeats }, upTo: ExtraRuns.fewestRepeats)
     }
 
-    /// A search with its priority, which is its work in trials of one epoch. Less work comes first.
+    /// A search with its weight: its work, in trials of one epoch. Less work comes first.
     private typealias WeighedSearch = (trials: Double, search: TrialQueue.Search)
 
     private func firstSearch(of config: Config) -> WeighedSearch {
@@ -146,6 +151,7 @@ final class Study {
     private func furtherSearches(of config: Config) -> [WeighedSearch] {
         let planned = Seeds.planned(for: config)
         let usual = min(Seeds.usual, planned)
+        // If real threads make the final trials, a search with replays first shows them where to begin.
         let guide: WeighedSearch = (Double(usual), (config, { [race] in try race.findRows(of: config, seeds: usual) }))
         let rowSearches = [usual, planned].map { [race] seeds -> WeighedSearch in
             (Double(seeds), (config, { try race.settleRows(of: config, seeds: seeds) }))
@@ -172,8 +178,8 @@ final class Study {
     /// Gives each configuration the fullest table that a resumed record has for it.
     private func restore() {
         for table in trials.tables.sorted(by: { $0.trialCount < $1.trialCount }) {
-            (configs + configs.compactMap(\.onThreads)).first { $0.plan.identity == table.identity }?.losses.table =
-                table
+            let owner = (configs + configs.compactMap(\.onThreads)).first { $0.plan.identity == table.identity }
+            owner?.losses.table = table
         }
         takeCountedWork()
     }
@@ -186,6 +192,7 @@ final class Study {
         if ledger.secondsUsed > savedAt + Self.secondsBetweenSaves { save(reason: Self.notEnded, []) }
     }
 
+    /// `reason` says why searches have no result yet, and `lacking` names the work for which the budget had no time.
     private func save(reason: String, _ lacking: [String]) {
         savedAt = ledger.secondsUsed
         let results = configs.map { config in

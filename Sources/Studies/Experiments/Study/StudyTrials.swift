@@ -6,6 +6,7 @@ import Measurement
 struct ConfigProgress {
     /// Whether runs are missing, and no other has fixed their step size.
     var awaitsStep = false
+    /// Whether the finished runs had a tuned step size.
     var isTuned = false
     /// False for a single worker outside the table, and if another program makes the run that would hold the result.
     var hasPlaceForResult = true
@@ -19,7 +20,7 @@ struct ConfigProgress {
     var stored: RaceResult?
 }
 
-/// Complete runs of one configuration and one length.
+/// A request for trials of one configuration and one length. A trial is a run whose step size falls to 0 at its end.
 struct TrialOrder {
     let config: Config
     let trials: [StudyTrials.Trial]

@@ -6,8 +6,8 @@ import Platform
 
 /// The loss of a good model, to which the configurations on one problem and one clock race.
 ///
-/// The **floor** is the loss that very long runs would approach. The **gap** of a loss is the logarithm of its distance
-/// to the floor, divided by the target's distance. A gap of at most 0 reaches the target.
+/// The **floor** is the loss that very long runs would approach. The **gap** of a loss is
+/// log((loss - floor) / (target - floor)), so a gap of at most 0 reaches the target.
 struct Target {
     /// Thrown with the reason why there is nothing to race for.
     struct Missing: Error, CustomStringConvertible { let description: String }
@@ -27,7 +27,8 @@ struct Target {
     private static let leastDepthOfFloor = 1e-3
     /// Lucky trials may end below the floor. They count as this share of the target's distance to it.
     private static let leastDistance = 0.1
-    /// A program's own model gets a target that is no easier than the first of these parts of a run, or a later one.
+    /// For a program's own model, the target is at most the loss after 1/32 of a run. While it is still above twice the
+    /// best loss, the longer parts lower it further.
     private static let partsOfOwnModel = [32.0, 16, 8, 4, 2]
     /// A single worker with a larger gap needs several doublings to reach the target.
     private static let farGap = 1.0
@@ -75,10 +76,11 @@ struct Target {
         record.isShortened = singles.contains { $0.rows < $0.plannedRows } ? true : nil
     }
 
-    /// The logarithm of the distance to the floor, which is 0 at the target. This distance falls
-    /// about like a power of the rows. A trial that has diverged counts as one that has learnt nothing.
+    /// The gap of a loss. The distance to the floor falls about like a power of the rows, so the gap is about linear in
+    /// their logarithm. A trial that has diverged counts as one that has learnt nothing.
     private func gap(of loss: Double) -> Double {
-        log(max(Self.leastDistance, 1 + (min(loss, start) - record.loss) / scale)) - allowedGap
+        let relativeDistance = 1 + (min(loss, start) - record.loss) / scale
+        return log(max(Self.leastDistance, relativeDistance)) - allowedGap
     }
 
     /// The target for delayed trials. `fresh` has twice the rows needed and no delays, and the same seeds as they have.
@@ -95,17 +97,20 @@ struct Target {
     /// The trials of one length and delay, at their best step size and its neighbours.
     struct Rung {
         let best: LossTable.Place
+        /// The rows or the delay of these trials, and their gaps by step size and seed.
         let side: TargetCrossing.Side
-        /// The lowest median.
+        /// The median gap of the best step size.
         let gap: Double
         /// The losses by step size and seed.
         let losses: [[Double]]
+        /// Whether `gap` is below the gap of a model that has learnt nothing.
         let hasLearnt: Bool
 
         var reaches: Bool { gap <= 0 }
         var missesWithAllSeeds: Bool { side.gaps.joined().allSatisfy { $0 > 0 } }
     }
 
+    /// The rung with the length and the delay of `place`. The search for its step size begins at that of `place`.
     func rung(
         of config: Config, near place: LossTable.Place, seeds: Int, on grid: LossSearch.Grid, _ search: LossSearch
     )
@@ -115,8 +120,9 @@ struct Target {
         let losses = try search.losses(of: config, at: places, seeds: seeds)
         let gaps = losses.map { $0.map(gap) }
         let lowest = gaps.compactMap(\.midpointMedian).min() ?? 0
-        let used = config.losses.table[places[0]].usedRows
-        let position = place.tau.map { Double($0) } ?? (used > 0 ? used : place.rows)
+        // Trials use whole minibatches. `usedRows` is 0 if all of them have diverged.
+        let usedRows = config.losses.table[places[0]].usedRows
+        let position = place.tau.map { Double($0) } ?? (usedRows > 0 ? usedRows : place.rows)
         return Rung(
             best: places[0], side: (position, gaps), gap: lowest, losses: losses, hasLearnt: lowest < gap(of: start))
     }
@@ -129,6 +135,7 @@ struct Target {
         func loss(of rung: Rung) -> Double { min(start, rung.losses.compactMap(\.midpointMedian).min() ?? start) }
         var fitted = self
         if missing.best.tau == nil {
+            // This solves loss(reaching) - floor = (loss(missing) - floor) / 2.
             let floor = 2 * loss(of: reaching) - loss(of: missing)
             fitted.scale = max(scale, record.loss - floor)
             // The loss of a built-in model is never negative. A lower floor would give too many rows.
@@ -138,7 +145,7 @@ struct Target {
         return TargetCrossing(missing: side(of: missing), reaching: side(of: reaching))
     }
 
-    /// A place near the target, for a single worker that has set it. One seed is enough to pass the far shorter lengths.
+    /// A place near the target, for a single worker that has set it. One seed is enough to skip far shorter lengths.
     func approach(for config: Config, _ search: LossSearch) throws -> LossTable.Place {
         var place = try search.firstPlace(of: config)
         while 2 * place.rows < rows, try gap(of: search.median(of: config, at: place, seeds: 1)) > Self.farGap {

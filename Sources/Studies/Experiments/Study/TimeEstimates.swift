@@ -2,6 +2,7 @@
 
 /// A source of predicted times: the `Ledger` times brief runs, and `CountedWork` uses only the sizes of the problem.
 protocol TimeEstimates {
+    /// `secondsPerRun` is the fixed time of setting up a run.
     typealias Pace = (secondsPerRow: Double, secondsPerRun: Double)
 
     func paceOfRuns(_ config: Config) -> Pace

@@ -4,7 +4,8 @@
 import Measurement
 import Platform
 
-/// Times the configurations in turns, so that a change of the machine's speed affects all.
+/// Times the configurations in turns, so that a change of the machine's speed affects all. A round times each once.
+/// Its span, the time of a cache line before and after it, shows whether the cores were at their usual distance.
 struct Timings {
     /// The fewest rounds that have a median and an error, and the rounds that a study wants.
     static let firstRounds = 3
@@ -27,7 +28,8 @@ struct Timings {
     /// machine moves the cores, some rounds do not count. Up to `rounds` further ones replace them.
     func time(_ chosen: [Config], rounds: Int) {
         for round in 0..<2 * rounds {
-            let lacksRounds = round < rounds || chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
+            let needsReplacement = chosen.contains { $0.spans.count == round && $0.usualRounds < rounds }
+            let lacksRounds = round < rounds || needsReplacement
             let pending = chosen.filter { $0.speeds.count == round && (round == 0 || !$0.plan.isModelled) }
             guard lacksRounds, pending.contains(where: { $0.omission == nil }) else { continue }
             // A configuration that the budget refuses is left out of later rounds, and the others continue.
@@ -52,6 +54,7 @@ struct Timings {
         }
     }
 
+    /// The rows of one timing: those that fit its share of the budget, but at least `fewestSteps` steps.
     private func timedRows(of config: Config) -> Double {
         if config.plan.isModelled { return config.rows }
         let isQuickSingle = config.plan.isQuick && config.isSingle

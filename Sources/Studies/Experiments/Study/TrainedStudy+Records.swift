@@ -28,6 +28,7 @@ extension TrainedStudy {
         }
     }
 
+    /// The finished runs that can get more repeats.
     func repeatableRuns(of config: Config) -> [(index: Int, record: RunRecord)] {
         finishedRuns(of: config).filter { !closedRuns.contains($0.index) }
     }
@@ -64,11 +65,13 @@ extension TrainedStudy {
         let withAlternatives = results.map(\.config).filter { $0.alternativeTo != nil }.map(holder(of:))
         for index in recorded {
             // A study that is resumed with more workers may have another alternative.
-            if !withAlternatives.isEmpty && !withAlternatives.contains(index) { longRuns.records[index]?.rival = nil }
+            let hasLostAlternative = !withAlternatives.isEmpty && !withAlternatives.contains(index)
+            if hasLostAlternative { longRuns.records[index]?.rival = nil }
             longRuns.records[index]?.lossTables = []
             longRuns.records[index]?.notes.removeAll { $0.text.hasPrefix(Self.budgetNotePrefix) }
             longRuns.records[index]?.notes += notes
         }
+        // Each table of losses is saved once, in the record of the first configuration that uses it.
         let withTrials = results.map(\.config) + results.compactMap(\.config.onThreads)
         for sharing in withTrials.grouped(by: \.plan.identity) where sharing[0].losses.table.trialCount > 0 {
             let holder = holder(of: sharing[0])
@@ -97,7 +100,7 @@ extension TrainedStudy {
 }
 
 extension RaceResult {
-    /// A resumed study repeats its searches from the fewest seeds on. Until they have caught up, the stored result stays.
+    /// A resumed study repeats its searches from the fewest seeds on. The stored result stays until they catch up.
     func mayReplace(_ stored: RaceResult?) -> Bool {
         guard let stored, let known = stored.own else { return true }
         guard let own else { return false }

@@ -9,9 +9,11 @@ import Training
 /// The trials of a study on this machine.
 final class TrainedStudy: StudyTrials {
     let configs: [PreparedConfig]
-    /// The first has the long runs, in the order of their configurations. The second has those of the others, which are
-    /// never made. It only searches for their step sizes, if the user has asked for that.
-    let longRuns, others: RunScheduler
+    /// The long runs, in the order of their configurations.
+    let longRuns: RunScheduler
+    /// The runs of the configurations that have only trials. They are never made: this scheduler only searches for
+    /// their step sizes, if the user has asked for that.
+    let others: RunScheduler
     var call: RunScheduler.Call
     /// The tables of interrupted runs in a resumed record.
     var storedTables: [LossTable] = []
@@ -38,14 +40,15 @@ final class TrainedStudy: StudyTrials {
     /// A configuration's run with the lowest seed. With `isSearched`, it has the step size of the user's own search.
     private func run(of config: Config, isSearched: Bool = false) throws -> PreparedRun {
         let scheduler = prepared(config).role == .run ? longRuns : others
-        let seeds = scheduler.series[config.number - (scheduler === longRuns ? 0 : longRuns.series.count)]
+        let firstNumber = scheduler === longRuns ? 0 : longRuns.series.count
+        let seeds = scheduler.series[config.number - firstNumber]
         others.computeSeconds = longRuns.computeSeconds
         if isSearched { try scheduler.findStepSizes(of: [seeds], call) }
         if isStopped { throw CancellationError() }
         let run = longRuns.withKnownComputeTime(scheduler.runs[seeds.lowerBound + prepared(config).first])
         let clock = run.options.clock
         guard clock.kind.isModel, clock.computeSeconds == nil, !clock.straggler.isTrace else { return run }
-        // Otherwise each trial would measure the time of a minibatch, and get another value.
+        // A modelled clock needs the time of a minibatch. Measure it once, or each trial would get another value.
         let recipe = TrialRecipe(run)
         let seconds = try train(recipe.timed(rows: recipe.fewestRows), recipe).computeSeconds
         longRuns.computeSeconds[RunScheduler.Minibatch(run)] = seconds
@@ -65,7 +68,11 @@ final class TrainedStudy: StudyTrials {
         longRuns.trialCount += ready.reduce(0) { $0 + $1.runs.count }
         let stage = orders[0].config.plan.hasGivenStep ? Stage.controls : .tuning
         var results = stage.time { train(ready) }[...]
-        return prepared.map { $0.flatMap { _ in results.removeFirst() }.map { $0.map { ($0.rows, $0.loss) } } }
+        // `results` has an element for each order that could be prepared. The others keep their errors.
+        return prepared.map { preparation -> Result<[End], any Error> in
+            let outcome = preparation.flatMap { _ in results.removeFirst() }
+            return outcome.map { trials in trials.map { ($0.rows, $0.loss) } }
+        }
     }
 
     func freeCores(for orders: [TrialOrder]) -> Int {
@@ -96,7 +103,8 @@ final class TrainedStudy: StudyTrials {
     ) {
         let run = try run(of: config)
         let recipe = TrialRecipe(run)
-        // In shared memory, the planned length decides how tau is recorded. Ranks would be slowed by a time limit.
+        // In shared memory, the planned length decides how tau is recorded, so the run keeps it and gets a time limit.
+        // Ranks would be slowed by a time limit.
         let limit = run.needs.isInPlace ? seconds : nil
         var options = recipe.timed(rows: limit == nil ? rows : run.usualRows)
         options.maxSeconds = limit
@@ -115,6 +123,7 @@ final class TrainedStudy: StudyTrials {
     }()
 
     func watchingDistance(during round: () -> Void) -> LineSpan? {
+        // The round must run exactly once, even without a watch, or if its probe fails.
         var hasRun = false
         let span = try? watch?.around {
             round()
@@ -138,7 +147,9 @@ final class TrainedStudy: StudyTrials {
 
         /// The indices of the runs that share each pass over the rows.
         var passes: [[Int]] {
-            Array(runs.indices).grouped { runs[$0].seed }.flatMap { $0.count <= stepsPerPass ? [$0] : $0.map { [$0] } }
+            Array(runs.indices).grouped { runs[$0].seed }.flatMap { sameSeed -> [[Int]] in
+                sameSeed.count <= stepsPerPass ? [sameSeed] : sameSeed.map { [$0] }
+            }
         }
     }
 
@@ -167,6 +178,7 @@ final class TrainedStudy: StudyTrials {
         }
         return all.indices.map { owner in
             Result {
+                // Collect the results of its passes, in the order of its runs.
                 let ownedPasses = try zip(passes, outcomes.get()).filter { $0.0.owner == owner }
                 return try ownedPasses.flatMap { try zip($0.runs, $1.get()) }.sorted { $0.0 < $1.0 }.map(\.1)
             }
@@ -237,7 +249,7 @@ final class TrainedStudy: StudyTrials {
         try explain(pending.map { ($0.index, scope) })
     }
 
-    /// Makes the repeats and control runs of each scope, and adds their results to the record with that index.
+    /// Makes the repeats and control runs that each scope asks for, and adds their results to the record at its index.
     private func explain(_ orders: [(index: Int, scope: StudyScope)]) throws {
         let jobs = orders.compactMap { index, scope in
             longRuns.records[index].map {
@@ -245,7 +257,9 @@ final class TrainedStudy: StudyTrials {
             }
         }
         let width = jobs.allSatisfy(\.run.isIndependentOfLoad) ? jobs.map(\.run).width(most: call.mostAtOnce) : 1
-        for group in width > 1 ? [jobs] : jobs.map({ [$0] }) {
+        // Jobs that cannot run side by side each need the threads of their own run.
+        let groups = width > 1 ? [jobs] : jobs.map { [$0] }
+        for group in groups {
             call.observer.progress(nil)
             let threads = (group[0].run.placement, group[0].run.rankPlacement)
             let records = try Stage.controls.time {

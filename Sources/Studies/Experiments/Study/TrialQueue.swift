@@ -12,13 +12,13 @@ final class TrialQueue {
     struct Waiting: Error {}
     typealias Search = (config: Config, make: () throws -> Void)
 
-    /// With two passes over the rows for each core, few cores are idle at the end of a batch.
+    /// A pass is the trials that one core makes together. With two for each core, few cores idle at the end of a batch.
     private static let passesPerCore = 2
     /// A batch may take four times as long as its first order alone, or else 0.5 percent of the budget.
     private static let mostDelay = (factor: 4.0, shareOfBudget: 0.005)
 
     private let ledger: Ledger
-    /// The orders that will be made next, at the same time.
+    /// The orders that will be made next, at the same time. An order is the trials that one search has asked for.
     private var batch: [TrialOrder] = []
     /// For each order in the batch, the orders that its search may need next, the likeliest first.
     private var likelyOrders: [[TrialOrder]] = []
@@ -65,7 +65,7 @@ final class TrialQueue {
 
     /// Throws unless a search may now have the machine to itself. No trials run while searches take their turns.
     func allowAlone(seconds: Double) throws {
-        guard batch.isEmpty || mayDelay(by: seconds) && ledger.hasTime(for: seconds) else { throw Waiting() }
+        guard batch.isEmpty || (mayDelay(by: seconds) && ledger.hasTime(for: seconds)) else { throw Waiting() }
         try ledger.allow(seconds)
     }
 
@@ -79,10 +79,10 @@ final class TrialQueue {
     /// How many trials of `orders` can run at the same time.
     private func width(of orders: [TrialOrder]) -> Int { orders.map(\.config.plan.width).min() ?? 1 }
 
-    private var passes: Int { batch.reduce(0) { $0 + $1.passes } }
+    private var passesOfBatch: Int { batch.reduce(0) { $0 + $1.passes } }
 
     private var isFull: Bool {
-        !batch.isEmpty && (width(of: batch) == 1 || passes >= Self.passesPerCore * width(of: batch))
+        !batch.isEmpty && (width(of: batch) == 1 || passesOfBatch >= Self.passesPerCore * width(of: batch))
     }
 
     private func hasRoom(for order: TrialOrder) -> Bool {
@@ -91,6 +91,7 @@ final class TrialQueue {
         return mayDelay(by: seconds) && ledger.hasTime(for: seconds)
     }
 
+    /// Whether the first order of the batch, which is the most urgent, may wait this long.
     private func mayDelay(by seconds: Double) -> Bool {
         let ofFirst = self.seconds(of: [batch[0]])
         return seconds <= max(Self.mostDelay.factor * ofFirst, Self.mostDelay.shareOfBudget * ledger.budget)
@@ -105,10 +106,10 @@ final class TrialQueue {
 
     /// The likely orders that fit on the idle cores. Each search gets its likeliest before any gets a second.
     private var spareOrders: [TrialOrder] {
-        var idle = ledger.trials.freeCores(for: batch) - passes
+        var idle = ledger.trials.freeCores(for: batch) - passesOfBatch
         var chosen: [TrialOrder] = []
-        for (_, order) in likelyOrders.flatMap({ $0.enumerated() }).sorted(by: { $0.offset < $1.offset })
-        where order.passes <= idle {
+        let likeliestFirst = likelyOrders.flatMap { $0.enumerated() }.sorted { $0.offset < $1.offset }
+        for (_, order) in likeliestFirst where order.passes <= idle {
             chosen.append(order)
             idle -= order.passes
         }

@@ -8,7 +8,12 @@ import Platform
 import Training
 
 /// Makes the options of a trial of any length, and says which threads and how much memory it needs.
+///
+/// A trial is a run whose step size falls to 0 at its end. A replay is a trial on one thread, with recorded delays.
 struct TrialRecipe: Sendable {
+    /// A histogram (pairs of a tau and its count) in which tau is always 0.
+    static let noDelays: [[UInt64]] = [[0, 1]]
+
     /// The most memory for the past models of a replay.
     private static let mostBytesOfDelays = 256 << 20
     /// A delayed step takes at least a cache line.
@@ -32,7 +37,7 @@ struct TrialRecipe: Sendable {
     private(set) var options: TrainingOptions
     /// The threads that evaluate, and those of the ranks. Nil if any single thread can make the runs.
     private(set) var threads: (team: Placement, ranks: Placement?)?
-    /// The rows that judge: the test rows if there are any, and otherwise the training rows.
+    /// The rows on which a trial is evaluated: the test rows if there are any, and otherwise the training rows.
     let figures: EvaluationFigures
     private let plannedRows: Double
     private let callsHost: Bool
@@ -92,18 +97,23 @@ struct TrialRecipe: Sendable {
     /// The longest delay that a replay can hold in memory. It may have to keep a model for each step of the delay.
     var longestDelay: UInt64 {
         let floats = problem.hasSparseGradients ? problem.operationsPerRow * Double(options.rowsPerUpdate) : .infinity
-        let bytes = 4 * max(Self.fewestFloatsOfStep, min(floats, Double(problem.parameterCount)))
-        return UInt64(Double(Self.mostBytesOfDelays) / bytes)
+        let bytesPerStep = 4 * max(Self.fewestFloatsOfStep, min(floats, Double(problem.parameterCount)))
+        return UInt64(Double(Self.mostBytesOfDelays) / bytesPerStep)
     }
 
     /// Plain SGD on one thread, whose delays are drawn from `histogram`, which has pairs of a tau and its count.
     func replaying(_ histogram: [[UInt64]]) -> TrialRecipe {
+        // From the longest delay downwards, skip pairs until they have more than the rare share of all updates.
         var rareCount = histogram.reduce(0) { $0 + $1[1] } / Self.rarityOfLongDelays
-        let longestUsual = histogram.last { pair in
-            defer { rareCount -= min(rareCount, pair[1]) }
-            return pair[1] > rareCount
+        var longestUsual: UInt64 = 0
+        for pair in histogram.reversed() {
+            if pair[1] > rareCount {
+                longestUsual = pair[0]
+                break
+            }
+            rareCount -= pair[1]
         }
-        let longest = min(longestUsual?[0] ?? 0, longestDelay)
+        let longest = min(longestUsual, longestDelay)
         var replay = self
         replay.workers = 1
         replay.threads = nil
@@ -120,12 +130,12 @@ struct TrialRecipe: Sendable {
         return replay
     }
 
-    /// The options of a complete run. The seeds of trials are far from those of the study's other runs.
+    /// The options of a trial. A large odd multiplier puts its seed far from those of the study's other runs.
     func complete(rows: Double, step: Double, seed number: Int) -> TrainingOptions {
         var run = options(rows: rows)
         run.reseed(options.seed &+ UInt64(number + 1) &* 0xD1B5_4A32_D192_ED03)
-        // Workers own random rows if they do in the long runs. With `shuffled` they own stripes of the file, so one that
-        // ends late would pull the model towards its part of a sorted file.
+        // Workers own random rows if they do in the long runs. With `shuffled` they own stripes of the file, so one
+        // that ends late would pull the model towards its part of a sorted file.
         run.attached.reshufflesRows = workers > 1 && run.order == .shuffleOnce
         if !run.attached.reshufflesRows { run.order = .shuffled }
         run.staleness = .off
@@ -142,6 +152,7 @@ struct TrialRecipe: Sendable {
         return run
     }
 
+    /// The options of a run on about `rows`. Its warm-up shrinks in proportion. It has at most 1e9 epochs or steps.
     private func options(rows: Double) -> TrainingOptions {
         var run = options
         let share = min(1, rows / plannedRows)

@@ -6,6 +6,7 @@ internal import Training
 /// A neural network on the bundled flights. Its minibatches take long enough for more workers to help, and it is wide
 /// enough for staleness to matter. A linear model shows neither.
 enum ExampleStudy {
+    /// The widths of the hidden layers.
     static let hidden = [16, 256]
     static let batchSize = 128
 

@@ -47,24 +47,26 @@ extension VariantData {
         guard hasExcessLoss, mayCompare(run, counts: counts), request.needsDetails || !servesOnlyDetails else {
             return scope
         }
-        // The repeats of all seeds are pooled.
+        // The repeats of all seeds are pooled, so each seed makes its share, rounded up.
         let seeds = request.seeds.count
         scope.repeatCount = ((request.repeats ?? Self.usualRepeats(of: run)) + seeds - 1) / seeds
         scope.callsHost = run.callsHost
         return scope
     }
 
-    /// The default number of repeats. It depends on the work alone: three for long runs, and more where they cost little.
+    /// The default number of repeats. It depends on the work alone: three for long runs, and more for short ones.
     private static func usualRepeats(of run: PreparedRun) -> Int {
-        let work = run.usualRows * max(1, run.problem.operationsPerRow / 100)
+        // A unit of work is a row with up to 100 operations.
+        let workOfRun = run.usualRows * max(1, run.problem.operationsPerRow / 100)
+        let workOfAllRepeats = 2e6
         let most = run.options.clock.kind.isVirtual && !run.callsHost ? 16.0 : 8
-        return Int(min(most, max(3, 2e6 / work)))
+        return Int(min(most, max(3, workOfAllRepeats / workOfRun)))
     }
 }
 
 extension ExperimentPlan {
-    /// A note warns of control runs that need this many times the memory of training, unless the amount is trifling. Any
-    /// study may set 64 MiB aside for spare models and rows.
+    /// A note warns of control runs that need this many times the memory of training, unless the amount is trifling.
+    /// Any study may set 64 MiB aside for spare models and rows.
     private static let surprisingMemory = (factor: 3, leastBytes: 80 << 20)
 
     /// The configurations of the study. They keep the lengths that the `stored` runs have.
@@ -95,8 +97,8 @@ extension ExperimentPlan {
                 try addAlternatives(of: ofVariant, to: &configs)
             }
         }
-        let points = Set(series.map(\.loaded.request.names.swept)).count
-        return StudyPlan(configs, budget: request.budget ?? request.usualBudget * Double(points), on: request.now)
+        let sweepPoints = Set(series.map(\.loaded.request.names.swept)).count
+        return StudyPlan(configs, budget: request.budget ?? request.usualBudget * Double(sweepPoints), on: request.now)
     }
 
     private mutating func prepareConfig(ofSeries index: Int, resuming stored: [RunRecord]) throws -> PreparedConfig {
@@ -125,7 +127,7 @@ extension ExperimentPlan {
         return config
     }
 
-    /// The index of a series' algorithm in its variant.
+    /// The index of a series' algorithm in its variant. A run's number is that index times the seeds, plus its seed's.
     private static func algorithmNumber(of runs: [PreparedRun]) -> Int { (runs[0].place?.number ?? 0) / runs.count }
 
     /// Links configuration `index` to that of its single worker, and adds the latter if it is missing.
@@ -159,6 +161,8 @@ extension ExperimentPlan {
             let run = configs[number].runs[0]
             return (number: number, copies: run.options.algorithmWithCopies(of: run.problem, on: run.placement))
         }
+        // All N get the same kind of alternative as the largest: Hogwild on copies of the model, or synchronous SGD.
+        // On a modelled clock, only the largest N gets one.
         let alike = all.filter { ($0.copies == nil) == (all.last?.copies == nil) }
         for (number, copies) in loaded.request.clock == .native ? alike : all.suffix(1) {
             try addAlternative(copies, of: number, loaded, to: &configs)
@@ -189,16 +193,12 @@ extension ExperimentPlan {
         if copies == nil { try addSingle(of: configs.count - 1, other, to: &configs) }
     }
 
-    /// Throws if the extra runs do not fit.
-    ///
-    /// A twin repeats a run's updates with fresh gradients. It keeps their order, in at most half of the memory that
-    /// the run leaves. If that is too little, twins are left out, and the repeats compare the run with one worker
-    /// alone.
+    /// Sets the peak memory of the extra runs, and throws if they do not fit.
     private mutating func checkMemory(of config: inout PreparedConfig, series index: Int, freeBytes: Int?) throws {
         let run = config.runs[0]
         guard config.scope.explainsRun || config.scope.repeatCount > 0 else { return }
         var memory = MemoryEstimate(run.memoryBytes)
-        // A pass for the gradient error holds two gradients, and the finished run's model.
+        // A pass for the gradient error holds two gradients and the finished run's model: 3 x 4 bytes per parameter.
         memory.add(
             max(run.needs.studyBytes, config.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
         try memory.requireFit(
@@ -212,7 +212,15 @@ extension ExperimentPlan {
                 + "\(Quantity.bytes(memory.bytes)) besides the data; training needs \(Quantity.bytes(run.memoryBytes))"
             add([note], to: index..<index + 1)
         }
-        guard run.needs.hasTwin, config.scope.repeatCount > 0 else { return }
+        if run.needs.hasTwin && config.scope.repeatCount > 0 {
+            reserveMemoryForTwins(of: &config, series: index, freeBytes: freeBytes)
+        }
+    }
+
+    /// A twin repeats a run's updates with fresh gradients. It keeps their order, in at most half of the memory that
+    /// the run leaves. If that is too little, twins are left out, and the repeats compare only with one worker.
+    private mutating func reserveMemoryForTwins(of config: inout PreparedConfig, series index: Int, freeBytes: Int?) {
+        let run = config.runs[0]
         let spare = max(0, (freeBytes ?? .max) - run.memoryBytes) / 2
         let updates = run.usualRows / Double(run.options.rowsPerUpdate)
         let bytes = Int(min(1e18, updates * Double(run.needs.orderBytesPerUpdate)))
@@ -233,7 +241,7 @@ extension PreparedRun {
     fileprivate var mayBeTimed: Bool { needs.mayBeRepeated && !hasHostedParts }
 
     fileprivate func isOfSameConfig(as record: RunRecord) -> Bool {
-        [.algorithm, .workers].allSatisfy { record.identity?[$0] == identity[$0] } && record.varied ?? [:] == varied
+        [.algorithm, .workers].allSatisfy { record.identity?[$0] == identity[$0] } && (record.varied ?? [:]) == varied
             && record.defaults?.hasAutomaticAlgorithm == origin.defaults?.hasAutomaticAlgorithm
     }
 }

@@ -60,7 +60,7 @@ public struct StalenessRequest: Sendable {
     public var swept: [String: String] = [:]
     /// The options of the command that makes the same study, for the record.
     var commandOptions: [String: String]?
-    /// See `VariantRequest.now`.
+    /// The clock of the budget, and the free memory. Tests can replace both.
     package var now: BudgetClock = realClock
     package var freeBytes: @Sendable () -> Int? = { availableMemoryBytes() }
 
@@ -109,11 +109,11 @@ public struct StalenessRequest: Sendable {
 
     private var clock: ClockKind {
         if ranksPerProcess != nil { return .mpi }
-        return if options.clock.kind.isVirtual { .virtual } else if options.clock.kind.isModel { .wall } else {
-            .native
-        }
+        if options.clock.kind.isVirtual { return .virtual }
+        return options.clock.kind.isModel ? .wall : .native
     }
 
+    /// This request for the planning, followed by that of the default training if `includesDefaultTraining`.
     private func variants(in group: ProcessGroup?) throws(InputError) -> [VariantRequest] {
         var request = try variant()
         if let group, let ranksPerProcess {
@@ -142,7 +142,7 @@ public struct StalenessRequest: Sendable {
         return Set(RunIdentity.differences(among: identities)).subtracting([.epochs, .batchSize, .stepSize, .order])
     }
 
-    private func variant() throws(InputError) -> VariantRequest {
+    private func check() throws(InputError) {
         func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
             if !condition { throw InputError(at: place, problem) }
         }
@@ -158,6 +158,10 @@ public struct StalenessRequest: Sendable {
         try require(isNilOrPositive(ranksPerProcess), "ranksPerProcess", "needs a positive number")
         try require(ranksPerProcess == nil || !options.clock.kind.isModel, "ranksPerProcess", "needs the native clock")
         try data.check()
+    }
+
+    private func variant() throws(InputError) -> VariantRequest {
+        try check()
         let choice = try AlgorithmChoice(
             algorithms, focus: nil, given: givenSettings.union(clock == .mpi ? [.clock] : []), clock: clock,
             purpose: .staleness, isHosted: false, optimizer: options.stepRule.optimizer)
@@ -176,6 +180,7 @@ public struct StalenessRequest: Sendable {
         request.placement = .policy(placement)
         request.clock = clock
         request.names.swept = swept
+        // Requests with equal keys share their data and their problem.
         let source = problem == nil ? "\(data)" : "own"
         request.keys = (source, source)
         request.commonOptions = options

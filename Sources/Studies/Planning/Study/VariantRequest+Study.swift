@@ -18,7 +18,8 @@ extension VariantRequest {
         let isGiven =
             epochs != nil || commonOptions.steps != nil || commonOptions.rounds != nil
             || commonOptions.maxSeconds != nil
-        return !isGiven && (clock == .virtual ? isQuick || problem == nil : clock != .mpi)
+        if isGiven || clock == .mpi { return false }
+        return clock != .virtual || isQuick || problem == nil
     }
 
     /// The default budget for each point of a sweep, in seconds.
@@ -30,8 +31,7 @@ extension VariantRequest {
         purpose == .staleness && !hasGivenStep && !isQuick && clock != .mpi && commonOptions.maxSeconds == nil
     }
 
-    /// The same study of the algorithm that `relaxed train` would choose. `given` has the settings that differ from their
-    /// defaults.
+    /// The same study of the algorithm that `relaxed train` would choose. `given` has the user's non-default settings.
     package func ofDefaultTraining(given: Set<Setting>, isHosted: Bool) throws(InputError) -> VariantRequest {
         var request = self
         request.algorithms = try AlgorithmChoice(

@@ -22,7 +22,7 @@ struct SpeedSection {
         return configs.grouped(by: \.name).compactMap(Self.speedUpsToLoss(ofAlgorithm:)).joined()
     }
 
-    /// The time to a loss within one run varies much more than the speed, so it is shown only as a range over the seeds.
+    /// The time to a loss within one run varies much more than the speed, so only its range over the seeds is shown.
     private static func speedUpsToLoss(ofAlgorithm configs: [StudiedConfig]) -> String? {
         let seeds = configs[0].runs.count
         let compared = configs.filter { $0.workers > 1 && $0.record.speedUp?.loss != nil }
@@ -36,6 +36,7 @@ struct SpeedSection {
         if let speedUps = config.speedUpsToLoss, let least = speedUps.min(), let most = speedUps.max() {
             return "\(Quantity.number(least, digits: 2)) to \(Quantity.number(most, digits: 2))"
         }
+        // A run has an `ownLoss` only if it has not reached the loss of one worker.
         let missesLoss = config.runs.contains { $0.speedUp?.ownLoss != nil || $0.status == .diverged }
         return missesLoss ? "some never reach it" : "unknown"
     }
