@@ -24,21 +24,21 @@ package func add(
     for i in 0..<count { unsafe target[i] = target[i].addingProduct(a, u[i]).addingProduct(b, v[i]) }
 }
 
-/// target[i] = own * x[i] + a * u[i] for `count` elements, rounded as if own * x[i] had been stored before the second
-/// term was added. The target must overlap neither array.
+/// target[i] = weight * x[i] + a * u[i] for `count` elements, rounded as if weight * x[i] had been stored before the
+/// second term was added. The target must overlap neither array.
 package func mix(
-    into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,
+    into target: UnsafeMutablePointer<Float>, _ weight: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, count: Int
 ) {
-    for i in 0..<count { unsafe target[i] = (own * x[i]).addingProduct(a, u[i]) }
+    for i in 0..<count { unsafe target[i] = (weight * x[i]).addingProduct(a, u[i]) }
 }
 
 /// Like the function above, but then adds b * v[i].
 package func mix(
-    into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,
+    into target: UnsafeMutablePointer<Float>, _ weight: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, _ b: Float, _ v: UnsafePointer<Float>, count: Int
 ) {
-    for i in 0..<count { unsafe target[i] = (own * x[i]).addingProduct(a, u[i]).addingProduct(b, v[i]) }
+    for i in 0..<count { unsafe target[i] = (weight * x[i]).addingProduct(a, u[i]).addingProduct(b, v[i]) }
 }
 
 /// a[i] = b[i] = (a[i] + b[i]) / 2 for `count` elements. The arrays must not overlap.

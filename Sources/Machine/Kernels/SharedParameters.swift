@@ -55,7 +55,7 @@ public import Synchronization
 
     /// A copy of all coordinates.
     package var values: [Float] {
-        unsafe Blocks.array(of: count, length: 2 * Self.blockLength) { unsafe copy($0, sparingZerosOf: $1) }
+        unsafe Blocks.array(of: count, length: Self.copyBlockLength) { unsafe copy($0, sparingZerosOf: $1) }
     }
 
     /// Copies the coordinates in `range` to the same indices of `target`. Skips the copy if the source and the target
@@ -90,6 +90,8 @@ public import Synchronization
     /// The number of coordinates per task in a parallel pass over the model. With smaller tasks, one thread would
     /// finish the work before the other threads wake up.
     package static let blockLength = 1 << 18
+    /// The same for a pass that copies: 2 MiB, the size of a huge page.
+    private static var copyBlockLength: Int { 2 * blockLength }
 
     /// Whether all coordinates are 0.
     package var isZero: Bool {
@@ -99,7 +101,7 @@ public import Synchronization
     /// Whether these coordinates are finite.
     package func areFinite(_ range: Range<Int>) -> Bool { largestMagnitudeBits(in: range) < Float.infinity.bitPattern }
 
-    /// The largest bit pattern of a magnitude. Bit patterns are ordered like magnitudes, with NaN last, and the
+    /// The largest bit pattern without its sign bit. Such patterns are ordered like magnitudes, with NaN last, and the
     /// compiler vectorises a maximum of integers.
     private func largestMagnitudeBits(in range: Range<Int>) -> UInt32 {
         let first = unsafe floats + range.lowerBound
@@ -112,7 +114,7 @@ public import Synchronization
     package func load(_ values: [Float]) {
         precondition(values.count <= count, "\(values.count) coordinates into \(count)")
         unsafe values.withUnsafeBufferPointer { values in
-            Blocks.forEach(of: values.count, length: 2 * Self.blockLength) { block in
+            Blocks.forEach(of: values.count, length: Self.copyBlockLength) { block in
                 unsafe (floats + block.lowerBound).update(
                     from: values.baseAddress! + block.lowerBound, count: block.count)
             }

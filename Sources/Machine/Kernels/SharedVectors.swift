@@ -1,5 +1,6 @@
 // Reads and changes a whole model that other workers may change at the same time. Every worker thread runs these
-// functions. ModelAccess.swift describes the memory model.
+// functions. With `isShared`, they use relaxed atomic accesses, mostly to eight floats at a time. Without it, they use
+// plain ones. ModelAccess.swift describes the memory model.
 
 public import Synchronization
 
@@ -52,8 +53,10 @@ package func moveChanges(_ changes: UnsafeMutablePointer<Float>, to parameters: 
     unsafe changes.update(repeating: 0, count: count)
 }
 
-/// Adds `amount` to each shared parameter whose gradient is not zero, and returns their number. It makes the same loads
-/// and stores as `addNonzeroSteps` at about the same pace, so workers lose as many of these writes.
+/// Adds `amount` to each shared parameter whose gradient is not zero, and returns their number.
+///
+/// This serves to count lost writes. It makes the same loads and stores as `addNonzeroSteps` at about the same pace, so
+/// racing workers overwrite each other as often as in training.
 package func addWhereNonzero(
     _ gradient: UnsafePointer<Float>, amount: Float, to parameters: ParameterPointer, count: Int
 ) -> Int {
@@ -62,11 +65,12 @@ package func addWhereNonzero(
     while j &+ 8 <= count {
         if unsafe hasNonzero(inEightAt: gradient + j) {
             let bits = unsafe UnsafeRawPointer(gradient + j).loadUnaligned(as: SIMD8<UInt32>.self)
-            // The addition carries into the sign bit unless the magnitude is 0.
-            let ones = ((bits & 0x7FFF_FFFF) &+ 0x7FFF_FFFF) &>> 31
-            let amounts = unsafe unsafeBitCast((0 &- ones) & amount.bitPattern, to: SIMD8<Float>.self)
+            // 1 in each lane that is not zero: adding 0x7FFF_FFFF to any other magnitude carries into the sign bit.
+            let isNonzero = ((bits & 0x7FFF_FFFF) &+ 0x7FFF_FFFF) &>> 31
+            let nonzeroMask = 0 &- isNonzero
+            let amounts = unsafe unsafeBitCast(nonzeroMask & amount.bitPattern, to: SIMD8<Float>.self)
             unsafe SharedAccess.storeEight(SharedAccess.loadEight(parameters + j) + amounts, parameters + j)
-            counts &+= ones
+            counts &+= isNonzero
         }
         j &+= 8
     }

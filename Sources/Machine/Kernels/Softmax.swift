@@ -18,8 +18,8 @@ package func softmaxGradient(
         let z = unsafe scores + row * classes
         let sum = unsafe sumOfLanes(z, classes)
         logarithms.add(sum)
-        let share = scale / sum
-        for k in 0..<classes { unsafe z[k] *= share }
+        let normaliser = scale / sum
+        for k in 0..<classes { unsafe z[k] *= normaliser }
         unsafe z[Int(labels[row])] -= scale
     }
     return loss + logarithms.total
@@ -32,10 +32,10 @@ package func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: In
     let largest = unsafe maximum(scores, classes)
     for k in 0..<classes { unsafe scores[k] -= largest }
     unsafe exponentiate(scores, count: classes)
-    let share = unsafe 1 / sumOfLanes(scores, classes)
-    for k in 0..<classes { unsafe scores[k] *= share }
+    let normaliser = unsafe 1 / sumOfLanes(scores, classes)
+    for k in 0..<classes { unsafe scores[k] *= normaliser }
     unsafe scores[label] -= 1
-    return share.isFinite
+    return normaliser.isFinite
 }
 
 /// The sum of the losses as in ``softmaxGradient(_:labels:rows:classes:scale:)``, and the number of rows whose label
@@ -43,26 +43,28 @@ package func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: In
 package func softmaxLoss(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int
 ) -> (loss: Double, right: Int) {
-    // With a constant, the compiler removes the loops over two classes.
+    // Two classes get their own inlined copy, in which the compiler unrolls the loops over the classes.
     unsafe classes == 2
-        ? lossAndRight(scores, labels, rows: rows, classes: 2)
-        : lossAndRight(scores, labels, rows: rows, classes: classes)
+        ? lossAndCorrectCount(scores, labels, rows: rows, classes: 2)
+        : lossAndCorrectCount(scores, labels, rows: rows, classes: classes)
 }
 
-@inline(__always) private func lossAndRight(
+@inline(__always) private func lossAndCorrectCount(
     _ scores: UnsafeMutablePointer<Float>, _ labels: UnsafePointer<Float>, rows: Int, classes: Int
 ) -> (loss: Double, right: Int) {
     var right = 0
     for row in 0..<rows {
         let z = unsafe scores + row * classes
         let label = unsafe Int(labels[row])
-        let best = unsafe z[label]
-        // Counting needs no branch, which the processor could not predict. A NaN is neither below nor equal.
+        let labelScore = unsafe z[label]
+        // The row is right if the label beats every class. It wins a tie with itself and with later classes, and never
+        // beats a NaN. Counting avoids a branch that the processor could not predict.
         var beaten = 0
         for k in 0..<classes {
-            let isBelow = unsafe z[k] < best ? 1 : 0
-            let isEqual = unsafe z[k] == best ? 1 : 0
-            beaten &+= isBelow | (isEqual & (k >= label ? 1 : 0))
+            let isBelow = unsafe z[k] < labelScore ? 1 : 0
+            let isEqual = unsafe z[k] == labelScore ? 1 : 0
+            let winsTie = k >= label ? 1 : 0
+            beaten &+= isBelow | (isEqual & winsTie)
         }
         right &+= beaten == classes ? 1 : 0
     }
@@ -73,7 +75,7 @@ package func softmaxLoss(
     return (loss + logarithms.total, right)
 }
 
-/// Sums the logarithms of numbers from 1 up. It multiplies them first, so that hundreds share one logarithm.
+/// Sums the logarithms of numbers that are at least 1. It multiplies them first, so that hundreds share one logarithm.
 private struct SumOfLogarithms {
     var sum = 0.0
     var product = 1.0
@@ -82,6 +84,7 @@ private struct SumOfLogarithms {
 
     @inline(__always) mutating func add(_ number: Float) {
         product *= Double(number)
+        // A Float is below 1e39, so the next product cannot overflow a Double, which ends at 1e308.
         if product > 1e250 { self = SumOfLogarithms(sum: total, product: 1) }
     }
 }

@@ -132,13 +132,13 @@ package func sparseAdd(
 /// indices.
 ///
 /// This is the implicit step of a quadratic penalty with weight `weights[j]` on each touched coordinate (see
-/// `decayingIncrement`). It is stable for any decay >= 0.
+/// `decayingIncrement`). It is stable for any decay >= 0. `dither` is the random state for `ditheredSum`.
 @inlinable @inline(__always)
 package func sparseAddDecaying(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
     scale: Float, decay: Float, weights: UnsafePointer<Float>, dither: UnsafeMutablePointer<UInt64>
 ) {
-    // Tiny steps need random rounding: see `ditheredSum`.
+    // Tiny steps need random rounding. `ditheredSum` explains why, and uses the same factor 2^-20.
     if abs(scale) < 0x1p-20 {
         for k in 0..<count {
             let coordinate = unsafe model + Int(indices[k])
@@ -159,7 +159,7 @@ package func sparseAddDecaying(
     }
 }
 
-/// x + increment, rounded at random if `step` is tiny compared to x, so that the mean is exact.
+/// x + increment, rounded at random so that the mean is exact if `step` is tiny: below 2^-20 |x|, or 8 to 16 ulps of x.
 ///
 /// `step` is the part of the increment that comes from the row's gradient. The rest comes from a penalty and hardly
 /// differs from row to row. If `step` is tiny, rounding to nearest would therefore err in the same direction every
@@ -169,7 +169,8 @@ package func sparseAddDecaying(
 @inlinable @inline(__always)
 package func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
     let sum = x + increment
-    return unsafe abs(step) < 0x1p-20 * abs(x) ? dithered(sum, lacking: increment - (sum - x), state) : sum
+    let isStepTiny = abs(step) < 0x1p-20 * abs(x)
+    return unsafe isStepTiny ? dithered(sum, lacking: increment - (sum - x), state) : sum
 }
 
 /// One step of Knuth's linear congruential generator. Use only the high bits.
@@ -178,11 +179,13 @@ package func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: U
     return unsafe state.pointee
 }
 
-/// Returns `sum` or the adjacent float at random, so that the mean is `sum` + `lacking`.
+/// Returns `sum` or the adjacent float at random, so that the mean is `sum` plus its rounding error `lacking`.
 @usableFromInline func dithered(_ sum: Float, lacking: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
     let word = unsafe nextDither(state)
     let neighbour = lacking > 0 ? sum.nextUp : sum.nextDown
-    return Double(word &>> 11) * 0x1p-53 * Double(abs(neighbour - sum)) < Double(abs(lacking)) ? neighbour : sum
+    let uniform = Double(word &>> 11) * 0x1p-53  // in [0, 1)
+    let gap = Double(abs(neighbour - sum))
+    return uniform * gap < Double(abs(lacking)) ? neighbour : sum
 }
 
 /// Returns (x + step) / (1 + decay) - x, with a relative error of a few ulps. Evaluating that formula directly would
@@ -213,7 +216,7 @@ package func sparseAccumulate(
     }
 }
 
-/// model[j] -= share * model[j] for the first `count` coordinates of a model with a single writer.
+/// model[j] -= share * model[j] for `count` coordinates of a model with a single writer. Results below 2^-100 become 0.
 package func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
     for j in 0..<count {
         let x = unsafe model[j].load(ordering: .relaxed)
@@ -238,7 +241,7 @@ package func sparseDotInDouble(
 
 /// Prefetches a row that will be needed soon, at most the first 1,024 bytes of each array.
 ///
-/// Only worthwhile if single rows are visited in random order: within a block, the processor's own prefetcher suffices.
+/// Only worthwhile if single rows are visited in random order. For adjacent rows, the processor's prefetcher suffices.
 @inlinable @inline(__always)
 package func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int) {
     let end = min(count, 256)
@@ -247,7 +250,7 @@ package func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePoint
     while k < end {
         unsafe prefetchForReading(indices + k)
         unsafe prefetchForReading(values + k)
-        k &+= 16
+        k &+= 16  // one cache line
     }
     // A row rarely begins at the start of a cache line, so its end may reach into one more line.
     unsafe prefetchForReading(indices + end - 1)

@@ -5,12 +5,12 @@
 
 public import CPlatformShims
 
-/// Prefetches for `add` and `copy`, 1,024 bytes ahead: the source for reading, the target for writing.
+/// The prefetching of `add` and `copy`, 1,024 bytes ahead: the source for reading, the target for writing.
 ///
 /// Prefetching helps if the vector's size is in the range `bytes`, where it still fits in the cores' caches. For
 /// smaller vectors it only costs time, and for larger ones the processor's own prefetcher is faster.
 @usableFromInline enum Ahead {
-    @usableFromInline static let bytes = 16 << 10...4 << 20
+    @usableFromInline static let bytes = (16 << 10)...(4 << 20)
 
     /// Prefetches two cache lines of each vector, 1,024 bytes after the byte offset `at`.
     @inlinable @inline(__always) static func ask(_ to: UnsafeMutableRawPointer, _ from: UnsafeRawPointer, _ at: Int) {
@@ -27,25 +27,25 @@ package func add(into target: UnsafeMutablePointer<Float>, from source: UnsafePo
     let to = UnsafeMutableRawPointer(target)
     let from = unsafe UnsafeRawPointer(source)
     let bytes = 4 &* count
-    var at = 0
-    let prefetches = Ahead.bytes.contains(bytes)
-    while at &+ 128 <= bytes {
-        if prefetches { unsafe Ahead.ask(to, from, at) }
-        let a = unsafe from.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-        let b = unsafe from.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        let c = unsafe from.loadUnaligned(fromByteOffset: at &+ 64, as: SIMD8<Float>.self)
-        let d = unsafe from.loadUnaligned(fromByteOffset: at &+ 96, as: SIMD8<Float>.self)
-        let e = unsafe to.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-        let f = unsafe to.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        let g = unsafe to.loadUnaligned(fromByteOffset: at &+ 64, as: SIMD8<Float>.self)
-        let h = unsafe to.loadUnaligned(fromByteOffset: at &+ 96, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: a + e, toByteOffset: at, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: b + f, toByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: c + g, toByteOffset: at &+ 64, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: d + h, toByteOffset: at &+ 96, as: SIMD8<Float>.self)
-        at &+= 128
+    var offset = 0
+    let shouldPrefetch = Ahead.bytes.contains(bytes)
+    while offset &+ 128 <= bytes {
+        if shouldPrefetch { unsafe Ahead.ask(to, from, offset) }
+        let a = unsafe from.loadUnaligned(fromByteOffset: offset, as: SIMD8<Float>.self)
+        let b = unsafe from.loadUnaligned(fromByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        let c = unsafe from.loadUnaligned(fromByteOffset: offset &+ 64, as: SIMD8<Float>.self)
+        let d = unsafe from.loadUnaligned(fromByteOffset: offset &+ 96, as: SIMD8<Float>.self)
+        let e = unsafe to.loadUnaligned(fromByteOffset: offset, as: SIMD8<Float>.self)
+        let f = unsafe to.loadUnaligned(fromByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        let g = unsafe to.loadUnaligned(fromByteOffset: offset &+ 64, as: SIMD8<Float>.self)
+        let h = unsafe to.loadUnaligned(fromByteOffset: offset &+ 96, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: a + e, toByteOffset: offset, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: b + f, toByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: c + g, toByteOffset: offset &+ 64, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: d + h, toByteOffset: offset &+ 96, as: SIMD8<Float>.self)
+        offset &+= 128
     }
-    for i in at / 4..<count { unsafe target[i] += source[i] }
+    for i in offset / 4..<count { unsafe target[i] += source[i] }
 }
 
 /// target[i] = a[i] + b[i] for `count` elements. The target must overlap neither array.
@@ -72,23 +72,23 @@ package func copy(into target: UnsafeMutablePointer<Float>, from source: UnsafeP
     let to = UnsafeMutableRawPointer(target)
     let from = unsafe UnsafeRawPointer(source)
     let bytes = 4 * count
-    let isLibraryFaster = bytes > 2 << 10 && bytes < 512 << 10
+    let isLibraryFaster = bytes > (2 << 10) && bytes < (512 << 10)
     if isLibraryFaster { return unsafe to.copyMemory(from: from, byteCount: bytes) }
-    var at = 0
-    let prefetches = Ahead.bytes.contains(bytes)
-    while at &+ 128 <= bytes {
-        if prefetches { unsafe Ahead.ask(to, from, at) }
-        let a = unsafe from.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-        let b = unsafe from.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        let c = unsafe from.loadUnaligned(fromByteOffset: at &+ 64, as: SIMD8<Float>.self)
-        let d = unsafe from.loadUnaligned(fromByteOffset: at &+ 96, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: a, toByteOffset: at, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: b, toByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: c, toByteOffset: at &+ 64, as: SIMD8<Float>.self)
-        unsafe to.storeBytes(of: d, toByteOffset: at &+ 96, as: SIMD8<Float>.self)
-        at &+= 128
+    var offset = 0
+    let shouldPrefetch = Ahead.bytes.contains(bytes)
+    while offset &+ 128 <= bytes {
+        if shouldPrefetch { unsafe Ahead.ask(to, from, offset) }
+        let a = unsafe from.loadUnaligned(fromByteOffset: offset, as: SIMD8<Float>.self)
+        let b = unsafe from.loadUnaligned(fromByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        let c = unsafe from.loadUnaligned(fromByteOffset: offset &+ 64, as: SIMD8<Float>.self)
+        let d = unsafe from.loadUnaligned(fromByteOffset: offset &+ 96, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: a, toByteOffset: offset, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: b, toByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: c, toByteOffset: offset &+ 64, as: SIMD8<Float>.self)
+        unsafe to.storeBytes(of: d, toByteOffset: offset &+ 96, as: SIMD8<Float>.self)
+        offset &+= 128
     }
-    if at < bytes { unsafe (to + at).copyMemory(from: from + at, byteCount: bytes &- at) }
+    if offset < bytes { unsafe (to + offset).copyMemory(from: from + offset, byteCount: bytes &- offset) }
 }
 
 /// a[i] = b[i] = a[i] + b[i] for `count` elements. The arrays must not overlap.
@@ -103,27 +103,28 @@ package func addBoth(_ a: UnsafeMutablePointer<Float>, _ b: UnsafeMutablePointer
     let bytes = 4 &* count
     let ahead = 1_024
     let fitsInCaches = bytes <= 4 << 20
-    var at = 0
-    while fitsInCaches && at < min(bytes, ahead) {
-        unsafe relaxed_prefetch_for_writing(right + at)
-        at &+= 64
+    // The main loop prefetches `ahead` bytes in advance, so the first bytes need their own loop.
+    var offset = 0
+    while fitsInCaches && offset < min(bytes, ahead) {
+        unsafe relaxed_prefetch_for_writing(right + offset)
+        offset &+= 64
     }
-    at = 0
-    while at &+ 64 <= bytes {
-        if fitsInCaches && at &+ ahead < bytes { unsafe relaxed_prefetch_for_writing(right + (at &+ ahead)) }
+    offset = 0
+    while offset &+ 64 <= bytes {
+        if fitsInCaches && offset &+ ahead < bytes { unsafe relaxed_prefetch_for_writing(right + (offset &+ ahead)) }
         let low =
-            unsafe left.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
-            + right.loadUnaligned(fromByteOffset: at, as: SIMD8<Float>.self)
+            unsafe left.loadUnaligned(fromByteOffset: offset, as: SIMD8<Float>.self)
+            + right.loadUnaligned(fromByteOffset: offset, as: SIMD8<Float>.self)
         let high =
-            unsafe left.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
-            + right.loadUnaligned(fromByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        unsafe left.storeBytes(of: low, toByteOffset: at, as: SIMD8<Float>.self)
-        unsafe left.storeBytes(of: high, toByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        unsafe right.storeBytes(of: low, toByteOffset: at, as: SIMD8<Float>.self)
-        unsafe right.storeBytes(of: high, toByteOffset: at &+ 32, as: SIMD8<Float>.self)
-        at &+= 64
+            unsafe left.loadUnaligned(fromByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+            + right.loadUnaligned(fromByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        unsafe left.storeBytes(of: low, toByteOffset: offset, as: SIMD8<Float>.self)
+        unsafe left.storeBytes(of: high, toByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        unsafe right.storeBytes(of: low, toByteOffset: offset, as: SIMD8<Float>.self)
+        unsafe right.storeBytes(of: high, toByteOffset: offset &+ 32, as: SIMD8<Float>.self)
+        offset &+= 64
     }
-    for i in at / 4..<count {
+    for i in offset / 4..<count {
         let sum = unsafe a[i] + b[i]
         unsafe a[i] = sum
         unsafe b[i] = sum

@@ -12,9 +12,9 @@ public import CPlatformShims
     /// Whether the training loop tells the step about an upcoming row, so that the step can prefetch all weights of
     /// that row.
     @usableFromInline package var isByRow = false
-    /// How many nonzeros ahead the step prefetches, if `isByRow` is false. Only rows that end before nonzero number
-    /// `end` do this, so that the look-ahead stays within the data.
+    /// How many nonzeros ahead the step prefetches, if `isByRow` is false.
     @usableFromInline package var distance = 0
+    /// Only rows that end before this nonzero look ahead, so that they stay within the data. With 0, no row does.
     @usableFromInline package var end = 0
 
     @inlinable package init() {}
@@ -26,7 +26,7 @@ public import CPlatformShims
         return prefetch
     }
 
-    /// Prefetches a fixed distance ahead, for rows that are mostly visited in storage order.
+    /// Prefetches a fixed distance ahead, for rows that are mostly visited in storage order and have `nonzeros` in all.
     ///
     /// A step then interleaves its prefetches with its arithmetic. That is faster than `byRow`, because a core can have
     /// only about 12 cache misses in flight.
@@ -76,7 +76,7 @@ package func prefetchWeights(_ model: UnsafeRawPointer, _ indices: UnsafePointer
     var offset = 0
     while offset < lastOffset {
         unsafe relaxed_prefetch(weights + offset)
-        offset &+= 64
+        offset &+= 64  // one cache line
     }
     unsafe relaxed_prefetch(weights + lastOffset)
 }

@@ -44,7 +44,8 @@ public enum RandomConsumer: UInt64, CaseIterable, Sendable {
     /// Every step of the computation is a bijection. So different consumers with the same seed get different keys, and
     /// so do different seeds with the same consumer.
     @inlinable package func key(seed: UInt64) -> SIMD2<UInt32> {
-        let z = Self.scrambled(Self.scrambled(seed) &+ rawValue &* 0x9E37_79B9_7F4A_7C15)
+        let splitMixIncrement: UInt64 = 0x9E37_79B9_7F4A_7C15
+        let z = Self.scrambled(Self.scrambled(seed) &+ rawValue &* splitMixIncrement)
         return SIMD2(UInt32(truncatingIfNeeded: z), UInt32(truncatingIfNeeded: z &>> 32))
     }
 

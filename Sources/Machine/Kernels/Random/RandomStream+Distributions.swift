@@ -11,21 +11,22 @@ extension RandomStream {
 
     /// A standard normal number (Marsaglia's polar method).
     public mutating func nextNormal() -> Double {
-        let (u, square) = nextInDisc()
-        return u * (-2 * log(square) / square).squareRoot()
+        let (u, radiusSquared) = nextInDisc()
+        return u * (-2 * log(radiusSquared) / radiusSquared).squareRoot()
     }
 
     /// A number from Student's t distribution with 3 degrees of freedom (Bailey's polar method, 1994). It has heavy
     /// tails, like gradients: its variance is 3, and it has no fourth moment.
     public mutating func nextStudentT() -> Double {
-        let (u, square) = nextInDisc()
-        return u * (3 * (cbrt(1 / (square * square)) - 1) / square).squareRoot()
+        let (u, radiusSquared) = nextInDisc()
+        return u * (3 * (cbrt(1 / (radiusSquared * radiusSquared)) - 1) / radiusSquared).squareRoot()
     }
 
     /// The logarithm of a gamma variable with scale 1 and any `shape` above 0. With a small shape, the variable itself
     /// would mostly be rounded to 0.
     ///
-    /// Uses the method of Marsaglia and Tsang (2000) for shape + 1, times U^(1/shape).
+    /// Draws a gamma variable for shape + 1 as in Marsaglia and Tsang (2000), whose names d, c, x and v these are. Its
+    /// product with U^(1/shape), for a uniform U, has the requested shape.
     package mutating func nextLogGamma(shape: Double) -> Double {
         let d = shape + 1 - 1.0 / 3
         let c = 1 / (9 * d).squareRoot()
@@ -43,12 +44,12 @@ extension RandomStream {
 
     /// One coordinate of a uniform point in the unit disc, and the square of the point's distance from the centre,
     /// which is never 0.
-    private mutating func nextInDisc() -> (u: Double, square: Double) {
+    private mutating func nextInDisc() -> (u: Double, radiusSquared: Double) {
         while true {
             let u = 2 * nextUnitDouble() - 1
             let v = 2 * nextUnitDouble() - 1
-            let square = u * u + v * v
-            if square < 1 && square > 0 { return (u, square) }
+            let radiusSquared = u * u + v * v
+            if radiusSquared < 1 && radiusSquared > 0 { return (u, radiusSquared) }
         }
     }
 }

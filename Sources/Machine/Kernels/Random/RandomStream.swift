@@ -8,6 +8,7 @@
 @frozen public struct RandomStream: RandomNumberGenerator, Sendable {
     @usableFromInline var counter: SIMD4<UInt32>
     @usableFromInline let key: SIMD2<UInt32>
+    /// Each counter gives two words of 64 bits. The second one waits here for the next call.
     @usableFromInline var spare: UInt64 = 0
     @usableFromInline var hasSpare = false
 
@@ -31,7 +32,7 @@
             later.hasSpare = false
             rest -= 1
         }
-        later.counter.x &+= UInt32(truncatingIfNeeded: rest / 2)
+        later.counter.x &+= UInt32(truncatingIfNeeded: rest / 2)  // the index advances once for every two words
         if !rest.isMultiple(of: 2) { _ = later.next() }
         return later
     }
@@ -54,7 +55,7 @@
         precondition(upperBound > 0, "upperBound must be positive")
         var product = next().multipliedFullWidth(by: upperBound)
         if product.low < upperBound {
-            let threshold = (0 &- upperBound) % upperBound
+            let threshold = (0 &- upperBound) % upperBound  // 2^64 mod upperBound
             while product.low < threshold { product = next().multipliedFullWidth(by: upperBound) }
         }
         return product.high
@@ -67,20 +68,20 @@
     @inlinable package mutating func nextUnitDouble() -> Double { Double(next() &>> 11) * 0x1p-53 }
 }
 
-/// The Philox4x32-10 bijection, applied to the counter with the given key.
+/// The Philox4x32-10 bijection of the counter. Its multipliers and key increments are those of the paper.
 @inlinable @inline(__always) package func philox4x32(counter: SIMD4<UInt32>, key: SIMD2<UInt32>) -> SIMD4<UInt32> {
     // Scalars, because each round would otherwise move the words in and out of a vector.
     var (x, y, z, w) = (counter.x, counter.y, counter.z, counter.w)
-    var (first, second) = (key.x, key.y)
+    var (key0, key1) = (key.x, key.y)
     for _ in 0..<10 {
         let a = UInt64(x) &* 0xD251_1F53
         let b = UInt64(z) &* 0xCD9E_8D57
-        x = UInt32(truncatingIfNeeded: b &>> 32) ^ y ^ first
+        x = UInt32(truncatingIfNeeded: b &>> 32) ^ y ^ key0
         y = UInt32(truncatingIfNeeded: b)
-        z = UInt32(truncatingIfNeeded: a &>> 32) ^ w ^ second
+        z = UInt32(truncatingIfNeeded: a &>> 32) ^ w ^ key1
         w = UInt32(truncatingIfNeeded: a)
-        first &+= 0x9E37_79B9
-        second &+= 0xBB67_AE85
+        key0 &+= 0x9E37_79B9
+        key1 &+= 0xBB67_AE85
     }
     return SIMD4(x, y, z, w)
 }

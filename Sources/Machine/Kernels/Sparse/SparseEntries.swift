@@ -6,7 +6,7 @@
     /// How many entries ahead the dense vector is prefetched.
     static var ahead: Int { 32 }
 
-    let words: UnsafePointer<UInt32>
+    let words: UnsafePointer<UInt32>  // `width` + 1 words for each entry
     package let count: Int
     package let width: Int
 
@@ -19,7 +19,7 @@
     /// The entries in a message, which must be aligned to 4 bytes.
     package init(_ bytes: UnsafeRawBufferPointer, width: Int) {
         let first = unsafe bytes.baseAddress?.assumingMemoryBound(to: UInt32.self)
-        // An empty message may have no address. Its entries are never read.
+        // An empty message may have no address. It gets an aligned dummy address, which is never read.
         unsafe self.init(first ?? UnsafePointer(bitPattern: 8)!, count: bytes.count / (4 + 4 * width), width: width)
     }
 
@@ -82,24 +82,27 @@
     @inline(__always) func forEachElement(
         in x: UnsafeMutablePointer<Float>, _ body: (_ element: UnsafeMutablePointer<Float>, _ value: Float) -> Void
     ) {
-        let prefetched = unsafe max(0, count &- Self.ahead)
+        // The entries from here on prefetch nothing, so that no index is read beyond the end of the list.
+        let prefetchEnd = unsafe max(0, count &- Self.ahead)
         if unsafe width > 1 {
             for entry in unsafe 0..<count {
-                if entry < prefetched { unsafe prefetchWeights(x + Int(index(entry &+ 4)), of: 0, classes: width) }
+                // Prefetches the `width` elements of the entry four places ahead.
+                if entry < prefetchEnd { unsafe prefetchWeights(x + Int(index(entry &+ 4)), of: 0, classes: width) }
                 let elements = unsafe x + Int(index(entry))
                 let values = unsafe values(entry)
                 for k in unsafe 0..<width { unsafe body(elements + k, values[k]) }
             }
             return
         }
+        // With the width 1, an entry is two words: its index and its value.
         @inline(__always) func visit(_ entry: Int) {
             unsafe body(x + Int(words[2 &* entry]), Float(bitPattern: words[2 &* entry &+ 1]))
         }
         for entry in unsafe 0..<min(count, Self.ahead) { unsafe prefetchWeight(x, words[2 &* entry]) }
-        for entry in 0..<prefetched {
+        for entry in 0..<prefetchEnd {
             unsafe prefetchWeight(x, words[2 &* (entry &+ Self.ahead)])
             visit(entry)
         }
-        for entry in unsafe prefetched..<count { visit(entry) }
+        for entry in unsafe prefetchEnd..<count { visit(entry) }
     }
 }

@@ -1,13 +1,15 @@
 // Sorts and merges lists of nonzeros. Only one thread at a time uses an instance.
 //
-// A list is "sorted" if its indices strictly increase. The loops for entries of width 1 have no branches that depend on
-// the indices, because the processor could not predict them.
+// An entry of a list is an index and `width` floats. An entry of width 1 is a `Pair`. A list is "sorted" if its indices
+// strictly increase. The loops for pairs have no branches that depend on the indices, because the processor could not
+// predict them.
 
 /// Sorts lists whose indices are below a known limit, with a radix sort.
 @safe package final class SparseSorter {
     private let indexBits: Int
-    /// Pairs of an index and a value or an entry's number, before and after a pass.
-    private let keys = (SparseVector(width: 1), SparseVector(width: 1))
+    /// Two buffers of pairs. Each pass of the sort moves the pairs from one to the other.
+    private let scratch = (SparseVector(width: 1), SparseVector(width: 1))
+    /// For each value of a digit: first the number of pairs that have it, then the position of the next such pair.
     private let starts = UnsafeMutablePointer<UInt32>.allocate(capacity: 1 << mostDigitBits)
 
     private static var mostDigitBits: Int { 11 }
@@ -22,15 +24,16 @@
         let count = unsafe list.count
         let width = unsafe list.width
         sum.removeAll()
-        keys.0.removeAll()
-        keys.1.removeAll()
-        let buffers = unsafe (pairs(keys.0.extend(by: count)), pairs(keys.1.extend(by: count)))
+        scratch.0.removeAll()
+        scratch.1.removeAll()
+        let buffers = unsafe (pairs(scratch.0.extend(by: count)), pairs(scratch.1.extend(by: count)))
         let target = unsafe sum.extend(by: count)
         if width == 1 {
             let sorted = unsafe sorted(pairs(UnsafeMutablePointer(mutating: list.words)), count, buffers)
             sum.count = unsafe Self.addEqual(sorted, count, into: pairs(target))
             return
         }
+        // Wider entries are not moved by the sort. It sorts pairs whose value holds the bits of the entry's number.
         for entry in 0..<count {
             unsafe buffers.1[entry] = Pair(index: list.index(entry), value: Float(bitPattern: UInt32(entry)))
         }
@@ -52,20 +55,21 @@
         _ buffers: (UnsafeMutablePointer<Pair>, UnsafeMutablePointer<Pair>)
     ) -> UnsafeMutablePointer<Pair> {
         // A pass also takes time for each possible digit, so short lists get short digits.
-        let mostBits = min(Self.mostDigitBits, max(4, Int.bitWidth - count.leadingZeroBitCount))
-        let passes = (indexBits + mostBits - 1) / mostBits
-        let bits = (indexBits + passes - 1) / passes
+        let digitBitsLimit = min(Self.mostDigitBits, max(4, Int.bitWidth - count.leadingZeroBitCount))
+        let passes = (indexBits + digitBitsLimit - 1) / digitBitsLimit
+        let digitBits = (indexBits + passes - 1) / passes
         let starts = unsafe starts
-        let mask = UInt32(1 << bits - 1)
+        let mask = UInt32((1 << digitBits) - 1)
         var from = unsafe source
         for pass in 0..<passes {
             let to = unsafe pass.isMultiple(of: 2) ? buffers.0 : buffers.1
-            let shift = UInt32(pass * bits)
-            unsafe starts.update(repeating: 0, count: 1 << bits)
+            let shift = UInt32(pass * digitBits)
+            unsafe starts.update(repeating: 0, count: 1 << digitBits)
             for i in 0..<count { unsafe starts[Int(from[i].index &>> shift & mask)] &+= 1 }
             var total: UInt32 = 0
-            for digit in 0..<1 << bits { unsafe (starts[digit], total) = unsafe (total, total &+ starts[digit]) }
+            for digit in 0..<1 << digitBits { unsafe (starts[digit], total) = unsafe (total, total &+ starts[digit]) }
             for i in 0..<count {
+                // Moves the pair as one word, whose low half is the index.
                 let pair = unsafe UnsafeRawPointer(from + i).loadUnaligned(as: UInt64.self)
                 let start = unsafe starts + Int(UInt32(truncatingIfNeeded: pair) &>> shift & mask)
                 let place = unsafe start.pointee
@@ -80,7 +84,7 @@
     /// Adds adjacent entries with equal indices. Returns the number of entries in `sum`.
     private static func addEqual(_ list: UnsafePointer<Pair>, _ count: Int, into sum: UnsafeMutablePointer<Pair>) -> Int
     {
-        var last = Pair(index: .max, value: 0)
+        var last = Pair(index: .max, value: 0)  // no entry has this index, so the first one counts as new
         var sumCount = 0
         for i in 0..<count {
             let next = unsafe list[i]
@@ -100,11 +104,12 @@ extension SparseVector {
         removeAll()
         let source = unsafe pairs(UnsafeMutablePointer(mutating: list.words))
         let target = unsafe pairs(extend(by: list.count))
-        // A fixed-point number with 32 bits of fraction.
+        // This is a counting sort. `chunksPerIndex` is a fixed-point number with 32 bits of fraction.
         let chunksPerIndex = (ends.count << 32) / ends[ends.count - 1]
         unsafe ends.withUnsafeBufferPointer { ends in
             unsafe places.withUnsafeMutableBufferPointer { places in
-                // A division for each entry would take longer than all the rest. The estimate is rarely too low.
+                // Estimates the chunk by a multiplication, because a division would take longer than all the rest. The
+                // loop corrects the rare estimate that is too low.
                 @inline(__always) func chunk(_ entry: Int) -> Int {
                     let index = unsafe Int(source[entry].index)
                     var chunk = (index &* chunksPerIndex) &>> 32
@@ -124,7 +129,7 @@ extension SparseVector {
         }
     }
 
-    /// Replaces this list by the sorted sum of two other sorted lists. Exchanging the two changes no bit.
+    /// Replaces this list by the sorted sum of two other sorted lists. a + b and b + a give the same bits.
     package func merge(_ a: SparseEntries, _ b: SparseEntries) {
         removeAll()
         var i = 0
@@ -147,6 +152,7 @@ extension SparseVector {
             }
             count = sumCount
         }
+        // Merges wider entries. With the width 1, one of the lists is already used up.
         while unsafe i < a.count && j < b.count {
             let u = unsafe a.index(i)
             let v = unsafe b.index(j)
@@ -159,6 +165,7 @@ extension SparseVector {
         unsafe append(b[j..<b.count])
     }
 
+    /// Adds `width` floats to those of the last entry.
     fileprivate func addToLast(_ values: UnsafePointer<Float>) {
         let last = unsafe UnsafeMutablePointer(mutating: entries.values(count &- 1))
         for k in 0..<width { unsafe last[k] += values[k] }

@@ -2,9 +2,10 @@
 
 internal import Glibc
 
-/// A list of `SparseEntries` that grows as needed. It keeps its memory when it is emptied.
+/// A list that grows as needed, and keeps its memory when it is emptied. An entry takes `width` + 1 words: an index,
+/// and the floats for the elements from that index on. `SparseEntries` is a view of such a list.
 ///
-/// A run does not count this memory. It counts a dense gradient instead, which is larger and stays untouched.
+/// A run's memory check leaves this list out. It counts a dense gradient instead, which is larger and stays untouched.
 @safe package final class SparseVector {
     /// The number of floats in an entry.
     package let width: Int
@@ -15,7 +16,7 @@ internal import Glibc
 
     package init(width: Int) {
         self.width = width
-        unsafe words = malloc(8).assumingMemoryBound(to: UInt32.self)
+        unsafe words = malloc(8).assumingMemoryBound(to: UInt32.self)  // a placeholder until the list grows
     }
 
     deinit { unsafe free(words) }
@@ -75,7 +76,7 @@ internal import Glibc
         }
     }
 
-    /// Appends the outer product of a sparse row and `width` factors. Feature j has the elements from j `width` on.
+    /// Appends the outer product of a sparse row and `width` factors. The entry of feature j has the index j * `width`.
     package func appendProducts(
         _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int,
         times factors: UnsafePointer<Float>
@@ -113,17 +114,18 @@ internal import Glibc
         let first = count
         unsafe append(step)
         let width = width
-        var old = unsafe words + first &* (width &+ 1)
-        var left = 0
+        // The copy of `step` has the right indices. The loop overwrites its floats with the old values of x.
+        var journal = unsafe words + first &* (width &+ 1)
+        var floatsLeftInEntry = 0
         unsafe step.forEachElement(in: x) { element, value in
             // Skip the index at the start of an entry.
-            if left == 0 {
-                unsafe old = unsafe old + 1
-                left = width
+            if floatsLeftInEntry == 0 {
+                unsafe journal = unsafe journal + 1
+                floatsLeftInEntry = width
             }
-            unsafe old.pointee = element.pointee.bitPattern
-            unsafe old = unsafe old + 1
-            left = left &- 1
+            unsafe journal.pointee = element.pointee.bitPattern
+            unsafe journal = unsafe journal + 1
+            floatsLeftInEntry = floatsLeftInEntry &- 1
             unsafe element.pointee.addProduct(factor, value)
         }
     }
@@ -144,16 +146,17 @@ internal import Glibc
     package func undo(in x: UnsafeMutablePointer<Float>) {
         let entries = unsafe entries
         @inline(__always) func undo(width: Int) {
-            let fixed = unsafe SparseEntries(entries.words, count: entries.count, width: width)
-            for entry in unsafe (0..<fixed.count).reversed() {
+            let journal = unsafe SparseEntries(entries.words, count: entries.count, width: width)
+            for entry in unsafe (0..<journal.count).reversed() {
                 if unsafe entry >= SparseEntries.ahead {
-                    unsafe prefetchWeight(x, fixed.index(entry &- SparseEntries.ahead))
+                    unsafe prefetchWeight(x, journal.index(entry &- SparseEntries.ahead))
                 }
-                let elements = unsafe x + Int(fixed.index(entry))
-                let values = unsafe UnsafeMutablePointer(mutating: fixed.values(entry))
-                for k in 0..<width { unsafe (elements[k], values[k]) = unsafe (values[k], elements[k] - values[k]) }
+                let elements = unsafe x + Int(journal.index(entry))
+                let old = unsafe UnsafeMutablePointer(mutating: journal.values(entry))
+                for k in 0..<width { unsafe (elements[k], old[k]) = unsafe (old[k], elements[k] - old[k]) }
             }
         }
+        // The width 1 gets its own inlined copy, in which the width is a constant.
         if width == 1 { undo(width: 1) } else { undo(width: width) }
     }
 }

@@ -1,20 +1,21 @@
 // Passes rows through a layer by dot products, which read its weights in place. Every worker thread runs this code.
 //
-// Each dot product has eight partial sums. They fill a register of AVX2, and a register of AVX-512 holds those of two
-// outputs.
+// A tile is a few rows times up to four outputs, whose sums all stay in registers. Each dot product has eight partial
+// sums. They fill a register of AVX2, and a register of AVX-512 holds those of two outputs.
 
 internal import CPlatformShims
 
 private typealias Eight = SIMD8<Float>
 
 /// Up to four adjacent outputs of a layer with at least 8 inputs.
-@unsafe private struct Outputs {
+@unsafe private struct TileOutputs {
     /// With fewer than 4 outputs, the last one is computed repeatedly.
     let weights: (UnsafePointer<Float>, UnsafePointer<Float>, UnsafePointer<Float>, UnsafePointer<Float>)
     let biases: SIMD4<Float>
+    /// The index of the first output in the layer, and the number of outputs.
     let first: Int
     let count: Int
-    let length: Int
+    let inputCount: Int
     /// The lower bound of a result: 0 for a ReLU.
     let floor: Float
 
@@ -27,18 +28,18 @@ private typealias Eight = SIMD8<Float>
         unsafe biases = relaxed_load_first8(firstBias(of: layer) + first, count).lowHalf
         unsafe self.first = first
         unsafe self.count = count
-        unsafe length = layer.inputs
+        unsafe inputCount = layer.inputs
         unsafe self.floor = floor
     }
 
-    /// Calls `body` for each eight inputs, with their number.
+    /// Calls `body` for each group of eight inputs. The last group may be smaller.
     @inline(__always) func forEachEight(_ body: (_ first: Int, _ count: Int) -> Void) {
         var p = 0
-        while unsafe p &+ 8 <= length {
+        while unsafe p &+ 8 <= inputCount {
             body(p, 8)
             p &+= 8
         }
-        if unsafe p < length { unsafe body(p, length & 7) }
+        if unsafe p < inputCount { unsafe body(p, inputCount & 7) }
     }
 
     /// Adds the biases, applies the floor, and stores the results in `row`.
@@ -54,59 +55,63 @@ private typealias Eight = SIMD8<Float>
     }
 }
 
-/// The dot products of one row with four outputs, lane by lane.
+/// The partial sums of one row's dot products with four outputs.
 private struct DotSums {
     var s0 = Eight()
     var s1 = Eight()
     var s2 = Eight()
     var s3 = Eight()
 
-    /// With `isHalf`, only the first two count.
-    @inline(__always) func totals(isHalf: Bool) -> SIMD4<Float> {
-        isHalf ? relaxed_totals8(s0, s1, s0, s1) : relaxed_totals8(s0, s1, s2, s3)
+    /// The four dot products. With `onlyTwo`, the last two repeat the first two.
+    @inline(__always) func totals(onlyTwo: Bool) -> SIMD4<Float> {
+        onlyTwo ? relaxed_totals8(s0, s1, s0, s1) : relaxed_totals8(s0, s1, s2, s3)
     }
 }
 
-/// Computes a tile: the outputs of 1 or 3 rows of `a`, whose sums are `u`, `v` and `w`. With `isHalf`, it computes only
-/// two outputs. Callers pass constants for `rows` and `isHalf`.
-@inline(__always) private func dotTile(rows: Int, _ a: Matrix, _ outputs: Outputs, isHalf: Bool, into c: Matrix) {
-    var u = DotSums()
-    var v = DotSums()
-    var w = DotSums()
+/// Computes the outputs for 1 or 3 rows of the inputs `a`, and writes them to the same rows of `c`. With `onlyTwo`, it
+/// computes two outputs instead of four. Callers pass constants for `rows` and `onlyTwo`.
+@inline(__always) private func computeTile(
+    rows: Int, _ a: Matrix, _ outputs: TileOutputs, onlyTwo: Bool, into c: Matrix
+) {
+    var row0 = DotSums()
+    var row1 = DotSums()
+    var row2 = DotSums()
     @inline(__always) func add(at p: Int, count: Int) {
         @inline(__always) func values(_ row: UnsafePointer<Float>) -> Eight {
             unsafe relaxed_load_first8(row + p, count)
         }
+        // x, y and z are the inputs of the three rows. With a single row, `row1` and `row2` are never stored.
         let x = unsafe values(a.first)
         let (y, z) = unsafe rows > 1 ? (values(row(1, of: a)), values(row(2, of: a))) : (x, x)
-        let c0 = unsafe values(outputs.weights.0)
-        u.s0 = relaxed_fma8(x, c0, u.s0)
-        v.s0 = relaxed_fma8(y, c0, v.s0)
-        w.s0 = relaxed_fma8(z, c0, w.s0)
-        let c1 = unsafe values(outputs.weights.1)
-        u.s1 = relaxed_fma8(x, c1, u.s1)
-        v.s1 = relaxed_fma8(y, c1, v.s1)
-        w.s1 = relaxed_fma8(z, c1, w.s1)
-        if isHalf { return }
-        let c2 = unsafe values(outputs.weights.2)
-        u.s2 = relaxed_fma8(x, c2, u.s2)
-        v.s2 = relaxed_fma8(y, c2, v.s2)
-        w.s2 = relaxed_fma8(z, c2, w.s2)
-        let c3 = unsafe values(outputs.weights.3)
-        u.s3 = relaxed_fma8(x, c3, u.s3)
-        v.s3 = relaxed_fma8(y, c3, v.s3)
-        w.s3 = relaxed_fma8(z, c3, w.s3)
+        let weights0 = unsafe values(outputs.weights.0)
+        row0.s0 = relaxed_fma8(x, weights0, row0.s0)
+        row1.s0 = relaxed_fma8(y, weights0, row1.s0)
+        row2.s0 = relaxed_fma8(z, weights0, row2.s0)
+        let weights1 = unsafe values(outputs.weights.1)
+        row0.s1 = relaxed_fma8(x, weights1, row0.s1)
+        row1.s1 = relaxed_fma8(y, weights1, row1.s1)
+        row2.s1 = relaxed_fma8(z, weights1, row2.s1)
+        if onlyTwo { return }
+        let weights2 = unsafe values(outputs.weights.2)
+        row0.s2 = relaxed_fma8(x, weights2, row0.s2)
+        row1.s2 = relaxed_fma8(y, weights2, row1.s2)
+        row2.s2 = relaxed_fma8(z, weights2, row2.s2)
+        let weights3 = unsafe values(outputs.weights.3)
+        row0.s3 = relaxed_fma8(x, weights3, row0.s3)
+        row1.s3 = relaxed_fma8(y, weights3, row1.s3)
+        row2.s3 = relaxed_fma8(z, weights3, row2.s3)
     }
     unsafe outputs.forEachEight(add)
-    unsafe outputs.write(u.totals(isHalf: isHalf), to: c.first)
+    unsafe outputs.write(row0.totals(onlyTwo: onlyTwo), to: c.first)
     if rows > 1 {
-        unsafe outputs.write(v.totals(isHalf: isHalf), to: row(1, of: c))
-        unsafe outputs.write(w.totals(isHalf: isHalf), to: row(2, of: c))
+        unsafe outputs.write(row1.totals(onlyTwo: onlyTwo), to: row(1, of: c))
+        unsafe outputs.write(row2.totals(onlyTwo: onlyTwo), to: row(2, of: c))
     }
 }
 
-/// `dotTile` for 8 rows, with two outputs in each register of 16 lanes.
-@inline(__always) private func pairedTile(_ a: Matrix, _ outputs: Outputs, isHalf: Bool, into c: Matrix) {
+/// `computeTile` for 8 rows, with two outputs in each register of 16 lanes.
+@inline(__always) private func computePairedTile(_ a: Matrix, _ outputs: TileOutputs, onlyTwo: Bool, into c: Matrix) {
+    // For each row, the vector `.a` has the partial sums of outputs 0 and 1, and `.b` those of outputs 2 and 3.
     let zero = StripRow()
     var sums = (zero, zero, zero, zero, zero, zero, zero, zero)
     @inline(__always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
@@ -123,44 +128,45 @@ private struct DotSums {
         @inline(__always) func values(_ row: UnsafePointer<Float>) -> Eight {
             unsafe relaxed_load_first8(row + p, count)
         }
-        let first = unsafe relaxed_join8(values(outputs.weights.0), values(outputs.weights.1))
-        let second = unsafe isHalf ? first : relaxed_join8(values(outputs.weights.2), values(outputs.weights.3))
+        let weights01 = unsafe relaxed_join8(values(outputs.weights.0), values(outputs.weights.1))
+        let weights23 = unsafe onlyTwo ? weights01 : relaxed_join8(values(outputs.weights.2), values(outputs.weights.3))
         @inline(__always) func addRow(_ r: Int, _ sum: inout StripRow) {
             // The rows are this thread's own. A plain load of them fills both halves without a shuffle.
             let inputRow = unsafe row(r, of: a)
             let x = unsafe count == 8 ? UnsafeRawPointer(inputRow + p).loadUnaligned(as: Eight.self) : values(inputRow)
-            sum.a = relaxed_fma16(relaxed_join8(x, x), first, sum.a)
-            sum.b = relaxed_fma16(relaxed_join8(x, x), second, sum.b)
+            sum.a = relaxed_fma16(relaxed_join8(x, x), weights01, sum.a)
+            sum.b = relaxed_fma16(relaxed_join8(x, x), weights23, sum.b)
         }
         forEachRow(addRow)
     }
     unsafe outputs.forEachEight(add)
     @inline(__always) func write(_ r: Int, _ sum: inout StripRow) {
-        unsafe outputs.write(relaxed_totals16(sum.a, isHalf ? sum.a : sum.b), to: row(r, of: c))
+        unsafe outputs.write(relaxed_totals16(sum.a, onlyTwo ? sum.a : sum.b), to: row(r, of: c))
     }
     forEachRow(write)
 }
 
 extension LayerKernels {
-    /// `forward` for a layer with at least 8 inputs. `inPairs` selects the tiles that are designed for AVX-512. It is a
-    /// parameter so that tests can run those tiles on other processors too.
+    /// sums = max(`floor`, inputs W^T + b), for a layer with at least 8 inputs. `inPairs` selects the tiles that are
+    /// designed for AVX-512. It is a parameter so that tests can run those tiles on other processors too.
     @inline(__always) package static func dotProducts(
         _ layer: LayerParameters, _ inputs: Matrix, rows: Int, floor: Float, into sums: Matrix, inPairs: Bool
     ) {
-        // A block of rows (about 128 KB) stays in the second-level cache while it is multiplied by all weights.
+        // A block of rows stays in the second-level cache while it is multiplied by all weights: 24 * 1,250 floats are
+        // 120 KB. 24 rows divide into whole tiles of 8 or of 3.
         let blockRows = unsafe 24 &* (1 &+ 1_250 / layer.inputs)
         var first = 0
         while first < rows {
             let end = lesser(first &+ blockRows, rows)
-            @inline(__always) func multiply(_ outputs: Outputs, isHalf: Bool) {
+            @inline(__always) func multiply(_ outputs: TileOutputs, onlyTwo: Bool) {
                 var i = first
                 @inline(__always) func advance(by count: Int) {
                     let a: Matrix = unsafe (row(i, of: inputs), inputs.stride)
                     let c: Matrix = unsafe (row(i, of: sums), sums.stride)
                     if count == 8 {
-                        unsafe pairedTile(a, outputs, isHalf: isHalf, into: c)
+                        unsafe computePairedTile(a, outputs, onlyTwo: onlyTwo, into: c)
                     } else {
-                        unsafe dotTile(rows: count, a, outputs, isHalf: isHalf, into: c)
+                        unsafe computeTile(rows: count, a, outputs, onlyTwo: onlyTwo, into: c)
                     }
                     i &+= count
                 }
@@ -168,12 +174,15 @@ extension LayerKernels {
                 while i &+ 3 <= end { advance(by: 3) }
                 while i < end { advance(by: 1) }
             }
+            // Takes four outputs at a time while at least three are left, and then the last one or two.
             var j = 0
             while unsafe j &+ 2 < layer.outputs {
-                unsafe multiply(Outputs(of: layer, from: j, floor: floor), isHalf: false)
+                unsafe multiply(TileOutputs(of: layer, from: j, floor: floor), onlyTwo: false)
                 j &+= 4
             }
-            if unsafe j < layer.outputs { unsafe multiply(Outputs(of: layer, from: j, floor: floor), isHalf: true) }
+            if unsafe j < layer.outputs {
+                unsafe multiply(TileOutputs(of: layer, from: j, floor: floor), onlyTwo: true)
+            }
             first = end
         }
     }

@@ -1,34 +1,37 @@
 // Multiplies the matrices of a layer tile by tile, with the sums of a tile in registers. Every worker thread runs this
 // code.
+//
+// A `Strip` is up to 64 adjacent columns, in 1, 2 or 4 vectors of 16 floats. A `StripRow` holds one row of a strip, and
+// a tile is up to 8 such rows. A strip's `load` and `store` take the start of a whole row, and add `strip.first` to it.
 
 internal import CPlatformShims
 
-/// C = A B, for A of `rows` x `depth`. Callers pass a constant for `ending`.
+/// C = A B, for A of `rows` x `depth`. Callers pass a constant for `epilogue`.
 @unsafe private struct Product {
     /// What is done with the sums before they are stored.
-    enum Ending {
-        /// C = max(`scalar`, the row `operand` + A B).
+    enum Epilogue {
+        /// C = max(floor, biases + A B). `scalar` is the floor, and `operand` is the row of biases.
         case activation
-        /// C = A B, where `operand` is positive or nil, and otherwise 0.
+        /// C = A B, but 0 where a ReLU was inactive. `operand` has the activations; nil if there are no ReLUs.
         case derivative
-        /// C = `operand` + `scalar` A B. Nil counts as 0.
+        /// C = old + scale A B. `scalar` is the scale, and `operand` has the old values; nil counts as 0.
         case step
     }
 
     let a: UnsafePointer<Float>
     /// The distances between the rows of A, and between its columns.
-    let steps: (row: Int, column: Int)
+    let strides: (row: Int, column: Int)
     let c: Matrix
     let rows: Int
     let depth: Int
-    let ending: Ending
+    let epilogue: Epilogue
     let operand: Matrix?
     var scalar: Float = 0
 
-    /// Only AVX-512 has the registers for several rows of several vectors.
+    /// Only AVX-512, where a vector takes one register, has enough registers for several rows of several vectors.
     static var hasWideTiles: Bool { @inline(__always) get { partCount == 1 } }
 
-    /// Computes a strip of C.
+    /// Computes a strip of C, with the tallest tiles first.
     @inline(__always) func multiply(by b: Matrix, _ strip: Strip) {
         var i = 0
         @inline(__always) func advance(by count: Int) {
@@ -71,7 +74,7 @@ internal import CPlatformShims
 
     /// Computes up to 8 rows of a strip. Callers pass a constant for `count`.
     @inline(__always) func tile(from i: Int, rows count: Int, _ b: Matrix, _ strip: Strip) {
-        let start = unsafe ending == .activation ? strip.load(operand.unsafelyUnwrapped.first) : StripRow()
+        let start = unsafe epilogue == .activation ? strip.load(operand.unsafelyUnwrapped.first) : StripRow()
         var sums = (start, start, start, start, start, start, start, start)
         @inline(__always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
             body(0, &sums.0)
@@ -83,17 +86,17 @@ internal import CPlatformShims
             if count > 6 { body(6, &sums.6) }
             if count > 7 { body(7, &sums.7) }
         }
-        var factors = unsafe a + i &* steps.row
-        var next = unsafe b.first
+        var columnOfA = unsafe a + i &* strides.row
+        var rowOfB = unsafe b.first
         var depthLeft = unsafe depth
         repeat {
-            let values = unsafe strip.load(next)
+            let values = unsafe strip.load(rowOfB)
             @inline(__always) func add(_ r: Int, _ sum: inout StripRow) {
-                sum = unsafe sum.adding(factors[r &* steps.row], times: values)
+                sum = unsafe sum.adding(columnOfA[r &* strides.row], times: values)
             }
             forEachRow(add)
-            unsafe factors += steps.column
-            unsafe next += b.stride
+            unsafe columnOfA += strides.column
+            unsafe rowOfB += b.stride
             depthLeft &-= 1
         } while depthLeft > 0
         @inline(__always) func write(_ r: Int, _ sum: inout StripRow) {
@@ -102,26 +105,28 @@ internal import CPlatformShims
         forEachRow(write)
     }
 
-    /// Applies `ending` to the sums of row `i`.
+    /// Applies `epilogue` to the sums of row `i`.
     @inline(__always) private func finished(_ sum: StripRow, row i: Int, _ strip: Strip) -> StripRow {
-        if unsafe ending == .activation { return unsafe sum.atLeast(scalar) }
-        guard let operand = unsafe operand else { return unsafe ending == .step ? sum.times(scalar) : sum }
+        if unsafe epilogue == .activation { return unsafe sum.atLeast(scalar) }
+        guard let operand = unsafe operand else { return unsafe epilogue == .step ? sum.times(scalar) : sum }
         let operandRow = unsafe strip.load(row(i, of: operand))
-        return unsafe ending == .step ? operandRow.adding(scalar, times: sum) : sum.gated(by: operandRow)
+        return unsafe epilogue == .step ? operandRow.adding(scalar, times: sum) : sum.gated(by: operandRow)
     }
 }
 
 extension LayerKernels {
     /// The floats of scratch space that `forward` and `backward` need for a layer.
     package static func scratchCount(inputs: Int, outputs: Int) -> Int {
-        let transposed = takesDots(inputs: inputs, outputs: outputs) ? 0 : inputs &+ 8
-        return 64 &* (transposed > outputs ? transposed : outputs)
+        // The space holds one strip of 64 columns. `backward` needs a row of it for each output. `forward` needs one
+        // for each input, and some more because `transpose` writes whole squares of 8 x 8.
+        let transposedRows = usesDotProducts(inputs: inputs, outputs: outputs) ? 0 : inputs &+ 8
+        return 64 &* (transposedRows > outputs ? transposedRows : outputs)
     }
 
     /// Dot products read the weights in place, but must sum their lanes for each result. That pays only if the rows are
     /// long, or the outputs few.
-    @inline(__always) private static func takesDots(inputs: Int, outputs: Int) -> Bool {
-        inputs >= 256 || inputs >= 16 && outputs < 8 || inputs >= 128 && outputs < 16
+    @inline(__always) private static func usesDotProducts(inputs: Int, outputs: Int) -> Bool {
+        inputs >= 256 || (inputs >= 16 && outputs < 8) || (inputs >= 128 && outputs < 16)
     }
 
     /// sums = max(`floor`, inputs W^T + b). A row's result depends neither on the other rows nor on their number.
@@ -129,21 +134,23 @@ extension LayerKernels {
         _ layer: LayerParameters, _ inputs: Matrix, rows: Int, floor: Float, into sums: Matrix,
         scratch: UnsafeMutablePointer<Float>
     ) {
-        if unsafe takesDots(inputs: layer.inputs, outputs: layer.outputs) {
+        if unsafe usesDotProducts(inputs: layer.inputs, outputs: layer.outputs) {
             return unsafe dotProducts(layer, inputs, rows: rows, floor: floor, into: sums, inPairs: partCount == 1)
         }
         let product = unsafe Product(
-            a: inputs.first, steps: (inputs.stride, 1), c: sums, rows: rows, depth: layer.inputs, ending: .activation,
-            operand: (firstBias(of: layer), 0), scalar: floor)
+            a: inputs.first, strides: (inputs.stride, 1), c: sums, rows: rows, depth: layer.inputs,
+            epilogue: .activation, operand: (firstBias(of: layer), 0), scalar: floor)
         @inline(__always) func multiply(_ strip: Strip) {
             let stride = 16 &* strip.vectors
             unsafe transpose(layer, outputs: strip.first, count: strip.count, into: (scratch, stride))
+            // The scratch space begins with this strip, so the offset that `strip.load` adds must be subtracted.
             unsafe product.multiply(by: (scratch - strip.first, stride), strip)
         }
         unsafe Strip.forEach(of: layer.outputs, isWide: Product.hasWideTiles, multiply)
     }
 
-    /// Writes the weights of `count` outputs as columns.
+    /// Writes the weights of `count` outputs as the columns of `t`, in squares of 8 x 8. Full squares have their own
+    /// loop, in which their size is a constant.
     @inline(never) private static func transpose(
         _ layer: LayerParameters, outputs first: Int, count: Int, into t: Matrix
     ) {
@@ -164,21 +171,22 @@ extension LayerKernels {
         }
     }
 
-    /// earlier = later W: passes derivatives from a layer's sums back to its inputs, and then through the ReLUs that had
-    /// the activations `gate`. A single row needs no scratch space.
+    /// earlier = later W, where `later` has the derivatives with respect to the layer's sums. The result is 0 where
+    /// `gate`, the activations of the preceding ReLUs, is at most 0. A single row needs no scratch space.
     package static func backward(
         _ layer: LayerParameters, _ later: Matrix, rows: Int, gate: Matrix?, into earlier: Matrix,
         scratch: UnsafeMutablePointer<Float>?
     ) {
         let weights: Matrix = unsafe (layer.weights, layer.inputs)
         let product = unsafe Product(
-            a: later.first, steps: (later.stride, 1), c: earlier, rows: rows, depth: layer.outputs, ending: .derivative,
-            operand: gate)
+            a: later.first, strides: (later.stride, 1), c: earlier, rows: rows, depth: layer.outputs,
+            epilogue: .derivative, operand: gate)
         @inline(__always) func multiplyRow(_ strip: Strip) { unsafe product.multiplyRow(by: weights, strip) }
         if rows == 1 { return unsafe Strip.forEach(of: layer.inputs, multiplyRow) }
         // The rows of a large layer are far apart, and would evict each other from the first-level cache. So each strip
         // is first packed into the scratch space.
-        let packed = unsafe rows > 12 && layer.inputs &* layer.outputs > 8_192 ? scratch : nil
+        let isWorthPacking = unsafe rows > 12 && layer.inputs &* layer.outputs > 8_192
+        let packed = unsafe isWorthPacking ? scratch : nil
         @inline(__always) func multiply(_ strip: Strip) {
             var b = unsafe weights
             if let packed = unsafe packed {
@@ -195,12 +203,14 @@ extension LayerKernels {
         _ derivatives: Matrix, _ inputs: Matrix, rows: Int, scale: Float, to layer: LayerParameters, isAdding: Bool
     ) {
         let weights: Matrix = unsafe (layer.weights, layer.inputs)
+        // The gradient of the weights is derivatives^T inputs. Swapping the strides transposes A.
         let product = unsafe Product(
-            a: derivatives.first, steps: (1, derivatives.stride), c: weights, rows: layer.outputs, depth: rows,
-            ending: .step, operand: isAdding ? weights : nil, scalar: scale)
+            a: derivatives.first, strides: (1, derivatives.stride), c: weights, rows: layer.outputs, depth: rows,
+            epilogue: .step, operand: isAdding ? weights : nil, scalar: scale)
         @inline(__always) func multiply(_ strip: Strip) { unsafe product.multiply(by: inputs, strip) }
         unsafe Strip.forEach(of: layer.inputs, isWide: Product.hasWideTiles, multiply)
 
+        // The gradient of the biases is the sum of the rows of `derivatives`.
         @inline(__always) func addToBiases(_ strip: Strip) {
             var sums = (a: StripRow(), b: StripRow(), c: StripRow(), d: StripRow())
             var i = 0

@@ -16,7 +16,8 @@ typealias Floats = SIMD16<Float>
 typealias Words = SIMD16<UInt32>
 
 // Vectors that fill exactly one register: 8 lanes with AVX2, 16 with AVX-512. Loops that hold many vectors at once use
-// these types. AVX2 has few registers, and a vector of 16 lanes would take two of them.
+// these types. AVX2 has few registers, and a vector of 16 lanes would take two of them. The functions work on each
+// lane, and `left` and `right` are shifts.
 #if KERNELS_AVX512
     typealias Lanes = SIMD16<Float>
     typealias LaneWords = SIMD16<UInt32>
@@ -43,10 +44,9 @@ typealias Words = SIMD16<UInt32>
     @inline(__always) func maximum(_ a: LaneWords, _ b: LaneWords) -> LaneWords { relaxed_max_words8(a, b) }
 #endif
 
-/// The number of registers for a row, which has 16 lanes.
+/// The number of registers that 16 lanes take: 2 with AVX2, and 1 with AVX-512.
 var partCount: Int { @inline(__always) get { 16 / LaneWords.scalarCount } }
 
-/// How many floats ahead the encoder prefetches: two buckets of 512. One bucket would be too little, because the search
-/// for the next bucket's range does not prefetch, and disturbs the hardware prefetcher. Other loops over two vectors
-/// use the same distance.
+/// How many floats ahead loops over two vectors prefetch: two of the quantizer's buckets of 512. One bucket is too
+/// little, because the search for the next bucket's range does not prefetch, and disturbs the hardware prefetcher.
 var prefetchDistance: Int { @inline(__always) get { 1024 } }

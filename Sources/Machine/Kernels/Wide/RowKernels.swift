@@ -1,9 +1,12 @@
-// Passes single rows through a layer, and rows through the last layer of a network with two classes. A tile would have
-// too few rows or columns there. Every worker thread runs this code.
+// Passes single rows through a layer, and rows through the last layer of a network with two classes. These matrices are
+// too thin for the kernels in ProductTiles.swift. Every worker thread runs this code.
+//
+// A `Strip` is a range of adjacent columns. With `isWide: false` it has at most 16, which `load(...).a` holds.
 
 internal import CPlatformShims
 
-/// The dot products of one vector with the first `count` rows of a matrix, 1 to 4. Each has 16 partial sums.
+/// The dot products of one vector with the first `count` rows of a matrix, 1 to 4. Each has 16 partial sums. `vector`
+/// loads the vector's part in a strip.
 @inline(__always) private func fourDots(
     _ matrix: Matrix, count: Int, length: Int, _ vector: (Strip) -> Floats
 ) -> SIMD4<Float> {
@@ -22,7 +25,7 @@ internal import CPlatformShims
 }
 
 /// The weights of class 1 minus those of class 0.
-@inline(__always) private func slopes(of layer: LayerParameters, _ strip: Strip) -> StripRow {
+@inline(__always) private func weightDifferences(of layer: LayerParameters, _ strip: Strip) -> StripRow {
     unsafe strip.load(layer.weights + layer.inputs).adding(-1, times: strip.load(layer.weights))
 }
 
@@ -32,7 +35,7 @@ extension LayerKernels {
         _ layer: LayerParameters, _ inputs: UnsafePointer<Float>, floor: Float, into sums: UnsafeMutablePointer<Float>
     ) {
         @inline(__always) func input(_ strip: Strip) -> Floats { unsafe strip.load(inputs).a }
-        @inline(__always) func four(from j: Int, count: Int) -> SIMD4<Float> {
+        @inline(__always) func fourOutputs(from j: Int, count: Int) -> SIMD4<Float> {
             guard count > 0 else { return SIMD4() }
             let weights: Matrix = unsafe (layer.weights + j &* layer.inputs, layer.inputs)
             return unsafe fourDots(weights, count: lesser(4, count), length: layer.inputs, input)
@@ -41,8 +44,8 @@ extension LayerKernels {
         @inline(__always) func write(_ strip: Strip) {
             let (j, count) = (strip.first, strip.count)
             let dots = relaxed_join4(
-                four(from: j, count: count), four(from: j &+ 4, count: count &- 4),
-                four(from: j &+ 8, count: count &- 8), four(from: j &+ 12, count: count &- 12))
+                fourOutputs(from: j, count: count), fourOutputs(from: j &+ 4, count: count &- 4),
+                fourOutputs(from: j &+ 8, count: count &- 8), fourOutputs(from: j &+ 12, count: count &- 12))
             let activations = unsafe StripRow(a: dots).adding(strip.load(firstBias(of: layer))).atLeast(floor)
             unsafe Strip(first: j, vectors: 1).store(activations, sums)
         }
@@ -55,7 +58,7 @@ extension LayerKernels {
     ) {
         let weights: Matrix = unsafe (layer.weights, layer.inputs)
         if unsafe layer.inputs > 128 {
-            // About half of the ReLUs are inactive. To skip their long rows saves more than the branch costs.
+            // About half of the ReLUs are inactive, with a derivative of 0. Skipping their long rows is worth a branch.
             for j in unsafe 0..<layer.outputs where unsafe derivatives[j] != 0 {
                 let factor = unsafe scale * derivatives[j]
                 @inline(__always) func add(_ strip: Strip) {
@@ -74,7 +77,7 @@ extension LayerKernels {
         }
         let biases = unsafe firstBias(of: layer)
         if unsafe layer.outputs <= 2 {
-            // A load must wait for an earlier masked store to reach the cache, but not for a plain one.
+            // A strip would use a masked store. A later load must wait for that to reach the cache, unlike a plain one.
             unsafe relaxed_add_product(biases, scale, derivatives[0])
             if unsafe layer.outputs == 2 { unsafe relaxed_add_product(biases + 1, scale, derivatives[1]) }
             return
@@ -85,33 +88,37 @@ extension LayerKernels {
         unsafe Strip.forEach(of: layer.outputs, isWide: false, addToBiases)
     }
 
-    /// Passes ReLUs through a last layer with a softmax of two classes, and back. It writes the derivatives along the
-    /// `scores`, and to `earlier` those along the sums of the ReLUs. Returns false if one is not finite.
+    /// The forward and backward pass of a last layer with a softmax of two classes, whose `inputs` come from ReLUs.
     ///
-    /// Two classes need only one score, the difference of theirs.
+    /// Writes the loss's derivatives with respect to the two scores to `scores`, and those with respect to the ReLUs'
+    /// inputs to `earlier`. Returns false if a score is not finite. Only the difference of the scores is computed,
+    /// because the probability of class 1 is its sigmoid.
     @inline(__always) package static func passTwoClasses(
         _ layer: LayerParameters, _ inputs: Matrix, labels: UnsafePointer<Float>, rows: Int, scores: Matrix,
         into earlier: Matrix
     ) -> Bool {
-        let bias = unsafe relaxed_load1(firstBias(of: layer) + 1) - relaxed_load1(firstBias(of: layer))
-        @inline(__always) func slope(_ strip: Strip) -> Floats { unsafe slopes(of: layer, strip).a }
+        let biasDifference = unsafe relaxed_load1(firstBias(of: layer) + 1) - relaxed_load1(firstBias(of: layer))
+        @inline(__always) func difference(_ strip: Strip) -> Floats { unsafe weightDifferences(of: layer, strip).a }
         // A score that is not finite makes this a NaN.
         var nanCheck: Float = 0
         var i = 0
         @inline(__always) func advance(by count: Int) {
-            let dots = unsafe fourDots((row(i, of: inputs), inputs.stride), count: count, length: layer.inputs, slope)
+            let dots = unsafe fourDots(
+                (row(i, of: inputs), inputs.stride), count: count, length: layer.inputs, difference)
             var derivatives = SIMD4<Float>()
-            for r in 0..<count { derivatives[r] = unsafe sigmoid(dots[r] + bias) - (labels[i &+ r] > 0 ? 1 : 0) }
+            for r in 0..<count {
+                derivatives[r] = unsafe sigmoid(dots[r] + biasDifference) - (labels[i &+ r] > 0 ? 1 : 0)
+            }
             @inline(__always) func passBack(_ strip: Strip) {
-                let stripSlopes = unsafe slopes(of: layer, strip)
+                let differences = unsafe weightDifferences(of: layer, strip)
                 for r in 0..<count {
-                    let gated = unsafe stripSlopes.gated(by: strip.load(row(i &+ r, of: inputs)))
+                    let gated = unsafe differences.gated(by: strip.load(row(i &+ r, of: inputs)))
                     unsafe strip.store(gated.times(derivatives[r]), row(i &+ r, of: earlier))
                 }
             }
             unsafe Strip.forEach(of: layer.inputs, isWide: false, passBack)
             for r in 0..<count {
-                let zeroOrNaN = 0 * (dots[r] + bias)
+                let zeroOrNaN = 0 * (dots[r] + biasDifference)
                 unsafe row(i &+ r, of: scores)[0] = zeroOrNaN - derivatives[r]
                 unsafe row(i &+ r, of: scores)[1] = derivatives[r]
                 nanCheck += zeroOrNaN
@@ -123,8 +130,8 @@ extension LayerKernels {
         return nanCheck == 0
     }
 
-    /// target[j] = source[j] / divisor, rounded to the nearest float, for a multiple of 16 bytes. The divisor is an
-    /// integer from 1 to 255.
+    /// target[j] = source[j] / divisor, rounded to the nearest float. `count` is a multiple of 16, and the divisor is
+    /// an integer from 1 to 255.
     package static func expand(
         _ source: UnsafePointer<UInt8>, divisor: Float, into target: UnsafeMutablePointer<Float>, count: Int
     ) {

@@ -25,7 +25,7 @@ package enum LayerKernels {}
     unsafe layer.weights + layer.inputs &* layer.outputs
 }
 
-/// The floats of one row of a `Strip`. The compiler drops the vectors that the strip does not use.
+/// One row of a `Strip`, in up to four vectors of 16 floats. The compiler drops those that the strip does not use.
 struct StripRow {
     var a = Floats()
     var b = Floats()
@@ -51,14 +51,15 @@ struct StripRow {
         map(self) { values, _ in relaxed_max16(Floats(repeating: floor), values) }
     }
 
-    /// Passes derivatives back through ReLUs that had these activations.
+    /// Passes derivatives back through ReLUs: a derivative becomes 0 where its activation is at most 0.
     @inline(__always) func gated(by activations: StripRow) -> StripRow { map(activations) { relaxed_gate16($0, $1) } }
 }
 
-/// Adjacent columns that fill one to four vectors. Only a strip of one vector may have fewer than 16 lanes.
+/// Adjacent columns that fill 1, 2 or 4 vectors. Its methods take a pointer to column 0 of a row.
 struct Strip {
-    let first: Int
+    let first: Int  // the index of the first column
     let vectors: Int
+    /// The lanes in use in each vector. Only a strip of one vector may have fewer than 16.
     var lanes = 16
 
     var count: Int { @inline(__always) get { vectors &* lanes } }

@@ -1,5 +1,5 @@
-// Multiplies sparse rows with the table that is the first layer of a network, and updates this table. Every worker
-// thread runs this code.
+// Computes and updates the first layer of a network for sparse rows. Its weights are a "table", which has one row for
+// each feature. The loops take one `Strip` of adjacent columns at a time. Every worker thread runs this code.
 
 /// A sparse row. `later` points to `count` features whose weights are prefetched meanwhile. They do not affect the
 /// result.
@@ -8,12 +8,13 @@
 )
 
 extension LayerKernels {
-    /// sums = max(`floor`, `scale` rows table + biases). The stride of the table is its width.
+    /// sums = max(`floor`, `scale` X table + biases), where X is the sparse rows. The table's stride is its width.
     @inline(__always) package static func forwardTable(
         _ table: Matrix, scale: Float, biases: UnsafePointer<Float>, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int,
         floor: Float, into sums: Matrix
     ) {
         @inline(__always) func multiply(_ strip: Strip) {
+            // The whole sum is multiplied by `scale` at the end, so the biases are divided by it first.
             let start = unsafe scale == 1 ? strip.load(biases) : strip.load(biases).times(1 / scale)
             for i in 0..<rows {
                 let sparseRow = unsafe nonzeros[i]
@@ -39,7 +40,7 @@ extension LayerKernels {
         unsafe Strip.forEach(of: table.stride, multiply)
     }
 
-    /// table += `scale` rows^T derivatives, one row after the other.
+    /// table += `scale` X^T derivatives, where X is the sparse rows. Adds one row after the other.
     @inline(__always) package static func addTableGradient(
         _ derivatives: Matrix, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int, scale: Float, to table: Matrix
     ) {

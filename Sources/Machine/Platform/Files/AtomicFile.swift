@@ -9,15 +9,18 @@ import Glibc
 /// replaced file keeps its permissions. If the target is a symbolic link, the file that it points to is replaced.
 /// Standard output (`-` or `/dev/stdout`), other devices and pipes cannot be replaced, so they are written directly.
 package struct AtomicFile: ~Copyable {
+    /// The path as the user gave it, for errors.
     private let path: String
+    /// The path with symbolic links resolved, if it is that of an existing regular file.
     private let target: String
+    /// False for a stream, device or pipe, which is written directly.
     private let replacesTarget: Bool
     /// The temporary name of the new file; nil while it has none.
     private var temporary: String?
-    private var descriptor: Int32
+    private var descriptor: Int32  // -1 once `seal` has closed the file
     /// The number of bytes written, and the number that the kernel has been asked to flush.
     private var writtenBytes = 0
-    private var startedBytes = 0
+    private var flushRequestedBytes = 0
 
     /// Opens the temporary file. `option` is the option that named `path`, for error messages.
     ///
@@ -58,7 +61,7 @@ package struct AtomicFile: ~Copyable {
             if written > 0 {
                 rest = rest.extracting(droppingFirst: written)
                 writtenBytes += written
-            } else if ClosedPipes.excuses(errno) {
+            } else if ClosedPipes.mayDiscardWrite(after: errno) {
                 return
             } else if errno != EINTR {
                 throw FileWriteError(path: path, reason: Self.reason(errno))
@@ -69,11 +72,11 @@ package struct AtomicFile: ~Copyable {
     /// Starts to flush the data to disk in the background, once 8 MiB have accumulated. This shortens the wait in
     /// `commit`.
     package mutating func startWritingToDisk() {
-        guard replacesTarget, writtenBytes - startedBytes >= 8 << 20 else { return }
+        guard replacesTarget, writtenBytes - flushRequestedBytes >= 8 << 20 else { return }
         // This advice makes Linux start writing the pages without waiting. Despite the name DONTNEED, the pages stay in
         // the page cache, because they are dirty.
-        posix_fadvise(descriptor, startedBytes, writtenBytes - startedBytes, POSIX_FADV_DONTNEED)
-        startedBytes = writtenBytes
+        posix_fadvise(descriptor, flushRequestedBytes, writtenBytes - flushRequestedBytes, POSIX_FADV_DONTNEED)
+        flushRequestedBytes = writtenBytes
     }
 
     /// Appends `text` as UTF-8.
@@ -97,9 +100,9 @@ package struct AtomicFile: ~Copyable {
         // Devices and pipes are left out, because fsync fails for them.
         if replacesTarget, fsync(descriptor) != 0 { throw FileWriteError(path: path, reason: Self.reason(errno)) }
         if replacesTarget, temporary == nil {
-            let unnamed = Self.link(to: descriptor)
+            let unnamed = Self.procPath(of: descriptor)
             // Gives the file a temporary name, because `rename` needs one.
-            let named = Self.atFreeName(beside: target) {
+            let named = Self.withFreeName(beside: target) {
                 unsafe linkat(AT_FDCWD, unnamed, AT_FDCWD, $0, AT_SYMLINK_FOLLOW)
             }
             guard let named else { throw FileWriteError(path: path, reason: Self.reason(errno)) }
@@ -127,19 +130,20 @@ package struct AtomicFile: ~Copyable {
     }
 
     /// Creates the new file in the target's folder, without a name if possible. The descriptor is -1 after a failure.
+    /// `mode` is that of the file to be replaced; nil if there is none.
     private static func create(beside target: String, mode: mode_t?, _ permissions: CopyPermissions) -> (
         descriptor: Int32, temporary: String?
     ) {
-        let unnamed = O_DIRECTORY | 0o20_000_000  // O_TMPFILE, which Swift does not import
-        var descriptor = unsafe open(folderName(target), O_WRONLY | O_CLOEXEC | unnamed, permissions.initialMode)
+        let unnamedFlag = O_DIRECTORY | 0o20_000_000  // O_TMPFILE, which Swift does not import
+        var descriptor = unsafe open(folderName(target), O_WRONLY | O_CLOEXEC | unnamedFlag, permissions.initialMode)
         var temporary: String?
         // Falls back to a named file if /proc is missing, because an unnamed file is linked through /proc later.
-        if descriptor >= 0, unsafe access(link(to: descriptor), F_OK) != 0 {
+        if descriptor >= 0, unsafe access(procPath(of: descriptor), F_OK) != 0 {
             close(descriptor)
             descriptor = -1
         }
         if descriptor < 0 {
-            let named = atFreeName(beside: target) {
+            let named = withFreeName(beside: target) {
                 unsafe open($0, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, permissions.initialMode)
             }
             guard let named else { return (-1, nil) }
@@ -150,17 +154,19 @@ package struct AtomicFile: ~Copyable {
         return (descriptor, temporary)
     }
 
-    private static func link(to descriptor: Int32) -> String { "/proc/self/fd/\(descriptor)" }
+    private static func procPath(of descriptor: Int32) -> String { "/proc/self/fd/\(descriptor)" }
 
-    /// Calls `make` with hidden paths next to the target until one is free. Returns nil, with `errno` set, if `make`
-    /// fails for another reason.
-    private static func atFreeName(beside target: String, _ make: (String) -> Int32) -> (made: Int32, path: String)? {
+    /// Calls `makeFile` with hidden paths next to the target until one is free. Returns that system call's result and
+    /// the path. Returns nil, with `errno` set, if `makeFile` fails for another reason.
+    private static func withFreeName(beside target: String, _ makeFile: (String) -> Int32) -> (
+        result: Int32, path: String
+    )? {
         // The temporary name does not include the target's name, because together they could exceed the file system's
         // limit on the length of a name.
         for attempt in 0..<100_000 {
             let path = folderName(target) + "/.relaxed-\(getpid())-\(attempt).partial"
-            let made = make(path)
-            if made >= 0 { return (made, path) }
+            let result = makeFile(path)
+            if result >= 0 { return (result, path) }
             if errno != EEXIST { break }
         }
         return nil
@@ -192,7 +198,8 @@ private enum Destination {
             return
         default: break
         }
-        guard !path.utf8.contains(0), let last = path.utf8.last, last != UInt8(ascii: "/") else {
+        let endsInFileName = !path.isEmpty && path.utf8.last != UInt8(ascii: "/")
+        guard endsInFileName, !path.utf8.contains(0) else {
             throw refusal(found: path.isEmpty ? "an empty path" : "no file name", expected: "the path of a file")
         }
 
@@ -220,15 +227,17 @@ private enum Destination {
             }
             defer { unsafe free(absolute) }
             self = unsafe .file(String(cString: absolute), mode: info.st_mode & 0o7777)
-        } else if unsafe lstat(path, &info) == 0 {
+        } else if unsafe lstat(path, &info) == 0 {  // `stat` follows links, and `lstat` does not
             throw refusal(found: "a dangling symbolic link", expected: "the path of a file")
         } else {
             self = .file(path, mode: nil)
         }
         if case .file(let target, _) = self {
-            let folder = folderName(target)
-            guard unsafe access(folder, W_OK | X_OK) == 0 else {
-                throw refusal(found: "folder \"\(folder)\" without write permission", expected: "a writable folder")
+            // A symbolic link may have led into another folder, and the new file is created there.
+            let targetFolder = folderName(target)
+            guard unsafe access(targetFolder, W_OK | X_OK) == 0 else {
+                throw refusal(
+                    found: "folder \"\(targetFolder)\" without write permission", expected: "a writable folder")
             }
         }
     }

@@ -10,7 +10,7 @@
     private static let blockBytes = 256 << 10
     /// The number of blocks that are formatted in parallel while the previous ones are written. More would not help,
     /// because one thread does all the writing.
-    private static let roundBlocks = 64
+    private static let blocksPerRound = 64
 
     /// The texts before and after the lines.
     package var head = ""
@@ -28,8 +28,8 @@
     /// The whole text. Throws if there is no memory for formatting.
     package func string() throws(InputError) -> String {
         var bytes = Array(head.utf8)
-        unsafe try forEachPiece { piece in
-            unsafe bytes.append(contentsOf: piece)
+        unsafe try forEachBlock { block in
+            unsafe bytes.append(contentsOf: block)
             return true
         }
         return String(decoding: bytes + tail.utf8, as: UTF8.self)
@@ -40,8 +40,8 @@
         var file = try AtomicFile(replacing: path, option: option)
         try file.write(head)
         var failure: FileWriteError?
-        unsafe try forEachPiece { piece in
-            do throws(FileWriteError) { unsafe try file.write(piece.span.bytes) } catch { failure = error }
+        unsafe try forEachBlock { block in
+            do throws(FileWriteError) { unsafe try file.write(block.span.bytes) } catch { failure = error }
             file.startWritingToDisk()
             return failure == nil
         }
@@ -52,36 +52,37 @@
 
     /// Calls `take` with the formatted blocks in order, until it returns false. The calls may come from different
     /// threads, but never at the same time.
-    private func forEachPiece(_ take: (UnsafeBufferPointer<UInt8>) -> Bool) throws(InputError) {
+    private func forEachBlock(_ take: (UnsafeBufferPointer<UInt8>) -> Bool) throws(InputError) {
         let blockLines = max(1, Self.blockBytes / mostBytesPerLine)
-        let blocks = (lineCount + blockLines - 1) / blockLines
-        // Double buffering: one round of blocks is formatted while the previous round is consumed.
-        let slots = min(blocks, 2 * Self.roundBlocks)
+        let blockCount = (lineCount + blockLines - 1) / blockLines
+        // Double buffering: one round of blocks is formatted while the previous round is consumed. Block b lies in slot
+        // b % slots of `memory`. The last round is empty, and only consumes.
+        let slots = min(blockCount, 2 * Self.blocksPerRound)
         let slotBytes = min(lineCount, blockLines) * mostBytesPerLine + Self.spareBytes
         let memory = try PageBuffer<UInt8>(count: slots * slotBytes)
         let lengths = try PageBuffer<Int>(count: slots)
-        var formatted = 0..<0
+        var previousRound = 0..<0
         var wantsMore = true
-        while wantsMore && formatted.lowerBound < blocks {
-            let round = formatted.upperBound..<min(blocks, formatted.upperBound + Self.roundBlocks)
+        while wantsMore && previousRound.lowerBound < blockCount {
+            let round = previousRound.upperBound..<min(blockCount, previousRound.upperBound + Self.blocksPerRound)
             // Task 0 consumes the previous round, if there is one. Each other task formats a block.
-            let consumerTasks = formatted.isEmpty ? 0 : 1
-            Blocks.forEach(of: consumerTasks + round.count, length: 1) { [formatted] task in
+            let consumerTasks = previousRound.isEmpty ? 0 : 1
+            Blocks.forEach(of: consumerTasks + round.count, length: 1) { [previousRound] task in
                 if task.lowerBound < consumerTasks {
-                    wantsMore = formatted.allSatisfy { block in
-                        let start = unsafe memory.pointer + block % slots * slotBytes
+                    wantsMore = previousRound.allSatisfy { block in
+                        let start = unsafe memory.pointer + (block % slots) * slotBytes
                         return unsafe take(UnsafeBufferPointer(start: start, count: lengths.pointer[block % slots]))
                     }
                     return
                 }
                 let block = round.lowerBound + task.lowerBound - consumerTasks
-                let start = unsafe memory.pointer + block % slots * slotBytes
+                let start = unsafe memory.pointer + (block % slots) * slotBytes
                 var end = unsafe start
                 unsafe format(block * blockLines..<min(lineCount, (block + 1) * blockLines), &end)
                 unsafe lengths.pointer[block % slots] = end - start
             }
-            formatted = round
-            Stage.advance(to: Double(round.lowerBound) / Double(blocks))
+            previousRound = round
+            Stage.advance(to: Double(round.lowerBound) / Double(blockCount))  // reports progress
         }
     }
 }

@@ -15,7 +15,7 @@ struct ByteLocks {
 
     /// Runs `body` under an exclusive lock on the file. If the lock is still taken after `waitingMilliseconds`, it runs
     /// `body` without the lock. The process that holds the lock may have been suspended.
-    func alone<Value>(waitingMilliseconds: Int, _ body: () -> Value) -> Value {
+    func withExclusiveLock<Value>(waitingMilliseconds: Int, _ body: () -> Value) -> Value {
         for _ in 0..<waitingMilliseconds {
             if flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK { break }
             usleep(1_000)
@@ -27,10 +27,13 @@ struct ByteLocks {
     func set(_ bytes: Range<Int>, isLocked: Bool) { _ = control(Self.setLock, isLocked ? F_RDLCK : F_UNLCK, bytes) }
 
     /// Returns a lock that another open file holds within `bytes`, if there is any.
-    func other(in bytes: Range<Int>) -> (start: Int, length: Int)? {
-        control(Self.getLock, F_WRLCK, bytes).flatMap { $0.l_type == F_UNLCK ? nil : (Int($0.l_start), Int($0.l_len)) }
+    func foreignLock(in bytes: Range<Int>) -> (start: Int, length: Int)? {
+        // Asks what would block a write lock. The kernel answers with the type F_UNLCK if nothing would.
+        guard let lock = control(Self.getLock, F_WRLCK, bytes), lock.l_type != F_UNLCK else { return nil }
+        return (Int(lock.l_start), Int(lock.l_len))
     }
 
+    /// Calls `fcntl`, and returns the lock as the kernel has left it; nil if the call fails.
     private func control(_ command: Int32, _ type: Int32, _ bytes: Range<Int>) -> flock? {
         var lock = flock(
             l_type: Int16(type), l_whence: Int16(SEEK_SET), l_start: bytes.lowerBound, l_len: bytes.count, l_pid: 0)

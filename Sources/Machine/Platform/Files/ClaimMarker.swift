@@ -28,15 +28,17 @@ final class ClaimMarker: Sendable {
         if !isNew { descriptor = unsafe open(path, O_RDWR | O_CLOEXEC) }
         guard descriptor >= 0 else { return nil }
         let isLocked = flock(descriptor, LOCK_EX | LOCK_NB) == 0
-        let hasLocks = isLocked || errno == EWOULDBLOCK
+        let supportsLocks = isLocked || errno == EWOULDBLOCK
         // Checks that the path still names the opened file. The previous holder may have removed the file since this
         // process opened it.
         var opened = stat()
         var named = stat()
         let exists = unsafe fstat(descriptor, &opened) == 0 && stat(path, &named) == 0
-        guard exists, opened.st_ino == named.st_ino, hasLocks ? isLocked : isNew else {
+        let isSameFile = exists && opened.st_ino == named.st_ino
+        let isAcquired = supportsLocks ? isLocked : isNew
+        guard isSameFile, isAcquired else {
             close(descriptor)
-            throw InputError(at: place, FileClaim.refusal + (hasLocks ? "" : "; if it was killed, remove \(path)"))
+            throw InputError(at: place, FileClaim.refusal + (supportsLocks ? "" : "; if it was killed, remove \(path)"))
         }
         return ClaimMarker(path: path, descriptor: descriptor)
     }

@@ -3,7 +3,8 @@
 import Glibc
 import Synchronization
 
-/// Postpones the end that SIGPIPE gives a process. A library never does that: its host owns the signals.
+/// Keeps SIGPIPE from ending the process until `stopTolerating`. Only a command may use this: when the code runs as a
+/// library, the host program owns the signals.
 package enum ClosedPipes {
     // Relaxed ordering suffices: the flags guard no other memory.
     private static let areTolerated = Atomic(false)
@@ -14,7 +15,7 @@ package enum ClosedPipes {
 
     /// From now on, `AtomicFile` discards what it cannot write to a closed pipe, and the process continues.
     package static func tolerate() {
-        // This initialises the flag, which the handler must not do.
+        // A static variable is initialised at its first use, which must not happen in the signal handler.
         wasFound.store(false, ordering: .relaxed)
         areTolerated.store(true, ordering: .relaxed)
         signal(SIGPIPE) { _ in ClosedPipes.wasFound.store(true, ordering: .relaxed) }
@@ -28,9 +29,9 @@ package enum ClosedPipes {
     }
 
     /// Whether a write that has failed with this error number may be discarded.
-    static func excuses(_ error: Int32) -> Bool {
+    static func mayDiscardWrite(after error: Int32) -> Bool {
         guard error == EPIPE, areTolerated.load(ordering: .relaxed) else { return false }
-        // A thread that blocks signals has not run the handler.
+        // Sets the flag here too, because the handler does not run on a thread that blocks signals.
         wasFound.store(true, ordering: .relaxed)
         return true
     }

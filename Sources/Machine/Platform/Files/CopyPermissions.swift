@@ -6,8 +6,9 @@ import Glibc
 package struct CopyPermissions {
     private var sources: [(mode: mode_t, group: gid_t)] = []
 
-    /// The owner of a copy has read its sources, and must be able to replace it.
-    private static let ofOwner: mode_t = 0o7700
+    /// The bits that the sources never limit: the special ones and the owner's. The owner of a copy has read its
+    /// sources, and must be able to replace it.
+    private static let unlimitedBits: mode_t = 0o7700
 
     /// `-` is standard input. Only regular files set a limit, so a pipe sets none.
     package init(of paths: [String]) {
@@ -19,18 +20,20 @@ package struct CopyPermissions {
     }
 
     /// The mode with which to create the copy, before its group is known.
-    var initialMode: mode_t { sources.reduce(0o666) { $0 & ($1.mode | Self.ofOwner) } }
+    var initialMode: mode_t { sources.reduce(0o666) { $0 & ($1.mode | Self.unlimitedBits) } }
 
-    /// Takes the permissions that its sources lack away from an open file.
+    /// Removes each permission of the open copy that one of its sources lacks.
     package func restrict(_ descriptor: Int32) {
         var status = stat()
         guard !sources.isEmpty, unsafe fstat(descriptor, &status) == 0 else { return }
         let present = status.st_mode & 0o7777
         var mode = present
         for source in sources {
-            // If the groups differ, any user may be in the group of one file and outside that of the other.
-            let ofEveryone = (source.mode >> 3) & source.mode & 0o7
-            mode &= Self.ofOwner | (source.group == status.st_gid ? source.mode : ofEveryone << 3 | ofEveryone)
+            // If the groups differ, a user may be in the group of one file and outside that of the other. The copy's
+            // group and others then get only the bits that the source gives to both its group and others.
+            let commonBits = (source.mode >> 3) & source.mode & 0o7
+            let allowed = source.group == status.st_gid ? source.mode : (commonBits << 3) | commonBits
+            mode &= Self.unlimitedBits | allowed
         }
         if mode != present { fchmod(descriptor, mode) }
     }

@@ -10,7 +10,7 @@ import Glibc
 package final class FileClaim: Sendable {
     static let refusal = "is being written by another command; wait for it, or name another file"
 
-    private let descriptor: Int32
+    private let descriptor: Int32  // the open folder, or -1
     private let marker: ClaimMarker?
 
     /// Claims `path`. Throws if another command has claimed it too, and either claim is exclusive.
@@ -19,23 +19,23 @@ package final class FileClaim: Sendable {
         defer { unsafe free(absolute) }
         let target = unsafe absolute.map { unsafe String(cString: $0) } ?? path
         let descriptor = unsafe open(folderName(target), O_RDONLY | O_CLOEXEC)
-        let name = target.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }
-        let hash: Int = name.reduce(0) { $0 &* 1_000_003 &+ Int($1) }
-        let byte = 2 * (hash & (1 << 60 - 1))
-        // The hash of the file name selects two bytes of the folder. Every claim locks the first byte, and an exclusive
-        // claim also locks the second. `foreign` is the byte that a conflicting claim would hold.
-        let foreign = isExclusive ? byte : byte + 1
+        let reversedName = target.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }
+        // The hash of the file name selects two adjacent bytes of the folder. The mask keeps their offsets positive.
+        let hash: Int = reversedName.reduce(0) { $0 &* 1_000_003 &+ Int($1) }
+        let firstByte = 2 * (hash & ((1 << 60) - 1))
+        // Every claim locks the first byte, and an exclusive claim also locks the second.
+        let conflictingByte = isExclusive ? firstByte : firstByte + 1
         let locks = ByteLocks(descriptor: descriptor)
-        let isFree = locks.alone(waitingMilliseconds: 200) {
-            if locks.other(in: foreign..<foreign + 1) != nil { return false }
-            locks.set(byte..<byte + (isExclusive ? 2 : 1), isLocked: true)
+        let isFree = locks.withExclusiveLock(waitingMilliseconds: 200) {
+            if locks.foreignLock(in: conflictingByte..<conflictingByte + 1) != nil { return false }
+            locks.set(firstByte..<firstByte + (isExclusive ? 2 : 1), isLocked: true)
             return true
         }
-        let hidden = "\(folderName(target))/.\(String(decoding: name.reversed(), as: UTF8.self)).claim"
+        let markerPath = "\(folderName(target))/.\(String(decoding: reversedName.reversed(), as: UTF8.self)).claim"
         var marker: ClaimMarker?
         do throws(InputError) {
             guard isFree else { throw InputError(at: path, Self.refusal) }
-            marker = try ClaimMarker.take(hidden, creates: isExclusive || !locks.areSupported, place: path)
+            marker = try ClaimMarker.take(markerPath, creates: isExclusive || !locks.areSupported, place: path)
         } catch {
             Self.release(descriptor)
             throw error

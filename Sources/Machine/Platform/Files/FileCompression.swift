@@ -12,7 +12,7 @@ package enum FileCompression: String, CaseIterable {
 
     /// The compression of a file with these first bytes; nil if there is none.
     package init?(head: [UInt8]) {
-        guard let compression = Self.allCases.first(where: { $0.begins(head) }) else { return nil }
+        guard let compression = Self.allCases.first(where: { $0.hasMagicNumber(in: head) }) else { return nil }
         self = compression
     }
 
@@ -38,7 +38,7 @@ package enum FileCompression: String, CaseIterable {
     }
 
     /// Whether `head` starts with the magic number of this format.
-    private func begins(_ head: [UInt8]) -> Bool {
+    private func hasMagicNumber(in head: [UInt8]) -> Bool {
         switch self {
         case .gzip: return head.starts(with: [0x1F, 0x8B])
         case .bzip2:
@@ -47,11 +47,10 @@ package enum FileCompression: String, CaseIterable {
             guard head.starts(with: [0x42, 0x5A, 0x68]), head.count > 3, (0x31...0x39).contains(head[3]) else {
                 return false
             }
-            let rest = head.dropFirst(4)
-            return [[0x31, 0x41, 0x59, 0x26, 0x53, 0x59], [0x17, 0x72, 0x45, 0x38, 0x50, 0x90]].contains {
-                (mark: [UInt8]) in
-                rest.starts(with: mark.prefix(rest.count))
-            }
+            let blockMagic: [UInt8] = [0x31, 0x41, 0x59, 0x26, 0x53, 0x59]
+            let endMagic: [UInt8] = [0x17, 0x72, 0x45, 0x38, 0x50, 0x90]
+            let rest = head.dropFirst(4)  // a short file need only match as far as it goes
+            return [blockMagic, endMagic].contains { rest.starts(with: $0.prefix(rest.count)) }
         case .xz: return head.starts(with: [0xFD, 0x37, 0x7A, 0x58, 0x5A, 0x00])
         case .zstd: return head.starts(with: [0x28, 0xB5, 0x2F, 0xFD])
         }

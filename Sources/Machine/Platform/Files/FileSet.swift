@@ -2,6 +2,7 @@
 
 /// A set of new files that replace their targets together. No target is replaced until all new files are on the disk.
 package struct FileSet {
+    /// A box, because an array cannot hold a noncopyable `AtomicFile`.
     private final class Member { var file: AtomicFile? }
 
     /// The maximum number of files that stay open until `commit`. Keeping a file open is safer: it has no name yet, so
@@ -18,6 +19,7 @@ package struct FileSet {
         members.append(member)
     }
 
+    /// Flushes and closes all files with `seal`, and only then renames them to their targets.
     package func commit() throws(FileWriteError) {
         for member in members { try member.file?.seal() }
         for member in members { try member.file.take()?.commit() }

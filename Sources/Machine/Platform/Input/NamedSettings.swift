@@ -8,9 +8,9 @@ public struct NamedSettings: Sendable {
     public let name: String
     /// The option from which the settings come, such as `--codec`. Errors name it.
     public let place: String
-    private var values: [String: SettingValue]
+    private var untaken: [String: SettingValue]
     /// The keys that the caller has tried to take, present or not.
-    private var keys: Set<String> = []
+    private var requestedKeys: Set<String> = []
 
     /// Reads `NAME` or `NAME:key=value,key=value`.
     public init(parsing text: some StringProtocol, at place: String) throws(InputError) {
@@ -25,9 +25,9 @@ public struct NamedSettings: Sendable {
     package init(_ tree: SettingTree, at place: String) throws(InputError) {
         name = tree.name
         self.place = place
-        values = [:]
+        untaken = [:]
         for entry in tree.entries {
-            guard let value = entry.value, values.updateValue(value, forKey: entry.key) == nil else {
+            guard let value = entry.value, untaken.updateValue(value, forKey: entry.key) == nil else {
                 throw InputError(
                     at: place, found: "\"\(entry)\"", expected: "settings of the form key=value, each once")
             }
@@ -39,15 +39,15 @@ public struct NamedSettings: Sendable {
 
     /// Takes a setting; nil if it is absent.
     package mutating func value(_ key: String) -> SettingValue? {
-        keys.insert(key)
-        return values.removeValue(forKey: key)
+        requestedKeys.insert(key)
+        return untaken.removeValue(forKey: key)
     }
 
-    /// Takes an integer; `standard` if the setting is absent.
-    public mutating func integer(_ key: String, default standard: Int, in range: ClosedRange<Int>) throws(InputError)
-        -> Int
-    {
-        guard let text = take(key) else { return standard }
+    /// Takes an integer; `defaultValue` if the setting is absent.
+    public mutating func integer(
+        _ key: String, default defaultValue: Int, in range: ClosedRange<Int>
+    ) throws(InputError) -> Int {
+        guard let text = take(key) else { return defaultValue }
         guard let value = Int(text), range.contains(value) else {
             throw InputError(
                 at: place, found: "\(key)=\(text)",
@@ -58,17 +58,16 @@ public struct NamedSettings: Sendable {
 
     /// Takes an integer. The user may write `word` instead, which stands for the value `meaning`.
     public mutating func integer(
-        _ key: String, default standard: Int, in range: ClosedRange<Int>, orWord word: String, meaning: Int
+        _ key: String, default defaultValue: Int, in range: ClosedRange<Int>, orWord word: String, meaning: Int
     ) throws(InputError) -> Int {
         if self.word(key, word) { return meaning }
-        return try integer(key, default: standard, in: range)
+        return try integer(key, default: defaultValue, in: range)
     }
 
     /// Takes a positive number of at most `upperBound`; nil if the setting is absent.
-    public mutating func positiveNumber(_ key: String, upTo upperBound: Double = .greatestFiniteMagnitude)
-        throws(InputError)
-        -> Double?
-    {
+    public mutating func positiveNumber(
+        _ key: String, upTo upperBound: Double = .greatestFiniteMagnitude
+    ) throws(InputError) -> Double? {
         guard let text = take(key) else { return nil }
         guard let value = Double(text), value > 0, value <= upperBound else {
             let limit = upperBound == .greatestFiniteMagnitude ? "" : " and at most \(upperBound)"
@@ -101,19 +100,19 @@ public struct NamedSettings: Sendable {
 
     /// Takes a setting if its value is `word`, and returns whether it was.
     package mutating func word(_ key: String, _ word: String) -> Bool {
-        keys.insert(key)
-        guard values[key]?.text == word else { return false }
-        values[key] = nil
+        requestedKeys.insert(key)
+        guard untaken[key]?.text == word else { return false }
+        untaken[key] = nil
         return true
     }
 
-    /// Takes a setting whose value is one case of `Choice`. If it is absent, returns `standard`, or else the first
+    /// Takes a setting whose value is one case of `Choice`. If it is absent, returns `defaultValue`, or else the first
     /// case.
     package mutating func choice<Choice: RawRepresentable & CaseIterable>(
-        _ key: String, _: Choice.Type = Choice.self, default standard: Choice? = nil
+        _ key: String, _: Choice.Type = Choice.self, default defaultValue: Choice? = nil
     ) throws(InputError) -> Choice where Choice.RawValue == String {
         guard let text = take(key) else {
-            return standard ?? Choice.allCases[Choice.allCases.startIndex]
+            return defaultValue ?? Choice.allCases[Choice.allCases.startIndex]
         }
         guard let value = Choice(rawValue: text) else {
             let words = Choice.allCases.map(\.rawValue)
@@ -127,9 +126,10 @@ public struct NamedSettings: Sendable {
 
     /// Throws if a setting was not taken.
     package func finish() throws(InputError) {
-        guard let key = values.keys.min() else { return }
-        let accepted = keys.isEmpty ? "no settings" : "the settings \(keys.sorted().joined(separator: ", "))"
-        let nearest = keys.sorted().nearest(to: key).map { "; did you mean \($0)?" } ?? ""
+        guard let key = untaken.keys.min() else { return }
+        let validKeys = requestedKeys.sorted()
+        let accepted = validKeys.isEmpty ? "no settings" : "the settings \(validKeys.joined(separator: ", "))"
+        let nearest = validKeys.nearest(to: key).map { "; did you mean \($0)?" } ?? ""
         throw InputError(at: place, found: "\(name) with the setting \(key)", expected: accepted + nearest)
     }
 }

@@ -37,13 +37,13 @@ extension InputError {
     /// An error for a name that is not in `names`. The error lists the names and suggests one of them.
     ///
     /// `elsewhere` maps names from papers or other programs to names in `names`. If it has no entry for `text`, the
-    /// error suggests the most similar name.
+    /// error suggests the most similar name. `kind` is printed directly before the list of names.
     public init(
         at place: String, unknown text: some StringProtocol, expected names: [String], as kind: String = "",
         elsewhere: [String: String] = [:]
     ) {
-        let known = elsewhere[text.lowercased().filter { $0.isLetter || $0.isNumber }]
-        let meant = known ?? names.nearest(to: text)
+        let translated = elsewhere[text.lowercased().filter { $0.isLetter || $0.isNumber }]
+        let meant = translated ?? names.nearest(to: text)
         // Leaves out a long list of names, because it would hide the suggestion.
         let list =
             if meant != nil && names.count > 20 {

@@ -20,13 +20,14 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
         var result = ""
         var rest = text.unicodeScalars[...]
         var isQuoted = false
-        while let first = rest.first {
-            let beginsWord = result.unicodeScalars.last.map { " (`".unicodeScalars.contains($0) } ?? true
+        while let scalar = rest.first {
+            let previous: Unicode.Scalar = result.unicodeScalars.last ?? " "
+            let beginsWord = " (`".unicodeScalars.contains(previous)
             if !isQuoted, beginsWord, let setting = Setting(beginning: rest) {
                 result += spelling(setting)
-                rest = rest.dropFirst(setting.name.utf8.count + 2)
+                rest = rest.dropFirst(setting.description.utf8.count)
             } else {
-                if first == "\"" { isQuoted.toggle() }
+                if scalar == "\"" { isQuoted.toggle() }
                 result.unicodeScalars.append(rest.removeFirst())
             }
         }

@@ -1,16 +1,17 @@
-// Reads and writes parts with their settings.
+// Parses and prints parts. A part is a component with its settings, such as the codec `quantize:bits=4`.
 //
 //     part  = NAME [":" KEY "=" value {"," KEY "=" value}]
 //     value = "[" part "]" | quoted text | marker path | anything up to the next comma
 //
+// A marker is a prefix such as `file:`. The `SettingSyntax` says what a plus sign means, and which keys take parts.
 // Quoted text is in double quotes, with the escapes \", \\ and \n. The parser refuses nothing: a bracket or quote that
 // does not enclose a whole value is an ordinary character.
 
-private typealias Letters = ArraySlice<Unicode.Scalar>
+private typealias Scalars = ArraySlice<Unicode.Scalar>
 
 extension SettingTree: CustomStringConvertible {
     package init(parsing text: some StringProtocol, _ syntax: SettingSyntax = .plain) {
-        self.init(Letters(text.unicodeScalars), syntax, depth: 0)
+        self.init(Scalars(text.unicodeScalars), syntax, depth: 0)
     }
 
     /// Reads `key=value,key=value` as the settings of the part `name`.
@@ -19,24 +20,30 @@ extension SettingTree: CustomStringConvertible {
         self.name = name
     }
 
-    fileprivate init(_ letters: Letters, _ syntax: SettingSyntax, depth: Int) {
-        let parts = letters.fields(at: syntax.plus == .joinsParts ? ["+"] : [])
-        let (name, rest) = parts[0].halves(at: ":")
+    fileprivate init(_ scalars: Scalars, _ syntax: SettingSyntax, depth: Int) {
+        let parts = scalars.joinedParts(syntax)
+        let (name, settings) = parts[0].splitOnce(at: ":")
         self.init(name.string, syntax: syntax)
         joined = parts.dropFirst().map { SettingTree($0, syntax, depth: depth) }
-        guard let rest, !rest.isEmpty else { return }
-        var fields = rest.fields(at: syntax.plus == .separatesSettings ? [",", "+"] : [","])[...]
+        guard let settings, !settings.isEmpty else { return }
+        var fields = settings.fields(at: syntax.plus == .separatesSettings ? [",", "+"] : [","])[...]
         while let field = fields.popFirst() {
-            guard case (let key, var value?) = field.halves(at: "="), !key.isEmpty, !value.isEmpty else {
+            guard case (let key, var value?) = field.splitOnce(at: "="), !key.isEmpty, !value.isEmpty else {
+                // The field is not `key=value`. It is kept without a value, so that the caller can refuse it.
                 entries.append(Entry(field.string, nil))
                 continue
             }
             let nestedSyntax = syntax.parts[key.string]
-            // A nested part without brackets takes the following fields for as long as it accepts their keys.
-            var nestedKeys = nestedSyntax.flatMap(value.openKeys) ?? []
-            while let next = fields.first, !value.isGroup, nestedKeys.contains(next.halves(at: "=").0.string) {
-                value = rest[value.startIndex..<fields.removeFirst().endIndex]
-                nestedKeys = nestedSyntax.flatMap(next.openKeys) ?? nestedKeys
+            // A nested part without brackets takes the following fields for as long as it accepts their keys. In
+            // `k=a:x=1,y=2`, the value of k is `a:x=1,y=2` if the part a accepts the key y, and otherwise `a:x=1`.
+            var nestedKeys = nestedSyntax.flatMap(value.keysOfLastPart) ?? []
+            while let next = fields.first, !value.isEnclosed {
+                let (nextKey, _) = next.splitOnce(at: "=")
+                guard nestedKeys.contains(nextKey.string) else { break }
+                fields.removeFirst()
+                value = settings[value.startIndex..<next.endIndex]
+                // The field may have joined another part with a plus sign. That part's keys apply from here on.
+                nestedKeys = nestedSyntax.flatMap(next.keysOfLastPart) ?? nestedKeys
             }
             entries.append(Entry(key.string, SettingValue(value, nestedSyntax, depth: depth + 1)))
         }
@@ -45,14 +52,14 @@ extension SettingTree: CustomStringConvertible {
     /// Splits a list at its commas, but keeps settings with their part: `a:k=1,j=2,b` gives `a:k=1,j=2` and `b`. With
     /// `semicolons`, a list that contains a semicolon is split only at semicolons.
     package static func items(of list: String, semicolons: Bool = false) -> [String] {
-        let letters = Letters(list.unicodeScalars)
-        if semicolons, case let items = letters.fields(at: [";"]), items.count > 1 { return items.map(\.string) }
-        var items: [Letters] = []
-        for field in letters.fields(at: [","]) {
-            let (key, value) = field.halves(at: "=")
-            let isSetting = value != nil && !key.contains(":") && !field.isGroup
+        let scalars = Scalars(list.unicodeScalars)
+        if semicolons, case let items = scalars.fields(at: [";"]), items.count > 1 { return items.map(\.string) }
+        var items: [Scalars] = []
+        for field in scalars.fields(at: [","]) {
+            let (key, value) = field.splitOnce(at: "=")
+            let isSetting = value != nil && !key.contains(":") && !field.isEnclosed
             if isSetting, let last = items.last, last.contains(":") {
-                items[items.count - 1] = letters[last.startIndex..<field.endIndex]
+                items[items.count - 1] = scalars[last.startIndex..<field.endIndex]
             } else {
                 items.append(field)
             }
@@ -64,8 +71,8 @@ extension SettingTree: CustomStringConvertible {
     package var description: String {
         let short = written(isExplicit: false)
         let isBareName = entries.isEmpty && joined.isEmpty
-        return isBareName || SettingTree(parsing: short, syntax) == self
-            ? short : written(isExplicit: true)
+        let isUnambiguous = isBareName || SettingTree(parsing: short, syntax) == self
+        return isUnambiguous ? short : written(isExplicit: true)
     }
 
     /// With `isExplicit`, nested parts get brackets, and texts with any special character get quotes.
@@ -85,34 +92,35 @@ extension SettingValue: CustomStringConvertible {
     /// The prefixes that mark a value as the path of a file.
     private static let markers = ["file:path=", "file:", "trace:", "table:"]
     /// The maximum nesting depth. Deeper brackets count as plain text, so that no input can overflow the stack.
-    private static let deepest = 8
+    private static let maximumDepth = 8
 
     /// Parses one value. If `syntax` is given, the value may be a nested part even without brackets.
     package init(parsing text: some StringProtocol, _ syntax: SettingSyntax? = nil) {
-        self.init(Letters(text.unicodeScalars), syntax, depth: 0)
+        self.init(Scalars(text.unicodeScalars), syntax, depth: 0)
     }
 
     /// Parses a list of values that are separated by `separator`.
     package static func list(parsing text: String, separator: Unicode.Scalar) -> [SettingValue] {
-        Letters(text.unicodeScalars).fields(at: [separator]).map { SettingValue($0, nil, depth: 0) }
+        Scalars(text.unicodeScalars).fields(at: [separator]).map { SettingValue($0, nil, depth: 0) }
     }
 
-    fileprivate init(_ letters: Letters, _ syntax: SettingSyntax?, depth: Int) {
-        func word(_ letters: Letters) -> SettingValue {
-            let text = letters.string
-            return letters.unquoted.map { .text($0) } ?? Double(text).flatMap {
-                $0.isFinite ? .number($0, spelled: text) : nil
-            } ?? .text(text)
+    fileprivate init(_ scalars: Scalars, _ syntax: SettingSyntax?, depth: Int) {
+        func numberOrText(_ word: Scalars) -> SettingValue {
+            if let unquoted = word.unquoted { return .text(unquoted) }
+            let text = word.string
+            guard let number = Double(text), number.isFinite else { return .text(text) }
+            return .number(number, spelled: text)
         }
-        if letters.first == "[", letters.isGroup, depth < Self.deepest {
-            self.init(SettingTree(letters.dropFirst().dropLast(), syntax ?? .plain, depth: depth))
-        } else if let marker = Self.markers.first(where: { letters.starts(with: $0.unicodeScalars) }) {
-            let path = letters.dropFirst(marker.count)
+        if scalars.first == "[", scalars.isEnclosed, depth < Self.maximumDepth {
+            self.init(SettingTree(scalars.dropFirst().dropLast(), syntax ?? .plain, depth: depth))
+        } else if let marker = Self.markers.first(where: { scalars.starts(with: $0.unicodeScalars) }) {
+            let path = scalars.dropFirst(marker.count)
             self = .file(marker: marker, path: path.unquoted ?? path.string)
-        } else if let syntax, !letters.isGroup, letters.contains(":") || letters.fields(at: ["+"]).count > 1 {
-            self.init(SettingTree(letters, syntax, depth: depth))
+        } else if let syntax, !scalars.isEnclosed, scalars.contains(":") || scalars.fields(at: ["+"]).count > 1 {
+            // A nested part without brackets, which has settings or is joined to another part.
+            self.init(SettingTree(scalars, syntax, depth: depth))
         } else {
-            let words = letters.fields(at: [":"]).map(word)
+            let words = scalars.fields(at: [":"]).map(numberOrText)
             self = words.count > 1 ? .words(words) : words[0]
         }
     }
@@ -158,18 +166,23 @@ extension ArraySlice<Unicode.Scalar> {
     fileprivate var string: String { String(String.UnicodeScalarView(self)) }
 
     /// The text before the first `mark`, and the text after it; the latter is nil if there is no `mark`.
-    fileprivate func halves(at mark: Unicode.Scalar) -> (Letters, Letters?) {
+    fileprivate func splitOnce(at mark: Unicode.Scalar) -> (Scalars, Scalars?) {
         firstIndex(of: mark).map { (self[..<$0], self[($0 + 1)...]) } ?? (self, nil)
     }
 
     /// Whether the whole text is enclosed in one pair of brackets or quotes.
-    fileprivate var isGroup: Bool { (first == "[" || first == "\"") && end(ofGroupAt: startIndex) == endIndex }
+    fileprivate var isEnclosed: Bool { (first == "[" || first == "\"") && end(ofGroupAt: startIndex) == endIndex }
+
+    /// The parts of `a+b`, or the whole text if a plus sign does not join parts in this syntax.
+    fileprivate func joinedParts(_ syntax: SettingSyntax) -> [Scalars] {
+        fields(at: syntax.plus == .joinsParts ? ["+"] : [])
+    }
 
     /// Returns the keys that `syntax` allows for the last part in this text. Returns nil if that part has no settings.
-    fileprivate func openKeys(_ syntax: SettingSyntax) -> [String]? {
-        guard let (name, rest) = fields(at: syntax.plus == .joinsParts ? ["+"] : []).last?.halves(at: ":"), rest != nil
-        else { return nil }
-        return syntax.keys[name.string]
+    fileprivate func keysOfLastPart(_ syntax: SettingSyntax) -> [String]? {
+        guard let lastPart = joinedParts(syntax).last else { return nil }
+        let (name, settings) = lastPart.splitOnce(at: ":")
+        return settings == nil ? nil : syntax.keys[name.string]
     }
 
     /// The index after the bracket or quote that closes the one at `start`; nil if it is never closed.
@@ -193,24 +206,25 @@ extension ArraySlice<Unicode.Scalar> {
 
     /// Splits the text at `separators`, except inside brackets or quotes. A plus sign before a digit belongs to a
     /// number and does not split. Returns at least one piece.
-    fileprivate func fields(at separators: [Unicode.Scalar]) -> [Letters] {
-        var fields = [Letters]()
+    fileprivate func fields(at separators: [Unicode.Scalar]) -> [Scalars] {
+        var fields = [Scalars]()
         var start = startIndex
         var index = startIndex
-        var hasGroups = true
+        var wereAllClosed = true
         while index < endIndex {
-            let letter = self[index]
-            if hasGroups, letter == "[" || letter == "\"",
-                index == start || "=:,".unicodeScalars.contains(self[index - 1])
-            {
+            let scalar = self[index]
+            // A bracket or quote opens a group only at the start of a field, a value or a word.
+            let mayOpenGroup = wereAllClosed && (scalar == "[" || scalar == "\"")
+            if mayOpenGroup, index == start || "=:,".unicodeScalars.contains(self[index - 1]) {
                 // After an unclosed bracket or quote, all further ones count as plain text. This keeps the time linear.
                 let end = end(ofGroupAt: index)
                 index = end ?? index + 1
-                hasGroups = end != nil
+                wereAllClosed = end != nil
                 continue
             }
             index += 1
-            if separators.contains(letter), letter != "+" || index == endIndex || !("0"..."9").contains(self[index]) {
+            let isSignOfNumber = scalar == "+" && index < endIndex && ("0"..."9").contains(self[index])
+            if separators.contains(scalar), !isSignOfNumber {
                 fields.append(self[start..<index - 1])
                 start = index
             }
@@ -220,12 +234,15 @@ extension ArraySlice<Unicode.Scalar> {
 
     /// The text without its enclosing quotes and with escapes resolved; nil if it is not quoted.
     fileprivate var unquoted: String? {
-        guard first == "\"", isGroup else { return nil }
+        guard first == "\"", isEnclosed else { return nil }
         var rest = dropFirst().dropLast()
-        var text = Letters()
-        while let letter = rest.popFirst() {
-            let escaped = letter == "\\" ? rest.popFirst() : nil
-            text.append(escaped == "n" ? "\n" : escaped ?? letter)
+        var text = Scalars()
+        while let scalar = rest.popFirst() {
+            if scalar == "\\", let escaped = rest.popFirst() {
+                text.append(escaped == "n" ? "\n" : escaped)
+            } else {
+                text.append(scalar)
+            }
         }
         return text.string
     }

@@ -36,12 +36,16 @@ package struct SettingTree: Sendable, Equatable {
         a.name == b.name && a.entries == b.entries && a.joined == b.joined
     }
 
-    /// The value of a setting. Assigning to a new key appends it.
+    /// The value of a setting. Assigning to a new key appends it, and assigning nil removes it.
     package subscript(key: String) -> SettingValue? {
         get { entries.first { $0.key == key }?.value }
         set {
-            let place = entries.firstIndex { $0.key == key }.map { $0..<$0 + 1 } ?? entries.count..<entries.count
-            entries.replaceSubrange(place, with: newValue.map { [Entry(key, $0)] } ?? [])
+            let replacement: [Entry] = newValue.map { [Entry(key, $0)] } ?? []
+            if let index = entries.firstIndex(where: { $0.key == key }) {
+                entries.replaceSubrange(index...index, with: replacement)
+            } else {
+                entries += replacement
+            }
         }
     }
 

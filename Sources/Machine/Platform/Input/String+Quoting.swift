@@ -26,6 +26,7 @@ extension String {
     /// Whether the text starts like a formula, ignoring leading apostrophes. So both `=1` and `'=1` get one more
     /// apostrophe, and stay distinct.
     private var isFormulaAfterApostrophes: Bool {
-        utf8.first { $0 != UInt8(ascii: "'") }.map { "=+-@\t\r".utf8.contains($0) } ?? false
+        guard let firstByte = utf8.first(where: { $0 != UInt8(ascii: "'") }) else { return false }
+        return "=+-@\t\r".utf8.contains(firstByte)
     }
 }

@@ -24,8 +24,8 @@ public struct TextLines: Sendable {
     package init(reading path: String, expected: String, atMost limit: Int) throws(InputError) {
         let (name, bytes) = try InputFiles.contents(of: path, expected: expected, atMost: limit)
         // An array that grows needs up to three times the size of its elements.
-        let lineBytes = 3 * MemoryLayout<Substring>.stride * Self.lineCount(of: bytes[...])
-        try Self.requireMemory(2 * bytes.count + lineBytes, toRead: name)
+        let lineArrayBytes = 3 * MemoryLayout<Substring>.stride * Self.lineCount(of: bytes[...])
+        try Self.requireMemory(2 * bytes.count + lineArrayBytes, toRead: name)
         let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
         try Self.requireText(text, name: name, expected: expected)
         self.init(String(decoding: text, as: UTF8.self), name: name)
@@ -38,15 +38,16 @@ public struct TextLines: Sendable {
     /// Throws an error with the line unless the bytes are text in UTF-8. A zero byte is refused, too, because the
     /// parsers of numbers would stop there and ignore the rest.
     package static func requireText(_ bytes: ArraySlice<UInt8>, name: String, expected: String) throws(InputError) {
-        var end = bytes.firstIndex(of: 0) ?? bytes.endIndex
+        var validEnd = bytes.firstIndex(of: 0) ?? bytes.endIndex
         do {
             _ = try UTF8Span(validating: bytes.span)
         } catch {
-            end = min(end, bytes.startIndex + error.byteOffsets.lowerBound)
+            validEnd = min(validEnd, bytes.startIndex + error.byteOffsets.lowerBound)
         }
-        if end == bytes.endIndex { return }
+        if validEnd == bytes.endIndex { return }
         throw InputError(
-            at: "\(name):\(lineCount(of: bytes[..<end]))", found: "bytes that are not text in UTF-8", expected: expected
+            at: "\(name):\(lineCount(of: bytes[..<validEnd]))", found: "bytes that are not text in UTF-8",
+            expected: expected
         )
     }
 
@@ -70,7 +71,8 @@ public struct TextLines: Sendable {
         guard descriptor >= 0 else { throw refusal(reason(errno)) }
         defer { close(descriptor) }
         var status = stat()
-        let size = unsafe fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG ? status.st_size : 0
+        let isRegularFile = unsafe fstat(descriptor, &status) == 0 && status.st_mode & S_IFMT == S_IFREG
+        let knownSize = isRegularFile ? status.st_size : 0
         var content: [UInt8] = []
         var block = [UInt8](repeating: 0, count: 1 << 16)
         while true {
@@ -81,11 +83,12 @@ public struct TextLines: Sendable {
                 throw refusal(reason(errno))
             }
             if content.count + count > content.capacity {
-                // After the first block, reserves the file's whole size at once. A pipe has no known size, so its
-                // buffer doubles instead.
-                let reservesWholeFile = content.count < size && !content.isEmpty
-                let room = max(content.count + count, reservesWholeFile ? size : 2 * content.count)
-                if size > limit && !content.isEmpty { throw refusal("more than \(limit) bytes") }
+                // Once the first block has passed the check of `magic`, reserves the file's whole size at once. A pipe
+                // has no known size, so its buffer doubles instead.
+                let isPastFirstBlock = !content.isEmpty
+                if isPastFirstBlock && knownSize > limit { throw refusal("more than \(limit) bytes") }
+                let reservesWholeFile = isPastFirstBlock && content.count < knownSize
+                let room = max(content.count + count, reservesWholeFile ? knownSize : 2 * content.count)
                 try requireMemory(room, toRead: name)
                 content.reserveCapacity(room)
             }
@@ -114,8 +117,8 @@ public struct TextLines: Sendable {
         var lineFeeds = 0
         var carriageReturns = 0
         for byte in bytes {
-            lineFeeds &+= byte == 10 ? 1 : 0
-            carriageReturns &+= byte == 13 ? 1 : 0
+            lineFeeds &+= byte == UInt8(ascii: "\n") ? 1 : 0
+            carriageReturns &+= byte == UInt8(ascii: "\r") ? 1 : 0
         }
         return max(lineFeeds, carriageReturns) + 1
     }

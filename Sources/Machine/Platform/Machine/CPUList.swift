@@ -16,12 +16,11 @@ package enum CPUList {
         }
         var numbers: [Int] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let ends = part.split(separator: "-", omittingEmptySubsequences: false).map { number($0) }
-            switch (ends.count, ends.first ?? nil, ends.last ?? nil) {
-            case (1, let first?, _): numbers.append(first)
-            case (2, let first?, let last?) where first <= last: numbers.append(contentsOf: first...last)
-            default: throw refuse()
-            }
+            // A single number is both the first and the last of its range.
+            let ends = part.split(separator: "-", omittingEmptySubsequences: false)
+            guard ends.count <= 2, let first = number(ends[0]), let last = number(ends[ends.count - 1]), first <= last
+            else { throw refuse() }
+            numbers.append(contentsOf: first...last)
             // Limits the length, because repeated ranges could otherwise fill the memory.
             if numbers.count > largest + 1 { throw refuse() }
         }

@@ -26,53 +26,9 @@ struct ControlGroup: Equatable {
         let mounts = ControlGroupMount.all(of: files)
         for mount in mounts.prefix(Self.mostMounts) {
             switch mount.type {
-            case "cgroup2":
-                let folders = mount.folders(ofGroup: paths.unified ?? paths.cpuset)
-                limitCPUs(files, folders, ["cpuset.cpus.effective", "cpuset.cpus"])
-                limitMemoryNodes(files, folders, ["cpuset.mems.effective", "cpuset.mems"])
-                noteMissing(files, folders, ["cgroup.events", "cpuset.cpus.effective"])
-                for folder in folders {
-                    let path = folder + "/cpu.max"
-                    if let text = files.text(path) { limitTime(text, unlimited: "max", path) }
-                    // Above `memory.high`, the kernel slows the group down so much that a job hardly advances.
-                    limitBytes(
-                        ["/memory.max", "/memory.high"].compactMap { files.integer(folder + $0) }.min(),
-                        held: files.integer(folder + "/memory.current"),
-                        cached: Self.sum(files.lines(folder + "/memory.stat"), of: Self.reclaimable))
-                }
-            case "cgroup":
-                if mount.options.contains("cpuset") {
-                    let folders = mount.folders(ofGroup: paths.byController["cpuset"] ?? paths.cpuset)
-                    limitCPUs(files, folders, ["cpuset.effective_cpus", "cpuset.cpus", "cpus"])
-                    limitMemoryNodes(files, folders, ["cpuset.effective_mems", "cpuset.mems", "mems"])
-                    noteMissing(files, folders, ["cpuset.effective_cpus", "cpuset.cpus", "cpus"])
-                }
-                if mount.options.contains("cpu") {
-                    let folders = mount.folders(ofGroup: paths.byController["cpu"])
-                    noteMissing(files, folders, ["cpu.cfs_quota_us"])
-                    for folder in folders {
-                        let path = folder + "/cpu.cfs_quota_us"
-                        guard let quota = files.text(path) else { continue }
-                        let period = files.text(folder + "/cpu.cfs_period_us") ?? ""
-                        limitTime("\(quota) \(period)", unlimited: "-1", path)
-                    }
-                }
-                if mount.options.contains("memory") {
-                    let folders = mount.folders(ofGroup: paths.byController["memory"])
-                    noteMissing(files, folders, ["memory.limit_in_bytes"])
-                    for folder in folders {
-                        limitBytes(
-                            files.integer(folder + "/memory.limit_in_bytes"),
-                            held: files.integer(folder + "/memory.usage_in_bytes"),
-                            cached: Self.sum(
-                                files.lines(folder + "/memory.stat"), of: Self.reclaimable.map { "total_" + $0 }))
-                    }
-                }
-            case "cpuset":
-                let folders = mount.folders(ofGroup: paths.cpuset)
-                limitCPUs(files, folders, ["cpus"])
-                limitMemoryNodes(files, folders, ["mems"])
-                noteMissing(files, folders, ["cpus"])
+            case "cgroup2": readVersion2(files, mount, paths)
+            case "cgroup": readVersion1(files, mount, paths)
+            case "cpuset": readCPUSetFileSystem(files, mount, paths)
             default: break
             }
         }
@@ -81,13 +37,68 @@ struct ControlGroup: Equatable {
         }
     }
 
-    private mutating func limitCPUs(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
-        guard let allowed = nearest(files, folders, names) else { return }
+    /// In version 2, one hierarchy has all limits. Here and below, `folders` are those of the process's group and of
+    /// its ancestors, the nearest first.
+    private mutating func readVersion2(_ files: MachineFiles, _ mount: ControlGroupMount, _ paths: Paths) {
+        let folders = mount.folders(ofGroup: paths.unified ?? paths.cpuset)
+        limitCPUs(files, folders, ["cpuset.cpus.effective", "cpuset.cpus"])
+        limitMemoryNodes(files, folders, ["cpuset.mems.effective", "cpuset.mems"])
+        noteMissing(files, folders, ["cgroup.events", "cpuset.cpus.effective"])
+        for folder in folders {
+            let path = folder + "/cpu.max"
+            if let text = files.text(path) { limitTime(text, unlimited: "max", path) }
+            // Above `memory.high`, the kernel slows the group down so much that a job hardly advances.
+            limitBytes(
+                ["/memory.max", "/memory.high"].compactMap { files.integer(folder + $0) }.min(),
+                held: files.integer(folder + "/memory.current"),
+                cached: Self.sum(files.lines(folder + "/memory.stat"), of: Self.reclaimable))
+        }
+    }
+
+    /// In version 1, a hierarchy has only the limits of the controllers that its mount options name.
+    private mutating func readVersion1(_ files: MachineFiles, _ mount: ControlGroupMount, _ paths: Paths) {
+        if mount.options.contains("cpuset") {
+            let folders = mount.folders(ofGroup: paths.byController["cpuset"] ?? paths.cpuset)
+            limitCPUs(files, folders, ["cpuset.effective_cpus", "cpuset.cpus", "cpus"])
+            limitMemoryNodes(files, folders, ["cpuset.effective_mems", "cpuset.mems", "mems"])
+            noteMissing(files, folders, ["cpuset.effective_cpus", "cpuset.cpus", "cpus"])
+        }
+        if mount.options.contains("cpu") {
+            let folders = mount.folders(ofGroup: paths.byController["cpu"])
+            noteMissing(files, folders, ["cpu.cfs_quota_us"])
+            for folder in folders {
+                let path = folder + "/cpu.cfs_quota_us"
+                guard let quota = files.text(path) else { continue }
+                let period = files.text(folder + "/cpu.cfs_period_us") ?? ""
+                limitTime("\(quota) \(period)", unlimited: "-1", path)
+            }
+        }
+        if mount.options.contains("memory") {
+            let folders = mount.folders(ofGroup: paths.byController["memory"])
+            noteMissing(files, folders, ["memory.limit_in_bytes"])
+            for folder in folders {
+                limitBytes(
+                    files.integer(folder + "/memory.limit_in_bytes"),
+                    held: files.integer(folder + "/memory.usage_in_bytes"),
+                    cached: Self.sum(files.lines(folder + "/memory.stat"), of: Self.reclaimable.map { "total_" + $0 }))
+            }
+        }
+    }
+
+    private mutating func readCPUSetFileSystem(_ files: MachineFiles, _ mount: ControlGroupMount, _ paths: Paths) {
+        let folders = mount.folders(ofGroup: paths.cpuset)
+        limitCPUs(files, folders, ["cpus"])
+        limitMemoryNodes(files, folders, ["mems"])
+        noteMissing(files, folders, ["cpus"])
+    }
+
+    private mutating func limitCPUs(_ files: MachineFiles, _ folders: [String], _ fileNames: [String]) {
+        guard let allowed = nearestList(files, folders, fileNames) else { return }
         cpus = cpus?.intersection(allowed) ?? allowed
     }
 
-    private mutating func limitMemoryNodes(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
-        guard let allowed = nearest(files, folders, names) else { return }
+    private mutating func limitMemoryNodes(_ files: MachineFiles, _ folders: [String], _ fileNames: [String]) {
+        guard let allowed = nearestList(files, folders, fileNames) else { return }
         memoryNodes = memoryNodes?.intersection(allowed) ?? allowed
     }
 
@@ -110,28 +121,29 @@ struct ControlGroup: Equatable {
     /// Applies a memory limit. The group uses `held` bytes, of which the kernel can reclaim `cached`.
     private mutating func limitBytes(_ limit: Int?, held: Int?, cached: @autoclosure () -> Int) {
         guard let limit, limit >= 0 else { return }
-        let headroom = limit - min(limit, max(0, max(0, held ?? 0) - cached()))
+        let used = max(0, held ?? 0)
+        let unreclaimable = max(0, used - cached())
+        let headroom = max(0, limit - unreclaimable)
         availableBytes = min(availableBytes ?? headroom, headroom)
     }
 
     /// The sum of the lines `NAME NUMBER` with one of these names. Ignores numbers above `Int.max / 100`, so that the
     /// sum cannot overflow.
     private static func sum(_ lines: [Substring]?, of names: [String]) -> Int {
-        (lines ?? []).reduce(0) { sum, line in
-            guard names.contains(where: { line.utf8.starts(with: $0.utf8) }) else { return sum }
+        var sum = 0
+        for line in lines ?? [] where names.contains(where: { line.utf8.starts(with: $0.utf8) }) {
             let words = line.split(separator: " ")
-            guard words.count == 2, names.contains(String(words[0])), let number = Int(words[1]),
-                (0..<Int.max / 100).contains(number)
-            else { return sum }
-            return sum + number
+            guard words.count == 2, names.contains(String(words[0])), let number = Int(words[1]) else { continue }
+            if (0..<Int.max / 100).contains(number) { sum += number }
         }
+        return sum
     }
 
     /// Returns the first non-empty list in the group's folder or its ancestors. A group without a list inherits its
     /// parent's.
-    private mutating func nearest(_ files: MachineFiles, _ folders: [String], _ names: [String]) -> Set<Int>? {
+    private mutating func nearestList(_ files: MachineFiles, _ folders: [String], _ fileNames: [String]) -> Set<Int>? {
         for folder in folders {
-            for name in names {
+            for name in fileNames {
                 let path = "\(folder)/\(name)"
                 guard let list = files.list(path) else {
                     if files.exists(path) {
@@ -145,12 +157,12 @@ struct ControlGroup: Equatable {
         return nil
     }
 
-    /// Adds a notice if the group's folder is missing. No notice is needed if one of the files `names` exists higher
+    /// Adds a notice if the group's folder is missing. No notice is needed if one of `fileNames` exists higher
     /// up, as in a container where the root of the mount is the group itself.
-    private mutating func noteMissing(_ files: MachineFiles, _ folders: [String], _ names: [String]) {
-        guard let groupFolder = folders.first, !files.exists(groupFolder),
-            !folders.contains(where: { folder in names.contains { files.exists("\(folder)/\($0)") } })
-        else { return }
+    private mutating func noteMissing(_ files: MachineFiles, _ folders: [String], _ fileNames: [String]) {
+        guard let groupFolder = folders.first, !files.exists(groupFolder) else { return }
+        func hasOneOfTheFiles(_ folder: String) -> Bool { fileNames.contains { files.exists("\(folder)/\($0)") } }
+        if folders.contains(where: hasOneOfTheFiles) { return }
         notices.append("control group \(groupFolder) was not found: its limits are unknown")
     }
 
@@ -165,6 +177,7 @@ struct ControlGroup: Equatable {
     private static func processPaths(_ groups: String, _ files: MachineFiles) -> Paths {
         var paths = Paths()
         paths.cpuset = files.text("/proc/self/cpuset")
+        // A line is `ID:CONTROLLERS:PATH`. That of version 2 has no controllers.
         for line in groups.split(separator: "\n") {
             let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
             guard fields.count == 3 else { continue }

@@ -50,19 +50,21 @@ struct ControlGroupMount {
     }
 
     /// The folder of the group at `path`, followed by its ancestors up to the mount point. Empty if the mount shows
-    /// another branch of the hierarchy, whose limits do not apply to the group.
+    /// another branch of the hierarchy, whose limits do not apply to the group. If the group's place is unknown,
+    /// returns only the mount point.
     func folders(ofGroup path: String?) -> [String] {
         let prefix = point == "/" ? "" : point
         // Linux allows no path of more than 4096 bytes.
         guard let path, path.utf8.count <= 4_096 else { return [prefix] }
-        let whole = path.split(separator: "/")
-        let shown = root.split(separator: "/")
+        let groupNames = path.split(separator: "/")
+        let rootNames = root.split(separator: "/")
         // With `..`, the group or the mount lies outside this process's namespace, and the names between them are
         // unknown.
-        if whole.contains("..") || shown.contains("..") { return [prefix] }
-        guard whole.starts(with: shown) else { return [] }
-        let parts = whole.dropFirst(shown.count)
-        return (0...parts.count).reversed().map { count in prefix + parts.prefix(count).map { "/" + $0 }.joined() }
+        if groupNames.contains("..") || rootNames.contains("..") { return [prefix] }
+        guard groupNames.starts(with: rootNames) else { return [] }
+        var folders = [prefix]
+        for name in groupNames.dropFirst(rootNames.count) { folders.append("\(folders[folders.count - 1])/\(name)") }
+        return folders.reversed()
     }
 
     /// A field with its octal escapes decoded: `\040` is a blank.

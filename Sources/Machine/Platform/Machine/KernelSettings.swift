@@ -4,6 +4,7 @@
 public struct KernelSettings: Codable, Sendable, Equatable {
     /// The frequency governor of the first CPU, such as `performance`.
     package let governor: String?
+    /// Whether cores may run above their base frequency.
     package let turbo: Bool?
     /// Whether the kernel interrupts threads to find pages that it should move to another node.
     package let numaBalancing: Bool?

@@ -44,7 +44,7 @@ package struct MachineFiles {
         return String(decoding: bytes[first..<end], as: UTF8.self)
     }
 
-    /// The lines of a file, with the same limits as `text`. Splitting the bytes is much faster than splitting characters.
+    /// The lines of a file, with the same limits as `text`. Splitting bytes is much faster than splitting characters.
     func lines(_ path: String, maximumBytes: Int = Self.maximumBytes) -> [Substring]? {
         text(path, maximumBytes: maximumBytes)?.utf8.split(separator: UInt8(ascii: "\n")).map(Substring.init)
     }

@@ -16,6 +16,7 @@ public import CPlatformShims
     package static let best = StampClock(isTrusted(kernelClocks: kernelClocks) ? .timeStampCounter : .monotonic)
 
     @usableFromInline let isCounter: Bool
+    /// The readings of this clock and of the monotonic clock at creation, for `ticksPerSecond`.
     private let start: (stamp: UInt64, nanoseconds: UInt64)
 
     package var source: Source { isCounter ? .timeStampCounter : .monotonic }

@@ -43,8 +43,10 @@ package struct Suspensions {
     package private(set) var seconds = 0.0
     private let busyThreads: Int
     private var last: Reading
+    /// The idle time before the last reading; 0 if it has already counted as a suspension.
     private var lastIdleSeconds = 0.0
 
+    /// `busyThreads` is the number of threads that use processor time while the process runs.
     package init(busyThreads: Int, from start: Reading = .now) {
         self.busyThreads = busyThreads
         last = start
@@ -55,7 +57,8 @@ package struct Suspensions {
         let running = (now.processorSeconds - last.processorSeconds) / Double(busyThreads)
         let idle = max(0, now.seconds - last.seconds - running)
         let hasContinued = now.continuations != last.continuations
-        // The handler may run on another thread, and so just after the reading that follows the suspension.
+        // The handler may run on another thread, so the signal may be counted one reading late. The suspension is then
+        // the previous idle time.
         if hasContinued { seconds += max(idle, lastIdleSeconds) }
         lastIdleSeconds = hasContinued ? 0 : idle
         last = now

@@ -42,6 +42,7 @@ struct SysfsReader {
     struct Node {
         var number: Int
         var cpus: Set<Int>
+        /// The distances to all nodes. 10 is local.
         var distances: [Int]
         var bytes: Int?
         var hasMemory: Bool
@@ -70,8 +71,9 @@ struct SysfsReader {
             let folder = "\(Self.nodeFolder)/node\(number)"
             let cpus = files.numbers(inLists: [folder + "/cpulist"], masks: [folder + "/cpumap"]) ?? []
             let bytes = files.memoryBytes(folder + "/meminfo")
-            let hasMemory =
-                bytes.map { $0 > 0 } ?? (listsWithMemory.isEmpty || listsWithMemory.contains { $0.contains(number) })
+            // If the size is unknown, the kernel's lists decide. Without lists, the node is assumed to have memory.
+            let isListedWithMemory = listsWithMemory.isEmpty || listsWithMemory.contains { $0.contains(number) }
+            let hasMemory = bytes.map { $0 > 0 } ?? isListedWithMemory
             // Several emulated nodes may list the same CPU. It then belongs to the first of them.
             let nodeCPUs = cpus.filter { unassigned.contains($0) }
             unassigned.subtract(nodeCPUs)
@@ -79,7 +81,7 @@ struct SysfsReader {
                 number: number, cpus: nodeCPUs, distances: distances(from: index, of: numbers), bytes: bytes,
                 hasMemory: hasMemory)
         }
-        nodes[0].cpus.formUnion(unassigned)
+        nodes[0].cpus.formUnion(unassigned)  // the CPUs that no node lists
         return nodes
     }
 
@@ -88,48 +90,57 @@ struct SysfsReader {
     private func distances(from index: Int, of numbers: [Int]) -> [Int] {
         let text = files.text("\(Self.nodeFolder)/node\(numbers[index])/distance") ?? ""
         let row = text.split(separator: " ").compactMap { CPUList.number($0) }
-        return row.count == numbers.count && !row.contains(0) ? row : numbers.indices.map { $0 == index ? 10 : 20 }
+        if row.count == numbers.count && !row.contains(0) { return row }
+        return numbers.indices.map { $0 == index ? 10 : 20 }
     }
 
     // MARK: Cores
 
-    /// The cores, identified by their SMT siblings or, if the kernel does not list siblings, by their numbers.
+    /// The kernel's numbers for the core of a CPU. `package` is -1 if it is unknown.
+    private struct CoreID: Hashable {
+        var node: Int
+        var package: Int
+        var die: Int
+        var core: Int
+    }
+
+    /// Reads the numbers in a CPU's `topology` folder. Without a number for the core, the CPU's own number is used.
+    private func coreID(ofCPU cpu: Int, node: Int, folder: String) -> CoreID {
+        let core = files.integer(folder + "/core_id") ?? -1
+        return CoreID(
+            node: node, package: max(-1, files.integer(folder + "/physical_package_id") ?? -1),
+            die: files.integer(folder + "/die_id") ?? 0, core: core < 0 ? cpu : core)
+    }
+
+    /// The cores, identified by their SMT siblings or, if the kernel does not list siblings, by their `CoreID`.
     func cores(online: Set<Int>, nodes: [Topology.Node]) -> [Topology.Core] {
-        struct Numbers: Hashable {
-            var node: Int
-            var package: Int
-            var die: Int
-            var core: Int
-        }
         var nodeOf: [Int: Int] = [:]
         for node in nodes { for cpu in node.cpus { nodeOf[cpu] = node.node } }
-        var sameNumbers: [Numbers: Set<Int>] = [:]
-        let described = described(online)
+        var cpusByID: [CoreID: Set<Int>] = [:]
+        let withFolder = cpusWithFolder(online)
         var lists = OnlineLists(files, online: online)
-        let cpuFacts: [(cpu: Int, numbers: Numbers, siblings: Set<Int>?)] = online.sorted().map { cpu in
-            guard described.contains(cpu) else {
-                return (cpu, Numbers(node: nodeOf[cpu] ?? 0, package: -1, die: 0, core: cpu), [cpu])
+        let cpuFacts: [(cpu: Int, id: CoreID, siblings: Set<Int>?)] = online.sorted().map { cpu in
+            // A CPU without a folder counts as a core of its own.
+            guard withFolder.contains(cpu) else {
+                return (cpu, CoreID(node: nodeOf[cpu] ?? 0, package: -1, die: 0, core: cpu), [cpu])
             }
             let folder = "\(Self.cpuFolder)/cpu\(cpu)/topology"
-            let core = files.integer(folder + "/core_id") ?? -1
-            let numbers = Numbers(
-                node: nodeOf[cpu] ?? 0, package: max(-1, files.integer(folder + "/physical_package_id") ?? -1),
-                die: files.integer(folder + "/die_id") ?? 0, core: core < 0 ? cpu : core)
-            sameNumbers[numbers, default: []].insert(cpu)
+            let id = coreID(ofCPU: cpu, node: nodeOf[cpu] ?? 0, folder: folder)
+            cpusByID[id, default: []].insert(cpu)
             let siblings = lists.numbers(
                 inLists: [folder + "/thread_siblings_list", folder + "/core_cpus_list"],
                 masks: [folder + "/thread_siblings", folder + "/core_cpus"])
-            return (cpu, numbers, siblings)
+            return (cpu, id, siblings)
         }
         // The loop removes the `taken` CPUs with `filter`. Set subtraction would be slower, because its time grows with
         // the size of `taken`.
         var taken: Set<Int> = []
         var cores: [Topology.Core] = []
-        for (cpu, numbers, siblings) in cpuFacts where !taken.contains(cpu) {
-            let cpus = (siblings ?? sameNumbers[numbers] ?? []).union([cpu]).filter { !taken.contains($0) }
+        for (cpu, id, siblings) in cpuFacts where !taken.contains(cpu) {
+            let onSameCore = siblings ?? cpusByID[id] ?? []
+            let cpus = onSameCore.union([cpu]).filter { !taken.contains($0) }
             taken.formUnion(cpus)
-            cores.append(
-                Topology.Core(package: numbers.package, core: numbers.core, node: numbers.node, cpus: cpus.sorted()))
+            cores.append(Topology.Core(package: id.package, core: id.core, node: id.node, cpus: cpus.sorted()))
         }
         return cores.sorted { ($0.node, $0.package, $0.core, $0.cpus[0]) < ($1.node, $1.package, $1.core, $1.cpus[0]) }
     }
@@ -140,6 +151,7 @@ struct SysfsReader {
         // Intel's hybrid processors list their efficiency cores explicitly. That is more reliable than the frequency,
         // which can be similar for both kinds.
         let slower = ["atom", "lowpower"].map { files.list("/sys/devices/cpu_\($0)/cpus") ?? [] }
+        // The key is the index in `slower`, or -1 for the performance cores, which therefore come first.
         let kinds = Dictionary(grouping: cpus) { cpu in slower.lastIndex { $0.contains(cpu) } ?? -1 }
         if kinds.count > 1 { return kinds.sorted { $0.key < $1.key }.map(\.value) }
         return groups(of: cpus, by: "cpu_capacity") ?? groups(of: cpus, by: "cpufreq/cpuinfo_max_freq")
@@ -154,13 +166,13 @@ struct SysfsReader {
             speeds.append((cpu, Double(speed)))
         }
         var groups: [[Int]] = []
-        var fastest = Double.infinity
+        var fastestInGroup = Double.infinity
         for (cpu, speed) in speeds.sorted(by: { $0.speed > $1.speed }) {
             // Allows a margin of 20%, because cores of the same kind differ by a few percent in their highest
             // frequency.
-            if speed < 0.8 * fastest {
+            if speed < 0.8 * fastestInGroup {
                 groups.append([])
-                fastest = speed
+                fastestInGroup = speed
             }
             groups[groups.count - 1].append(cpu)
         }
@@ -178,7 +190,7 @@ struct SysfsReader {
         }
         var bytes: [Identity: Int] = [:]
         var lists = OnlineLists(files, online: online)
-        for cpu in described(online) {
+        for cpu in cpusWithFolder(online) {
             let folder = "\(Self.cpuFolder)/cpu\(cpu)/cache"
             for index in files.numbers(inFolder: folder, prefix: "index") ?? [] {
                 let cache = "\(folder)/index\(index)"
@@ -204,7 +216,7 @@ struct SysfsReader {
     }
 
     /// The CPUs in `online` that have a folder in sysfs. The kernel's lists may name many more.
-    private func described(_ online: Set<Int>) -> Set<Int> {
+    private func cpusWithFolder(_ online: Set<Int>) -> Set<Int> {
         online.intersection(files.numbers(inFolder: Self.cpuFolder, prefix: "cpu") ?? [])
     }
 }
@@ -214,7 +226,7 @@ struct SysfsReader {
 private struct OnlineLists {
     private let files: MachineFiles
     private let online: Set<Int>
-    private var parsed: [String: Set<Int>?] = [:]
+    private var parsed: [String: Set<Int>] = [:]
 
     init(_ files: MachineFiles, online: Set<Int>) {
         self.files = files
@@ -226,10 +238,11 @@ private struct OnlineLists {
     mutating func numbers(inLists lists: [String], masks: [String]) -> Set<Int>? {
         for (paths, parse) in [(lists, MachineFiles.parseList), (masks, CPUList.parseMask)] {
             for text in paths.lazy.compactMap({ [files] in files.text($0) }) {
-                if let known = parsed[text] ?? nil { return known }
-                let cpus = parse(text)?.filter { online.contains($0) }
-                parsed[text] = .some(cpus)
-                if let cpus { return cpus }
+                if let known = parsed[text] { return known }
+                guard let listed = parse(text) else { continue }
+                let cpus = listed.filter { online.contains($0) }
+                parsed[text] = cpus
+                return cpus
             }
         }
         return nil

@@ -128,8 +128,7 @@ public struct Topology: Sendable, Equatable, Codable {
             // Refuses an empty path, which would silently read this machine's files.
             throw InputError(at: "the described machine", found: "an empty path", expected: Self.machineFolder)
         }
-        try self.init(
-            files: MachineFiles(root: machineRoot), isThisMachine: false, place: machineRoot)
+        try self.init(files: MachineFiles(root: machineRoot), isThisMachine: false, place: machineRoot)
     }
 
     private static let machineFolder = "a folder that holds the sys and proc of a machine"
@@ -137,13 +136,14 @@ public struct Topology: Sendable, Equatable, Codable {
     private init(files: MachineFiles, isThisMachine: Bool, place: String) throws(InputError) {
         let reader = SysfsReader(files)
         let status = reader.processStatus()
-        // Asks the kernel directly for the affinity. That is correct even in a container whose sysfs is not.
+        // Asks the kernel directly for the affinity. That is correct even in a container whose sysfs is not, so these
+        // CPUs are the fallback below. They are empty for another machine, or if the kernel does not answer.
         let threadCPUs = isThisMachine ? Set(Affinity.ofCallingThread()) : []
         let affinity = threadCPUs.isEmpty ? status.cpus : threadCPUs
-        guard let cpus = reader.cpus() ?? (threadCPUs.isEmpty ? nil : (present: threadCPUs, online: threadCPUs)) else {
+        let fallback: (present: Set<Int>, online: Set<Int>)? = threadCPUs.isEmpty ? nil : (threadCPUs, threadCPUs)
+        guard let cpus = reader.cpus() ?? fallback else {
             throw InputError(
-                at: place, found: "no readable folder sys/devices/system/cpu",
-                expected: Self.machineFolder)
+                at: place, found: "no readable folder sys/devices/system/cpu", expected: Self.machineFolder)
         }
         // Adds the CPUs that are online but missing from the list. LXC renumbers that list from 0, while the affinity
         // keeps the host's numbers.
@@ -156,24 +156,12 @@ public struct Topology: Sendable, Equatable, Codable {
         let allowedByAll = [affinity, limits.cpus].compactMap { $0 }.reduce(online) { $0.intersection($1) }
         let usable = allowedByAll.isEmpty ? threadCPUs : allowedByAll
         guard !usable.isEmpty else {
-            throw InputError(
-                at: place,
-                found: "no usable CPU (online \(CPUList.format(online.sorted())), affinity "
-                    + "\(affinity.map { CPUList.format($0.sorted()) } ?? "any"), control group "
-                    + "\(limits.cpus.map { CPUList.format($0.sorted()) } ?? "any"))",
-                expected: "at least one CPU that is in all three")
+            throw Self.noUsableCPU(at: place, online: online, affinity: affinity, controlGroup: limits.cpus)
         }
 
         let sysfsNodes = try reader.nodes(online: online, place: place)
-        let numbers = sysfsNodes.map(\.number)
-        nodes = sysfsNodes.enumerated().map { index, node in
-            Node(
-                node: node.number, cpus: node.cpus.sorted(),
-                distances: numbers.indices.map { other in
-                    (isThisMachine ? NUMA.distance(node.number, numbers[other]) : nil) ?? node.distances[other]
-                },
-                bytes: (isThisMachine ? NUMA.bytes(ofNode: node.number) : nil) ?? node.bytes ?? 0)
-        }
+        let hasSeveralNodes = sysfsNodes.count > 1
+        nodes = Self.makeNodes(from: sysfsNodes, asksLibnuma: isThisMachine)
         let processors =
             isThisMachine
             ? Processors.ofThisMachine(online: online, nodes: nodes) : Processors(reader, online: online, nodes: nodes)
@@ -183,17 +171,43 @@ public struct Topology: Sendable, Equatable, Codable {
         offlineCPUs = cpus.present.subtracting(online).sorted()
         cpusBySpeed = reader.cpusBySpeed(online: online)
         usableCPUs = usable.sorted()
-        let allowed = [status.memoryNodes, limits.memoryNodes, isThisMachine ? NUMA.boundNodes : nil].compactMap { $0 }
-        memoryNodes = sysfsNodes.filter { node in node.hasMemory && allowed.allSatisfy { $0.contains(node.number) } }
-            .map(\.number)
+        let boundNodes = isThisMachine ? NUMA.boundNodes : nil
+        let nodesWithMemory = Set(sysfsNodes.filter(\.hasMemory).map(\.number))
+        let nodeLimits = [status.memoryNodes, limits.memoryNodes, boundNodes].compactMap { $0 }
+        memoryNodes = nodeLimits.reduce(nodesWithMemory) { $0.intersection($1) }.sorted()
         affinityCPUs = affinity?.sorted()
         cgroupCPUs = limits.cpus?.sorted()
         cgroupMemoryNodes = limits.memoryNodes?.sorted()
         cpuQuota = limits.cpuQuota
-        numaAvailable = isThisMachine ? NUMA.isAvailable : numbers.count > 1
+        numaAvailable = isThisMachine ? NUMA.isAvailable : hasSeveralNodes
         // With a single node, it does not matter who places the memory.
-        notices = limits.notices + (isThisMachine && numbers.count > 1 ? [NUMA.notice].compactMap { $0 } : [])
+        let numaNotice = isThisMachine && hasSeveralNodes ? NUMA.notice : nil
+        notices = limits.notices + [numaNotice].compactMap { $0 }
         isolatedCPUs = reader.isolatedCPUs()
+    }
+
+    private static func noUsableCPU(
+        at place: String, online: Set<Int>, affinity: Set<Int>?, controlGroup: Set<Int>?
+    ) -> InputError {
+        func list(_ cpus: Set<Int>?) -> String { cpus.map { CPUList.format($0.sorted()) } ?? "any" }
+        let sets = "online \(list(online)), affinity \(list(affinity)), control group \(list(controlGroup))"
+        return InputError(
+            at: place, found: "no usable CPU (\(sets))", expected: "at least one CPU that is in all three")
+    }
+
+    /// With `asksLibnuma`, the distances and sizes that libnuma knows replace those from sysfs.
+    private static func makeNodes(from sysfsNodes: [SysfsReader.Node], asksLibnuma: Bool) -> [Node] {
+        sysfsNodes.map { node -> Node in
+            var distances = node.distances
+            var bytes = node.bytes
+            if asksLibnuma {
+                for (index, other) in sysfsNodes.enumerated() {
+                    if let distance = NUMA.distance(node.number, other.number) { distances[index] = distance }
+                }
+                bytes = NUMA.bytes(ofNode: node.number) ?? bytes
+            }
+            return Node(node: node.number, cpus: node.cpus.sorted(), distances: distances, bytes: bytes ?? 0)
+        }
     }
 
     /// The number of physical cores of which this process may use at least one CPU.
@@ -212,7 +226,11 @@ public struct Topology: Sendable, Equatable, Codable {
 
     /// The cores of each kind, the fastest kind first.
     var coresBySpeed: [[Core]] {
-        cpusBySpeed?.map(Set.init).map { cpus in cores.filter { $0.cpus.first.map(cpus.contains) ?? false } } ?? [cores]
+        guard let cpusBySpeed else { return [cores] }
+        return cpusBySpeed.map { kind -> [Core] in
+            let cpus = Set(kind)
+            return cores.filter { core in core.cpus.first.map(cpus.contains) ?? false }
+        }
     }
 
     /// Whether a thread on `node` gets its memory from another node.
@@ -230,6 +248,7 @@ public struct Topology: Sendable, Equatable, Codable {
     func memoryNode(nearestTo node: Int) -> Int? {
         if memoryNodes.contains(node) { return node }
         guard let from = nodes.first(where: { $0.node == node }) else { return memoryNodes.first }
-        return zip(nodes, from.distances).filter { memoryNodes.contains($0.0.node) }.min { $0.1 < $1.1 }?.0.node
+        let candidates = zip(nodes, from.distances).map { (node: $0.node, distance: $1) }
+        return candidates.filter { memoryNodes.contains($0.node) }.min { $0.distance < $1.distance }?.node
     }
 }

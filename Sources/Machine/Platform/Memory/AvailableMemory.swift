@@ -11,7 +11,7 @@
 package func availableMemoryBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
     var free: [Int] = []
-    if let available = files.kilobytes("/proc/meminfo", "MemAvailable") { free.append(available) }
+    if let available = files.fieldBytes("/proc/meminfo", "MemAvailable") { free.append(available) }
     if let available = ControlGroup(of: files).availableBytes { free.append(available) }
     if let available = files.bytesOfAllowedNodes(bound: machineRoot == "/" ? NUMA.boundNodes : nil) {
         free.append(available)
@@ -31,29 +31,29 @@ package func availableAddressBytes(machineRoot: String = "/") -> Int? {
 }
 
 /// Bytes of memory that this process holds now; 0 if unknown.
-package func residentMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmRSS") ?? 0 }
+package func residentMemoryBytes() -> Int { MachineFiles(root: "/").fieldBytes("/proc/self/status", "VmRSS") ?? 0 }
 
 /// The most bytes of memory that this process has held at once; 0 if unknown.
-package func peakMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmHWM") ?? 0 }
+package func peakMemoryBytes() -> Int { MachineFiles(root: "/").fieldBytes("/proc/self/status", "VmHWM") ?? 0 }
 
 extension MachineFiles {
-    /// The soft limit `name` of `/proc/self/limits`, minus the field `held` of `/proc/self/status`. Nil for `unlimited`.
+    /// The soft limit `name` of `/proc/self/limits`, minus the field `held` of `/proc/self/status`. Nil if unlimited.
     fileprivate func headroom(_ name: String, held: String) -> Int? {
         guard let word = words(after: name + " ", in: "/proc/self/limits")?.first, let limit = Int(word) else {
             return nil
         }
-        return max(0, max(0, limit) - (kilobytes("/proc/self/status", held) ?? 0))
+        return max(0, max(0, limit) - (fieldBytes("/proc/self/status", held) ?? 0))
     }
 
     /// The bytes that the kernel will still promise if it never overcommits memory (mode 2); nil in the other modes.
     fileprivate var uncommittedBytes: Int? {
-        guard integer("/proc/sys/vm/overcommit_memory") == 2, let limit = kilobytes("/proc/meminfo", "CommitLimit")
+        guard integer("/proc/sys/vm/overcommit_memory") == 2, let limit = fieldBytes("/proc/meminfo", "CommitLimit")
         else { return nil }
-        return max(0, limit - (kilobytes("/proc/meminfo", "Committed_AS") ?? 0))
+        return max(0, limit - (fieldBytes("/proc/meminfo", "Committed_AS") ?? 0))
     }
 
     /// The free and reclaimable memory of the nodes to which a control group or `numactl --membind` confines the
-    /// process. Nil if it may use all nodes, or if their memory is unknown.
+    /// process. Nil if it may use all nodes, or if their memory is unknown. `bound` has the nodes of `--membind`.
     fileprivate func bytesOfAllowedNodes(bound: Set<Int>?) -> Int? {
         let folder = "/sys/devices/system/node"
         let all = list(folder + "/has_memory")
@@ -63,7 +63,7 @@ extension MachineFiles {
         if allowed == all || allowed.isEmpty { return nil }
         var sum = MemoryEstimate()
         for node in allowed {
-            func bytes(_ name: String) -> Int? { kilobytes("\(folder)/node\(node)/meminfo", "Node \(node) \(name)") }
+            func bytes(_ name: String) -> Int? { fieldBytes("\(folder)/node\(node)/meminfo", "Node \(node) \(name)") }
             guard let free = bytes("MemFree") else { return nil }
             sum.add(free)
             for name in ["Active(file)", "Inactive(file)", "SReclaimable"] { sum.add(bytes(name) ?? 0) }
@@ -72,7 +72,7 @@ extension MachineFiles {
     }
 
     /// The number on a line `NAME: number kB`, in bytes; nil if there is no such line or the number is invalid.
-    fileprivate func kilobytes(_ path: String, _ name: String) -> Int? {
+    fileprivate func fieldBytes(_ path: String, _ name: String) -> Int? {
         guard let number = words(after: name + ":", in: path)?.first, let kilobytes = Int(number), kilobytes >= 0
         else { return nil }
         let (bytes, overflow) = kilobytes.multipliedReportingOverflow(by: 1_024)

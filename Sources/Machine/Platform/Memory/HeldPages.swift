@@ -6,7 +6,7 @@ internal import Synchronization
 /// Keeps the `PageBuffer` at an address mapped for as long as this object exists, even after the buffer is destroyed.
 package final class HeldPages: Sendable {
     /// For each held address: the number of holders, and the buffer's size if it has already been destroyed.
-    private static let all = Locked<[UInt: (holders: Int, endedBytes: Int?)]>([:])
+    private static let all = Locked<[UInt: (holders: Int, bytesToUnmap: Int?)]>([:])
     /// Whether any pages were ever held. If not, destroying a buffer needs no lock.
     private static let isUsed = Atomic(false)
 
@@ -24,7 +24,7 @@ package final class HeldPages: Sendable {
     deinit {
         let bytes = Self.all.withLock { [address] all -> Int? in
             all[address]?.holders -= 1
-            return all[address]?.holders == 0 ? all.removeValue(forKey: address)?.endedBytes : nil
+            return all[address]?.holders == 0 ? all.removeValue(forKey: address)?.bytesToUnmap : nil
         }
         if let bytes { unsafe munmap(UnsafeMutableRawPointer(bitPattern: address), bytes) }
     }
@@ -34,7 +34,7 @@ package final class HeldPages: Sendable {
         let isHeld =
             isUsed.load(ordering: .relaxed)
             && all.withLock { all in
-                all[address]?.endedBytes = byteCount
+                all[address]?.bytesToUnmap = byteCount
                 return all[address] != nil
             }
         if !isHeld { unsafe munmap(UnsafeMutableRawPointer(bitPattern: address), byteCount) }

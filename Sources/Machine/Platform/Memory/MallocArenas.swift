@@ -11,9 +11,8 @@ package enum MallocArenas {
     /// Lets the arenas take at most a sixteenth of the limit, if there is one. Call this before threads start.
     package static func fitAddressLimit() {
         var limit = rlimit()
-        guard unsafe getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) == 0, limit.rlim_cur < 1 << 46 else {
-            return
-        }
+        guard unsafe getrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit) == 0 else { return }
+        guard limit.rlim_cur < 1 << 46 else { return }  // a limit of 64 TiB or more counts as none
         // The first arena reserves nothing.
         mallopt(M_ARENA_MAX, 1 + Int32(limit.rlim_cur / 16 / reservedBytes))
     }

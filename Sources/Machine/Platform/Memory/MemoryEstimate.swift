@@ -14,13 +14,16 @@ package struct MemoryEstimate: Sendable {
 
     package init(_ bytes: Int, times: Int = 1) { add(bytes, times: times) }
 
-    /// The memory for parsing JSON with long lists of names, each of which becomes a string and an entry of a hash table.
-    /// A name ends with a comma or with an escaped line end.
+    /// The memory for parsing JSON with long lists of names, each of which becomes a string and an entry of a hash
+    /// table. A name ends with a comma or with an escaped line end.
     package init(ofNamesIn json: ArraySlice<UInt8>) {
         let names = zip(json, json.dropFirst()).count { byte, next in
-            byte == UInt8(ascii: ",") || byte == UInt8(ascii: "\\") && next == UInt8(ascii: "n")
+            byte == UInt8(ascii: ",") || (byte == UInt8(ascii: "\\") && next == UInt8(ascii: "n"))
         }
-        self.init(min(12 * json.count, 4 * json.count + 80 * names))
+        // The estimate from the length alone is too high if the names are long.
+        let fromLength = 12 * json.count
+        let fromNames = 4 * json.count + 80 * names  // 80 bytes for each name
+        self.init(min(fromLength, fromNames))
     }
 
     /// Adds `more` bytes, `times` times.
@@ -58,12 +61,13 @@ package struct MemoryEstimate: Sendable {
         try MemoryEstimate(bytes, times: count).requireFit(at: place, "a prepared copy of the rows")
     }
 
-    /// Throws unless there is room for `copies` arrays of a model's parameters. An array that does not fit would end the
-    /// process.
+    /// Throws unless there is room for `copies` arrays of a model's parameters. An array that does not fit would end
+    /// the process.
     package static func requireRoomForModel(of count: Int, copies: Int = 1, at place: String) throws(InputError) {
         try MemoryEstimate(4 * copies, times: count).requireFit(at: place, "a model of \(count) parameters")
     }
 
+    /// The error for `bytes` that do not fit. It states the total that the process would need, with what it has now.
     static func refusal(at place: String, _ what: String, _ bytes: Int, free: Int) -> InputError {
         InputError(
             at: place, found: "\(what) \(MemoryEstimate(bytes).totalBytes >> 20) MiB of memory",

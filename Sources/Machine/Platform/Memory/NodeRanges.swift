@@ -38,15 +38,15 @@ public struct NodeRanges: Sendable, Equatable {
             }
         }
         let piecesPerGroup = (merged.count + mostPieces - 1) / mostPieces
-        pieces =
-            piecesPerGroup <= 1
-            ? merged
-            : stride(from: 0, to: merged.count, by: piecesPerGroup).map { first in
-                let together = merged[first..<min(merged.count, first + piecesPerGroup)]
-                return Piece(
-                    range: merged[first].range.lowerBound..<merged[together.endIndex - 1].range.upperBound,
-                    nodes: Set(together.flatMap(\.nodes)).sorted())
-            }
+        guard piecesPerGroup > 1 else {
+            pieces = merged
+            return
+        }
+        pieces = stride(from: 0, to: merged.count, by: piecesPerGroup).map { first -> Piece in
+            let end = min(merged.count, first + piecesPerGroup)
+            let range = merged[first].range.lowerBound..<merged[end - 1].range.upperBound
+            return Piece(range: range, nodes: Set(merged[first..<end].flatMap(\.nodes)).sorted())
+        }
     }
 
     private init(pieces: [Piece]) { self.pieces = pieces }

@@ -8,8 +8,8 @@ extension Page {
     package static func adviseHuge(within memory: UnsafeMutableRawBufferPointer) {
         guard memory.count >= 4 * hugeBytes, let base = memory.baseAddress else { return }
         let address = Int(bitPattern: base)
-        let skipped = (hugeBytes - address % hugeBytes) % hugeBytes
+        let unalignedBytes = (hugeBytes - address % hugeBytes) % hugeBytes
         // Only advice: the call fails harmlessly on a kernel without huge pages.
-        unsafe madvise(base + skipped, (memory.count - skipped) / hugeBytes * hugeBytes, MADV_HUGEPAGE)
+        unsafe madvise(base + unalignedBytes, (memory.count - unalignedBytes) / hugeBytes * hugeBytes, MADV_HUGEPAGE)
     }
 }

@@ -1,5 +1,7 @@
 // Places the pages of a buffer on memory nodes. Runs on the thread that sets up a run, while no other thread uses the
 // buffer.
+//
+// A range named `range` holds indices of elements. One named `pages` holds byte offsets, which lie on page boundaries.
 
 internal import CNUMA
 internal import Glibc
@@ -17,31 +19,33 @@ extension PageBuffer {
     /// Otherwise like `bind(_:toNode:)`. A page that two pieces share is placed like the later piece.
     package func bind(_ ranges: NodeRanges) {
         guard NUMA.mayChooseNodes else { return }
-        let known = 0...NUMA.lastNode
-        let pieces = ranges.pieces.map { (pages: pageRange(of: $0.range), nodes: $0.nodes.filter(known.contains)) }
+        let validNodes = 0...NUMA.lastNode
+        let pieces = ranges.pieces.map { (pages: pageRange(of: $0.range), nodes: $0.nodes.filter(validNodes.contains)) }
             .filter { !$0.nodes.isEmpty && !$0.pages.isEmpty }
         guard let first = pieces.first, let last = pieces.last else { return }
-        if first.nodes.count == 1 && pieces.allSatisfy({ $0.nodes == first.nodes }) {
+        let areAllOnOneNode = first.nodes.count == 1 && pieces.allSatisfy { $0.nodes == first.nodes }
+        if areAllOnOneNode {
             for piece in pieces { setPolicy(of: piece.pages, to: piece.nodes, moving: true) }
             return
         }
         // A huge page lies on a single node, so it cannot follow a boundary between two pieces. Huge pages are
-        // therefore allowed only if the pieces are long, so that few huge pages straddle a boundary.
+        // therefore allowed only if the pieces are long: on average 16 huge pages for each node of each piece.
         let nodesOfAllPieces = pieces.reduce(0) { $0 + $1.nodes.count }
-        let isLong = last.pages.upperBound - first.pages.lowerBound >= 16 * Page.hugeBytes * nodesOfAllPieces
-        if !isLong { unsafe madvise(UnsafeMutableRawPointer(base), byteCount, MADV_NOHUGEPAGE) }
-        var copied = RangeSet<Int>()
+        let spannedBytes = last.pages.upperBound - first.pages.lowerBound
+        let arePiecesLong = spannedBytes >= 16 * Page.hugeBytes * nodesOfAllPieces
+        if !arePiecesLong { unsafe madvise(UnsafeMutableRawPointer(base), byteCount, MADV_NOHUGEPAGE) }
+        var toCopy = RangeSet<Int>()
         for piece in pieces {
-            let pages = isLong ? roundedToHugePages(piece.pages) : piece.pages
+            let pages = arePiecesLong ? roundedToHugePages(piece.pages) : piece.pages
             // The kernel can move existing pages correctly only if the piece is long and belongs on one node. With
             // several nodes, the kernel would not move pages that already lie on any of those nodes. For a short piece,
             // it would move whole huge pages. In both cases `renew` copies the pages instead.
-            let canMove = isLong && piece.nodes.count == 1
+            let canMove = arePiecesLong && piece.nodes.count == 1
             setPolicy(of: pages, to: piece.nodes, moving: canMove)
-            if !canMove { copied.insert(contentsOf: pages) }
+            if !canMove { toCopy.insert(contentsOf: pages) }
         }
         // Adjacent pieces are copied together, so that even short ones keep all cores busy.
-        for pages in copied.ranges { renew(pages, keepsHugePages: isLong) }
+        for pages in toCopy.ranges { renew(pages, keepsHugePages: arePiecesLong) }
     }
 
     /// Sets the policy for pages that are touched later and, if `moving`, moves those that exist.
@@ -60,13 +64,14 @@ extension PageBuffer {
     /// current policy. Addresses do not change.
     package func renew(_ pages: Range<Int>, keepsHugePages: Bool = true) {
         // Aligns the blocks to huge pages, so that each of these is replaced as a whole.
-        let first = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
-        // Each thread buffers one slice at a time. A block has four slices, so the buffers add at most 25% to the
-        // memory.
-        let slice = keepsHugePages ? Page.hugeBytes : Page.hugeBytes / 16
-        Blocks.forEach(of: pages.upperBound - first, length: 4 * slice) { block in
-            for start in stride(from: first + block.lowerBound, to: first + block.upperBound, by: slice) {
-                renew(withinHugePage: (start..<start + slice).clamped(to: pages))
+        let alignedStart = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
+        // A thread takes a block of four slices, and copies one slice at a time through a temporary buffer. So these
+        // buffers add at most 25% to the memory.
+        let sliceBytes = keepsHugePages ? Page.hugeBytes : Page.hugeBytes / 16
+        Blocks.forEach(of: pages.upperBound - alignedStart, length: 4 * sliceBytes) { block in
+            for offset in stride(from: block.lowerBound, to: block.upperBound, by: sliceBytes) {
+                let start = alignedStart + offset
+                renew(withinHugePage: (start..<start + sliceBytes).clamped(to: pages))
             }
         }
     }
@@ -80,15 +85,16 @@ extension PageBuffer {
         defer { unsafe copy.deallocate() }
         var page = 0
         while page < residency.count {
-            // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be
-            // dropped.
-            // Bit 0 of a page's entry says whether it is resident. `run` has the next pages that agree in this bit.
-            let run = residency[page...].prefix { ($0 & 1 != 0) == (residency[page] & 1 != 0) }
+            // Bit 0 of a page's entry says whether it is in memory. `run` has the next pages that agree in this bit.
+            let isResident = residency[page] & 1 != 0
+            let run = residency[page...].prefix { ($0 & 1 != 0) == isResident }
             defer { page = run.endIndex }
-            if run[page] & 1 == 0 { continue }
+            // Untouched pages take no space, and swapped-out ones must not be dropped.
+            guard isResident else { continue }
             let from = unsafe memory + page * Page.bytes
             let bytes = run.count * Page.bytes
             unsafe memcpy(copy, from, bytes)
+            // Drops the pages, so that writing them back allocates new ones.
             unsafe madvise(from, bytes, MADV_DONTNEED)
             unsafe memcpy(from, copy, bytes)
         }
@@ -109,6 +115,7 @@ extension PageBuffer {
                 unsafe UnsafeMutableRawPointer(base) + (chunk + page * Page.bytes)
             }
             var status = [Int32](repeating: -1, count: pageCount)
+            // Without target nodes, `move_pages` moves nothing, and reports each page's node in `status`.
             guard unsafe move_pages(0, UInt(pageCount), &addresses, nil, &status, 0) == 0 else { return [:] }
             // A negative status means that the page has not been touched yet.
             for node in status where node >= 0 { counts[Int(node), default: 0] += 1 }

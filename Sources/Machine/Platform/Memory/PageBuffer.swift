@@ -70,8 +70,8 @@ internal import Glibc
     /// Shrinking returns whole pages to the kernel. Pointers into the buffer become invalid.
     package mutating func resize(to newCount: Int) throws(InputError) {
         let bytes = try Self.pageBytes(of: newCount)
-        let more = (newCount == 0 ? 0 : bytes) - countedBytes
-        guard MemoryCount.take(more) else { throw Self.refusal(bytes, ENOMEM) }
+        let addedBytes = (newCount == 0 ? 0 : bytes) - countedBytes  // negative when the buffer shrinks
+        guard MemoryCount.take(addedBytes) else { throw Self.refusal(bytes, ENOMEM) }
         if bytes != mappedBytes {
             let old = unsafe UnsafeMutableRawPointer(base)
             let growsHuge = hugePages && bytes > mappedBytes
@@ -80,14 +80,14 @@ internal import Glibc
                     ? relaxed_mremap_huge(old, mappedBytes, bytes) : relaxed_mremap_maymove(old, mappedBytes, bytes)
             else {
                 let error = errno
-                MemoryCount.give(back: more, refusing: bytes)
+                MemoryCount.give(back: addedBytes, refusing: bytes)
                 throw Self.refusal(bytes, error)
             }
             if growsHuge { unsafe Self.adviseHugePages(memory, bytes) }
             unsafe base = memory.bindMemory(to: Element.self, capacity: bytes / max(1, MemoryLayout<Element>.stride))
             mappedBytes = bytes
         }
-        countedBytes += more
+        countedBytes += addedBytes
         if newCount < count {
             // The unused part of the last page must be zero in case the buffer grows again.
             let used = newCount * MemoryLayout<Element>.stride
@@ -117,6 +117,7 @@ internal import Glibc
         precondition(count >= 0, "a buffer of \(count) elements")
         let (bytes, overflow) = count.multipliedReportingOverflow(by: MemoryLayout<Element>.stride)
         guard !overflow, let rounded = Page.roundUp(max(1, bytes)) else {
+            // This request always fails. It records a refusal, which `MemoryCount.layOut` then reports.
             _ = MemoryCount.take(.max)
             throw InputError(
                 at: MemoryCount.place,

@@ -23,7 +23,8 @@ package final class CPUClaims: Sendable, Equatable {
             self.claims = claims
         }
 
-        deinit { if process == getpid() { claims.state.withLock { $0.change(cpus, by: -1) } } }
+        // A forked process must not release the claims of its parent.
+        deinit { if process == getpid() { claims.state.withLock { $0.changeClaimCounts(cpus, by: -1) } } }
     }
 
     private let path: String
@@ -51,9 +52,9 @@ package final class CPUClaims: Sendable, Equatable {
         state.withLock { file in
             // A forked process would share the locks of its parent, so it opens the file again.
             if file.process != getpid() { file.open(path, owner: owner) }
-            return file.locks.alone(waitingMilliseconds: patienceMilliseconds) {
+            return file.locks.withExclusiveLock(waitingMilliseconds: patienceMilliseconds) {
                 let cpus = choose(file.claimsOfOthers())
-                file.change(cpus, by: 1)
+                file.changeClaimCounts(cpus, by: 1)
                 return Claim(cpus, in: self)
             }
         }
@@ -62,7 +63,7 @@ package final class CPUClaims: Sendable, Equatable {
 
 /// This process's handle on the lock file.
 private struct OpenFile: Sendable {
-    private(set) var process: pid_t = 0
+    private(set) var process: pid_t = 0  // the process that has opened the file; 0 before `open`
     private var descriptor: Int32 = -1
     private var owner = 0
     /// The number of this process's claims on each CPU.
@@ -82,7 +83,7 @@ private struct OpenFile: Sendable {
 
     var locks: ByteLocks { ByteLocks(descriptor: descriptor) }
 
-    mutating func change(_ cpus: Set<Int>, by step: Int) {
+    mutating func changeClaimCounts(_ cpus: Set<Int>, by step: Int) {
         for cpu in cpus {
             counts[cpu, default: 0] += step
             let byte = cpu << 32 | owner
@@ -95,8 +96,10 @@ private struct OpenFile: Sendable {
         // The kernel reports only one lock in a range, so the search continues on both sides of that lock.
         var ranges = [0..<(CPUList.largest + 1) << 32]
         while let range = ranges.popLast() {
-            guard !range.isEmpty, case (let byte, 1)? = locks.other(in: range) else { continue }
-            claimed[byte >> 32, default: 0] += 1
+            // A claim locks exactly one byte.
+            guard !range.isEmpty, let lock = locks.foreignLock(in: range), lock.length == 1 else { continue }
+            let byte = lock.start
+            claimed[byte >> 32, default: 0] += 1  // the high half of the offset is the CPU
             ranges += [range.lowerBound..<byte, byte + 1..<range.upperBound]
         }
         return claimed
