@@ -5,10 +5,11 @@ package import Platform
 /// One rank's part in sending compressed vectors to its neighbours, step after step.
 ///
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
+/// The vector is compressed as a whole, so there is one compression site, 0, and one message, `messages[0]`.
 package final class CompressedGossip: CodedMessages {
     private var rounds = 0
-    /// The rounds before the first message with a nonzero value. A round in which the vector itself is zero, such as
-    /// a new model, does not count.
+    /// The number of rounds before the first message with a nonzero value. A round in which the vector itself is zero,
+    /// such as a new model, does not count.
     private var emptyRounds = 0
     private var hasSentValues = false
 
@@ -60,16 +61,18 @@ package final class CompressedGossip: CodedMessages {
             try code(elements, communicator) { () throws(CodecError) in
                 try unsafe encode(vector.floats, at: 0, step: step)
             }
-            for (slot, target) in round.targets.enumerated() {
-                if slot > 0 { try communicator.awaitSendPort() }
+            for (timeSlot, target) in round.targets.enumerated() {
+                if timeSlot > 0 { try communicator.awaitSendPort() }
                 if let target {
                     try unsafe communicator.post(messages[0], to: target)
                 } else {
+                    // This rank idles for the duration of one message.
                     try unsafe communicator.letPass(byteCount: messages[0].count)
                 }
             }
             if round.awaitsLastMessage { try communicator.awaitSendPort() }
-            // The modelled clock is charged for decoding once all messages have arrived.
+            // Decodes this rank's own message, and then those of the sources. `coding.time` sets `seconds` if it times
+            // the call. The modelled clock is charged for their total once all messages have arrived.
             var totalSeconds = 0.0
             var seconds = 0.0
             var failure: CodecError?

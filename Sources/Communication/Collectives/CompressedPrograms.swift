@@ -2,7 +2,7 @@ internal import Compression
 package import SwitchModel
 
 /// A compressed average as the switch model sees it. Each rank has a sequence of sends and receives with the codec's
-/// message lengths, and of times for encoding and decoding.
+/// message lengths, and of times for encoding and decoding. "Coding" means one pass of either.
 package struct CompressedPrograms: RankPrograms {
     enum Scheme {
         /// `messageBytes` has the message length for each chunk.
@@ -16,15 +16,16 @@ package struct CompressedPrograms: RankPrograms {
     }
 
     private let scheme: Scheme
-    /// The sends and receives. With `sums`, the codec's times are among them.
+    /// The sends and receives. `operation` inserts the coding times, except with `sums`, where they are included here.
     private let messages: any RankPrograms
     /// Measured message sizes, which take precedence over those in `scheme`.
     private var sizes = MessageSizes()
     private let workers: Int
     private let elements: Int
     private let isPush: Bool
+    /// Always `perMegabyte`, so its `seconds` are never nil.
     private let codecTime: CodecTime
-    private let factors: [Double]
+    private let slowdowns: [Double]
 
     /// Describes one average.
     ///
@@ -42,7 +43,7 @@ package struct CompressedPrograms: RankPrograms {
         case .ring(let bytes): messages = pattern(.ringAllReduce, bytes)
         case .parameterServer(let bytes): messages = pattern(.parameterServer, [bytes])
         case .gathered(let bytes): messages = pattern(.allGather, Array(repeating: bytes, count: workers))
-        case .sums(let counts, let width, let sum):
+        case .sums(let counts, let elementBytes, let sum):
             let vectorSeconds = codecSecondsPerMegabyte * Double(4 * elements) / 1e6
             let coding = CodingPrograms(
                 seconds: (0..<sum.ranks(workers: workers)).map {
@@ -50,15 +51,16 @@ package struct CompressedPrograms: RankPrograms {
                 })
             var stages: [any RankPrograms] = [coding]
             for count in counts {
-                stages += [sum.programs(elements: count, bytesPerElement: width, workers: workers), coding]
+                stages += [sum.programs(elements: count, bytesPerElement: elementBytes, workers: workers), coding]
             }
+            // The stages run one after the other, with 0 seconds for computing a gradient.
             messages = IterationPrograms(stages, workers: workers) { _, _ in 0 }
         }
         self.scheme = scheme
         self.workers = workers
         self.elements = elements
         self.isPush = isPush
-        self.factors = factors
+        slowdowns = factors
         codecTime = .perMegabyte(seconds: codecSecondsPerMegabyte)
     }
 
@@ -76,26 +78,27 @@ package struct CompressedPrograms: RankPrograms {
     ///
     /// Returns nil if the ranks differ in speed or do not finish together, for groups, and with `isPush`.
     package func closedForm(over cost: NetworkCost) -> Double? {
-        guard !isPush, Set(factors).count <= 1 else { return nil }
+        guard !isPush, Set(slowdowns).count <= 1 else { return nil }
         let n = Double(workers)
-        let factor = factors.first ?? 1
-        let vectorSeconds = factor * codecTime.seconds(floats: elements)!
+        let slowdown = slowdowns.first ?? 1
+        let vectorSeconds = slowdown * codecTime.seconds(floats: elements)!
         func seconds(_ pattern: Pattern, _ bytes: Int) -> Double {
             pattern.closedForm(workers: workers, megabytes: Double(bytes) / 1e6, over: cost).seconds
         }
         func chunked(_ bytes: [Int]) -> CodedChunks {
-            CodedChunks(n: n, c: vectorSeconds / n, bytes: Double(bytes.reduce(0, +)) / n, cost: cost)
+            CodedChunks(n: n, coding: vectorSeconds / n, bytes: Double(bytes.reduce(0, +)) / n, cost: cost)
         }
         return switch scheme {
         case .multiServer(let bytes): chunked(bytes).multiServer
         case .ring(let bytes): chunked(bytes).ring
         case .parameterServer: nil
         case .gathered(let bytes):
+            // A rank encodes one vector and decodes N.
             (1 + n) * vectorSeconds + seconds(.allGather, bytes.multipliedReportingOverflow(by: workers).partialValue)
-        case .sums(let counts, let width, let sum):
+        case .sums(let counts, let elementBytes, let sum):
             sum.pattern.flatMap { pattern -> Double? in
                 guard pattern.isEven(workers: workers) else { return nil }
-                return counts.reduce(vectorSeconds) { $0 + vectorSeconds + seconds(pattern, width * $1) }
+                return counts.reduce(vectorSeconds) { $0 + vectorSeconds + seconds(pattern, elementBytes * $1) }
             }
         }
     }
@@ -104,48 +107,56 @@ package struct CompressedPrograms: RankPrograms {
     private struct CodedChunks {
         let n: Double
         /// The seconds to encode or decode a chunk once.
-        let c: Double
-        /// `m` is the time from the start of a message until it arrives. `port` is the time until its port can start
-        /// the next message. Both are in seconds.
-        let m: Double
+        let coding: Double
+        /// The seconds from the start of a message until it arrives.
+        let travel: Double
+        /// The seconds from the start of a message until its port can start the next one.
         let port: Double
 
-        init(n: Double, c: Double, bytes: Double, cost: NetworkCost) {
+        init(n: Double, coding: Double, bytes: Double, cost: NetworkCost) {
             let transfer = cost.secondsPerMegabyte * bytes / 1e6
             self.n = n
-            self.c = c
-            m = cost.latencySeconds + transfer
-            port = cost.ports == .pipelined ? transfer : m
+            self.coding = coding
+            travel = cost.latencySeconds + transfer
+            port = cost.ports == .pipelined ? transfer : travel
         }
 
         /// The ring. In the first half, each step encodes, sends, receives and decodes. In the second half, each rank
         /// decodes a finished chunk and then forwards it.
         var ring: Double {
-            if n < 2 { return 2 * c }
-            return (n - 1) * (2 * c + m) + c + max(c, m) + c + (n - 2) * (m + c)
+            if n < 2 { return 2 * coding }
+            let firstHalf = (n - 1) * (2 * coding + travel)
+            // A rank encodes its finished chunk, decodes it while it travels, and then decodes its neighbour's.
+            let firstResultDecoded = firstHalf + coding + max(coding, travel) + coding
+            return firstResultDecoded + (n - 2) * (travel + coding)
         }
 
         /// The multi-server average. Each rank encodes its next chunk while the previous one travels. Then it decodes
         /// the received chunks one after the other.
         var multiServer: Double {
-            if n < 2 { return 4 * c }
-            let sent = c + (n - 2) * max(c, port)
-            let summed = max(sent + n * c, sent + m) + c
-            let answered = summed + c + (n - 2) * port
-            return max(answered + (n - 1) * c, answered + m, answered - (n - 2) * port + m + (n - 2) * c) + c
+            if n < 2 { return 4 * coding }
+            let lastChunkSent = coding + (n - 2) * max(coding, port)
+            // Before it decodes the last arrival, a rank codes its own chunk twice, and decodes N - 2 others.
+            let summed = max(lastChunkSent + n * coding, lastChunkSent + travel) + coding
+            let lastSumSent = summed + coding + (n - 2) * port
+            // The last sum is decoded once it has arrived and all others are decoded. Decoding these waits for the
+            // rank's own sends, and for the first sum to arrive.
+            let afterOwnSends = lastSumSent + (n - 1) * coding
+            let afterFirstArrival = lastSumSent - (n - 2) * port + travel + (n - 2) * coding
+            return max(afterOwnSends, lastSumSent + travel, afterFirstArrival) + coding
         }
     }
 
     /// The megabytes that all ranks together send in one average.
     package var megabytes: Double {
         let n = Double(workers)
-        let share = isPush ? 0.5 : 1
+        let halves: Double = isPush ? 1 : 2
         return switch scheme {
-        case .multiServer(let bytes), .ring(let bytes): share * 2 * (n - 1) * Double(bytes.reduce(0, +)) / 1e6
-        case .parameterServer(let bytes): share * 2 * n * Double(bytes) / 1e6
+        case .multiServer(let bytes), .ring(let bytes): halves * (n - 1) * Double(bytes.reduce(0, +)) / 1e6
+        case .parameterServer(let bytes): halves * n * Double(bytes) / 1e6
         case .gathered(let bytes): n * (n - 1) * Double(bytes) / 1e6
-        case .sums(let counts, let width, let sum):
-            (sum.pattern ?? .ringAllReduce).vectorCount(workers: workers) * Double(width * counts.reduce(0, +)) / 1e6
+        case .sums(let counts, let bytes, let sum):
+            (sum.pattern ?? .ringAllReduce).vectorCount(workers: workers) * Double(bytes * counts.reduce(0, +)) / 1e6
         }
     }
 
@@ -182,15 +193,20 @@ package struct CompressedPrograms: RankPrograms {
         return .send(to: peer, megabytes: Double(bytes) / 1e6)
     }
 
-    /// The size of the message that operation `index` of `messages` sends.
+    /// The measured size of the message that operation `index` of `messages` sends. `sizes` are listed by the rank that
+    /// encoded a message, and by its site. Site c is chunk c, and site N is the sum that a server sends back.
     private func measuredBytes(from rank: Int, to peer: Int, at index: Int) -> Int? {
-        let round = index / 2
+        let round = index / 2  // On a ring, each round has a send and a receive.
         func left(by distance: Int) -> Int { (rank + 2 * workers - distance) % workers }
         switch scheme {
-        case .multiServer: return sizes[rank: rank, site: index < 3 * (workers - 1) ? peer : workers]
+        case .multiServer:
+            let isFirstHalf = index < 3 * (workers - 1)
+            return sizes[rank: rank, site: isFirstHalf ? peer : workers]
         case .parameterServer: return sizes[rank: rank, site: 0]
-        // A finished sum travels on as the last rank of its ring has encoded it.
-        case .ring: return sizes[rank: round < workers ? rank : left(by: round + 1), site: left(by: round)]
+        case .ring:
+            // From round N on, a rank forwards sums that other ranks have finished and encoded.
+            let encoder = round < workers ? rank : left(by: round + 1)
+            return sizes[rank: encoder, site: left(by: round)]
         case .gathered: return sizes[rank: left(by: round), site: 0]
         case .sums: return nil
         }
@@ -198,13 +214,18 @@ package struct CompressedPrograms: RankPrograms {
 
     /// The first half of `multi-server`. For each other server, the rank encodes a chunk, waits for the send port and
     /// sends. Then it encodes and decodes its own chunk, and receives and decodes that chunk from the others.
+    /// In `messages`, each half has N - 1 pairs of a wait for the port and a send, followed by N - 1 receives.
     private func sendToServers(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         let rounds = workers - 1
         if steps.isAmong(3 * rounds) {
-            let index = 2 * (steps.index / 3)
-            guard steps.index.isMultiple(of: 3) else { return message(rank, index + steps.index % 3 - 1) }
-            guard case .send(let server, _) = message(rank, index + 1) else { return nil }
-            return code(chunk: server, rank)
+            let waitIndex = 2 * (steps.index / 3)
+            switch steps.index % 3 {
+            case 0:
+                guard case .send(let server, _) = message(rank, waitIndex + 1) else { return nil }
+                return code(chunk: server, rank)
+            case 1: return message(rank, waitIndex)
+            default: return message(rank, waitIndex + 1)
+            }
         }
         if steps.isAmong(2) { return code(chunk: rank, rank) }
         guard steps.isAmong(2 * rounds) else { return nil }
@@ -221,14 +242,15 @@ package struct CompressedPrograms: RankPrograms {
         if steps.isAmong(1) { return code(chunk: rank, rank) }
         guard steps.isAmong(2 * rounds) else { return nil }
         let receive = message(rank, 5 * rounds + steps.index / 2)
-        guard case .receive(let server) = receive, !steps.index.isMultiple(of: 2) else { return receive }
+        let isDecodingStep = !steps.index.isMultiple(of: 2)
+        guard isDecodingStep, case .receive(let server) = receive else { return receive }
         return code(chunk: server, rank)
     }
 
-    /// `parameter-server`. A worker encodes, sends, receives and decodes. The server receives and decodes each vector,
-    /// and then encodes the mean, sends it to all and decodes it.
+    /// `parameter-server`. A worker encodes, sends, receives and decodes. The server, rank N, receives and decodes each
+    /// vector, and then encodes the mean, sends it to all and decodes it.
     private func throughServer(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
-        guard rank == workers else {
+        if rank != workers {
             if steps.isAmong(1) { return code(elements, rank) }
             if steps.isAmong(1) { return message(rank, 0) }
             if isPush { return nil }
@@ -244,6 +266,8 @@ package struct CompressedPrograms: RankPrograms {
         return steps.isAmong(1) ? code(elements, rank) : nil
     }
 
+    /// `ring-allreduce`. Each round of the first half encodes, sends, receives and decodes. In `messages`, operation
+    /// 2 k is the send of round k, and the next one is its receive.
     private func ring(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         let rounds = workers - 1
         func left(by distance: Int) -> Int { (rank + workers - distance) % workers }
@@ -270,6 +294,7 @@ package struct CompressedPrograms: RankPrograms {
         }
     }
 
+    /// `all-gather`. The rank encodes its vector, sends and receives N - 1 times, and decodes N vectors.
     private func gathered(_ rank: Int, _ steps: inout Steps) -> RankOperation? {
         if steps.isAmong(1) { return code(elements, rank) }
         if steps.isAmong(2 * (workers - 1)) { return message(rank, steps.index) }
@@ -282,13 +307,12 @@ package struct CompressedPrograms: RankPrograms {
     }
 
     private func code(_ floats: Int, _ rank: Int) -> RankOperation {
-        let factor = rank < factors.count ? factors[rank] : 1
-        return .compute(seconds: factor * codecTime.seconds(floats: floats)!)
+        let slowdown = rank < slowdowns.count ? slowdowns[rank] : 1
+        return .compute(seconds: slowdown * codecTime.seconds(floats: floats)!)
     }
 }
 
 extension CompressedAverage {
-
     /// The operations of all ranks in one average, or with `isPush` in one `reduceToServers`.
     ///
     /// - `codecSecondsPerMegabyte`: the time to encode or decode a megabyte of floats. Default: the value from
@@ -304,9 +328,8 @@ extension CompressedAverage {
         let seconds =
             codecSecondsPerMegabyte ?? codecTime.seconds(floats: floatsPerMegabyte) ?? measuredSecondsPerMegabyte
         return CompressedPrograms(
-            described(isTypical: isTypical), workers: workers, elements: elements, isPush: isPush,
-            codecSecondsPerMegabyte: seconds,
-            factors: factors)
+            schemeWithSizes(isTypical: isTypical), workers: workers, elements: elements, isPush: isPush,
+            codecSecondsPerMegabyte: seconds, factors: factors)
     }
 
     /// The seconds that this rank took to encode or decode a megabyte of floats; 0 if it has not coded anything yet.
@@ -314,7 +337,7 @@ extension CompressedAverage {
         codedFloats > 0 ? codecSeconds / (Double(codedFloats) * 4 / 1e6) : 0
     }
 
-    private func described(isTypical: Bool) -> CompressedPrograms.Scheme {
+    private func schemeWithSizes(isTypical: Bool) -> CompressedPrograms.Scheme {
         /// Caches the message length for each chunk size. There are at most two chunk sizes.
         var lengths: [Int: Int] = [:]
         func messageBytes(of site: Int) -> Int {

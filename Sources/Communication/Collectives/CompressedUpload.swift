@@ -4,7 +4,8 @@ package import Platform
 
 /// Encodes and decodes the vectors that clients upload to a server. Clients and the server each use an instance.
 ///
-/// It keeps no residual, so one instance can serve several clients in turn.
+/// It keeps no residual, so one instance can serve several clients in turn. A slot is a buffer for one encoded message.
+/// Vectors are compressed as a whole, so there is only the compression site 0.
 package final class CompressedUpload: CodedMessages {
     /// Creates an instance that can hold `slots` messages, each for a vector of `elements` floats. Instances with
     /// different `number`s draw different random numbers.
@@ -12,17 +13,19 @@ package final class CompressedUpload: CodedMessages {
         codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int, slots: Int, number: Int,
         seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
+        // With error feedback the caller keeps the residual, so the site only needs the codec that suits feedback.
+        let codec = hasFeedback ? configuration.contracting : configuration
+        // The rank selects the random draws, so the instance acts as the last of `number + 1` ranks.
         let sites = try CompressionSites(
-            .whole(weight: 1), length: elements, codec: hasFeedback ? configuration.contracting : configuration,
-            hasFeedback: false, rank: number,
-            workers: number + 1, seed: seed)
+            .whole(weight: 1), length: elements, codec: codec, hasFeedback: false, rank: number, workers: number + 1,
+            seed: seed)
         try super.init(
             sites: sites, slots: slots, elements: elements, rank: number, workers: number + 1,
             hasFeedback: hasFeedback, seed: seed, codecTime: codecTime)
     }
 
     /// Encodes `vector` into a slot. With a `residual`, it uses error feedback: it first adds the residual to `vector`,
-    /// and afterwards stores the compression error in it. `draw` must differ between calls.
+    /// and then stores the compression error in the residual. `draw` selects random numbers: it must differ each time.
     package func encode(
         _ vector: Vector, residual: Vector?, into slot: Int, draw: UInt64, over communicator: Communicator
     ) throws {
@@ -35,7 +38,7 @@ package final class CompressedUpload: CodedMessages {
         }
     }
 
-    /// Counts a vector that was encoded elsewhere.
+    /// Adds a vector that was encoded elsewhere to the compression statistics.
     package func countUpload(encodedBytes: Int) { count(floats: elements, encodedBytes: encodedBytes) }
 
     package func byteCount(of slot: Int) -> Int { unsafe messages[slot].count }

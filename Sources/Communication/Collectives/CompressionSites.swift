@@ -16,15 +16,17 @@ struct Iteration {
 /// are computed from the site's number.
 final class CompressionSites {
     enum Elements {
-        /// A single site for the whole vector. `weight` is the weight of its residual in the total residual Omega_t.
+        /// A single site for the whole vector. `weight` is the weight of its residual in the total of all ranks.
         case whole(weight: Double)
         /// One site for each of N chunks. With `sendsBack`, site N covers the rank's own chunk again, for the result
         /// that the rank sends back as a server.
         case chunks(of: Int, sendsBack: Bool)
     }
 
+    /// The number of sites.
     let count: Int
     private let elements: Elements
+    /// The number of floats in the whole vector.
     private let length: Int
     private let seed: UInt64
     private let rank: Int
@@ -32,8 +34,9 @@ final class CompressionSites {
     /// The codecs. Stateless codecs are shared: there is one for each site length, the shortest first. Site lengths
     /// differ by at most 1. If the codecs keep state, each site has its own codec instead.
     private let codecs: [SiteCodec]
-    private let isBySite: Bool
-    private let shortest: Int
+    private let hasCodecPerSite: Bool
+    private let shortestLength: Int
+    /// The residuals of all sites; nil without error feedback.
     private let feedback: FeedbackMemory?
 
     init(
@@ -50,34 +53,35 @@ final class CompressionSites {
             case .whole: 1
             case .chunks(let chunks, let sendsBack): chunks + (sendsBack ? 1 : 0)
             }
-        let lengths = (0..<count).map { Self.range($0, elements, length: length, rank: rank).count }
-        shortest = lengths.min() ?? 0
+        let siteLengths = (0..<count).map { Self.range($0, elements, length: length, rank: rank).count }
+        shortestLength = siteLengths.min() ?? 0
+        // `contracting` shrinks the vectors if error feedback would otherwise amplify the codec's error.
         let configuration = hasFeedback ? configuration.contracting : configuration
         var codecs: [SiteCodec] = []
-        func codec(_ length: Int) throws(InputError) -> SiteCodec {
+        func makeCodec(_ siteLength: Int) throws(InputError) -> SiteCodec {
             // Counts a few hundred bytes for the codec object and its settings. They add up if each site has its own
             // codec.
             try MemoryCount.add(512)
-            let before = MemoryCount.bytes
-            let codec = try configuration.makeCodec(count: length)
-            // Codecs of other packages may have memory that is not in page buffers.
-            try MemoryCount.add(max(0, codec.memoryBytes - (MemoryCount.bytes - before)))
+            let countedBefore = MemoryCount.bytes
+            let codec = try configuration.makeCodec(count: siteLength)
+            // Page buffers count themselves. Codecs of other packages may have further memory.
+            try MemoryCount.add(max(0, codec.memoryBytes - (MemoryCount.bytes - countedBefore)))
             return SiteCodec(codec)
         }
-        for length in Set(lengths).sorted() { codecs.append(try codec(length)) }
-        isBySite = codecs.contains(where: \.codec.hasMemory)
-        if isBySite {
+        for siteLength in Set(siteLengths).sorted() { codecs.append(try makeCodec(siteLength)) }
+        hasCodecPerSite = codecs.contains(where: \.codec.hasMemory)
+        if hasCodecPerSite {
             codecs = []
-            for length in lengths { codecs.append(try codec(length)) }
+            for siteLength in siteLengths { codecs.append(try makeCodec(siteLength)) }
         }
         self.codecs = codecs
-        let isBySite = isBySite
-        let shortest = shortest
+        let hasCodecPerSite = hasCodecPerSite
+        let shortestLength = shortestLength
         feedback =
             hasFeedback
             ? try FeedbackMemory(
-                floatCounts: lengths.enumerated().map { site, length in
-                    codecs[isBySite ? site : length - shortest].feedback.floatCount
+                floatCounts: siteLengths.enumerated().map { site, siteLength in
+                    codecs[hasCodecPerSite ? site : siteLength - shortestLength].feedback.floatCount
                 }) : nil
     }
 
@@ -92,7 +96,9 @@ final class CompressionSites {
         }
     }
 
-    @inline(__always) func codec(of site: Int, count: Int) -> SiteCodec { codecs[isBySite ? site : count - shortest] }
+    @inline(__always) func codec(of site: Int, count siteLength: Int) -> SiteCodec {
+        codecs[hasCodecPerSite ? site : siteLength - shortestLength]
+    }
 
     func codec(of site: Int) -> SiteCodec { codec(of: site, count: range(of: site).count) }
 
@@ -106,7 +112,7 @@ final class CompressionSites {
 
     func begin(_ iteration: Iteration) { feedback?.begin(stepSize: iteration.stepSize) }
 
-    /// Encodes the site's elements of the vector and returns the message's length. The index in a `notFinite` error
+    /// Encodes `chunk`, the site's part of the vector, and returns the message's length. A `notFinite` error's index
     /// refers to the whole vector.
     func encode(
         _ chunk: FloatVector, at site: Int, step: UInt64, into memory: UnsafeMutableRawBufferPointer
@@ -114,10 +120,10 @@ final class CompressionSites {
         let vector = unsafe Span(_unsafeElements: UnsafeBufferPointer(chunk))
         var bytes = unsafe MutableRawSpan(_unsafeBytes: memory)
         let draw = CompressedAverage.draw(seed: seed, rank: rank, site: site, step: step)
-        let codec = codec(of: site, count: chunk.count)
+        let siteCodec = codec(of: site, count: chunk.count)
         do throws(CodecError) {
-            guard let feedback else { return try codec.codec.encode(vector, draw: draw, into: &bytes) }
-            return try feedback.encode(vector, at: site, by: codec.feedback, draw: draw, into: &bytes)
+            guard let feedback else { return try siteCodec.codec.encode(vector, draw: draw, into: &bytes) }
+            return try feedback.encode(vector, at: site, by: siteCodec.feedback, draw: draw, into: &bytes)
         } catch {
             guard case .notFinite(let index, let value) = error else { throw error }
             throw .notFinite(index: range(of: site).lowerBound + index, value: value)

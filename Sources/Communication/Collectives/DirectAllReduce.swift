@@ -20,19 +20,22 @@ extension Communicator {
     /// Across processes it sends messages. On a modelled clock it throws `FabricError.needsNativeClock`.
     public func directAllReduce(_ vector: FloatVector) throws(FabricError) {
         if spansProcesses { return try unsafe sumChunksByMessages(vector) }
-        if count > RankTree.span(1) { return try unsafe sumInGroups(vector) }
-        let isDone = try unsafe withCopies(of: UnsafeMutableRawBufferPointer(vector), operation: "direct") { copy in
+        let hasSeveralGroups = count > RankTree.span(1)
+        if hasSeveralGroups { return try unsafe sumInGroups(vector) }
+        // A short vector: every rank adds up the copies of all ranks.
+        let wasShort = try unsafe withCopies(of: UnsafeMutableRawBufferPointer(vector), operation: "direct") { copyOf in
             guard let sum = vector.baseAddress else { return }
             if count == 2 {
                 return unsafe add(
-                    into: sum, from: copy(1 - rank).assumingMemoryBound(to: Float.self), count: vector.count)
+                    into: sum, from: copyOf(1 - rank).assumingMemoryBound(to: Float.self), count: vector.count)
             }
-            unsafe Kernels.copy(into: sum, from: copy(0).assumingMemoryBound(to: Float.self), count: vector.count)
+            unsafe Kernels.copy(into: sum, from: copyOf(0).assumingMemoryBound(to: Float.self), count: vector.count)
             for other in 1..<max(1, count) {
-                unsafe add(into: sum, from: copy(other).assumingMemoryBound(to: Float.self), count: vector.count)
+                unsafe add(into: sum, from: copyOf(other).assumingMemoryBound(to: Float.self), count: vector.count)
             }
         }
-        if isDone { return }
+        if wasShort { return }
+        // A long vector: `show` and `finish` are the two barriers. `addBoth` and `addAll` write the sum to every chunk.
         let ownRange = wholeLines(of: vector.count, for: rank)
         let start = ownRange.lowerBound
         let size = ownRange.count
@@ -55,14 +58,15 @@ extension Communicator {
 
     /// `directAllReduce` for more than one group of ranks.
     @inline(never) private func sumInGroups(_ vector: FloatVector) throws(FabricError) {
+        // If the ranks wait along a tree, they can sum a short vector during that wait.
         if meetsByTree, try unsafe sumAlongTree(vector) { return }
         let memory = UnsafeMutableRawBufferPointer(vector)
-        let isDone = try unsafe withCopies(of: memory, operation: "direct") { copy in
-            unsafe TreeSum.sum(ranks: count, into: vector) { rank, sum, adding in
-                unsafe sum.take(copy(rank), adding: adding)
+        let wasShort = try unsafe withCopies(of: memory, operation: "direct") { copyOf in
+            unsafe TreeSum.sum(ranks: count, into: vector) { other, sum, adding in
+                unsafe sum.take(copyOf(other), adding: adding)
             }
         }
-        if isDone { return }
+        if wasShort { return }
         let sum = TreeSum(
             try unsafe show(memory, operation: "direct"), rank: rank, count: count, elements: vector.count)
         if meetsByTree { sum.reduceByLevels() } else { sum.reduceAtOnce() }
@@ -74,21 +78,24 @@ extension Communicator {
         func chunk(_ rank: Int) -> FloatVector {
             unsafe FloatVector(rebasing: vector[vector.count * rank / count..<vector.count * (rank + 1) / count])
         }
+        // Sends chunk r to rank r, and sums this rank's chunk.
         for distance in 1..<count { try unsafe lend(chunk(right(by: distance)), to: right(by: distance)) }
         let ownChunk = unsafe chunk(rank)
-        if count > RankTree.span(1) {
-            var all = [Float](repeating: 0, count: ownChunk.count)
-            try unsafe all.withUnsafeMutableBufferPointer { all throws(FabricError) in
-                try unsafe TreeSum.sum(ranks: count, into: all) { other, sum, adding throws(FabricError) in
+        let hasSeveralGroups = count > RankTree.span(1)
+        if hasSeveralGroups {
+            var buffer = [Float](repeating: 0, count: ownChunk.count)
+            try unsafe buffer.withUnsafeMutableBufferPointer { total throws(FabricError) in
+                try unsafe TreeSum.sum(ranks: count, into: total) { other, sum, adding throws(FabricError) in
                     if other == rank { return unsafe sum.take(ownChunk.baseAddress, adding: adding) }
                     try unsafe receive(into: sum, adding: adding, from: other)
                 }
-                unsafe ownChunk.take(all.baseAddress, adding: false)
+                unsafe ownChunk.take(total.baseAddress, adding: false)
             }
         } else {
             try unsafe sumInOrder(ownChunk)
         }
         try completeAll()
+        // Sends that sum to all ranks, and receives theirs.
         for distance in 1..<count { try unsafe lend(ownChunk, to: right(by: distance)) }
         for distance in 1..<count {
             try unsafe receive(into: chunk(left(by: distance)), adding: false, from: left(by: distance))
@@ -108,7 +115,8 @@ extension Communicator {
                 unsafe own.take(sum.baseAddress, adding: true)
             }
         }
-        for other in (rank > 1 ? rank : 0)..<count where other != rank {
+        let firstRemaining = rank > 1 ? rank : 0
+        for other in firstRemaining..<count where other != rank {
             try unsafe receive(into: own, adding: true, from: other)
         }
     }
@@ -123,22 +131,20 @@ extension Communicator {
 /// A division of a vector among some ranks, in whole cache lines.
 struct LineShares {
     private let elements: Int
-    private let first: Int
-    private let perRank: Int
+    private let firstRank: Int
+    private let elementsPerRank: Int
 
     @inline(__always) init(elements: Int, ranks: Range<Int>) {
         self.elements = elements
-        first = ranks.lowerBound
+        firstRank = ranks.lowerBound
         // Rounded up to 16 floats, which fill a cache line.
-        perRank = ((elements + ranks.count - 1) / ranks.count + 15) & ~15
+        elementsPerRank = ((elements + ranks.count - 1) / ranks.count + 15) & ~15
     }
 
-    /// The elements of a rank.
     @inline(__always) subscript(rank: Int) -> Range<Int> {
-        let start = min(elements, perRank * (rank - first))
-        return start..<min(elements, start + perRank)
+        let start = min(elements, elementsPerRank * (rank - firstRank))
+        return start..<min(elements, start + elementsPerRank)
     }
 
-    /// The rank whose share contains `element`.
-    @inline(__always) func owner(of element: Int) -> Int { first + element / perRank }
+    @inline(__always) func owner(of element: Int) -> Int { firstRank + element / elementsPerRank }
 }

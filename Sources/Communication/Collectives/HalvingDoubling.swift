@@ -27,40 +27,45 @@ extension ExactPayload {
         guard count > 1 else { return }
         // With pairs, `kept` is a power of two, and `x & ~(kept - 1)` rounds x down to a multiple of it.
         let isPaired = count.nonzeroBitCount == 1
-        let rounds = Int.bitWidth - (count - 1).leadingZeroBitCount
+        let rounds = Int.bitWidth - (count - 1).leadingZeroBitCount  // ceil(log2 N)
+        // Halving: each message goes to the rank that keeps its chunks, which adds them.
         for round in 1...rounds {
-            let (kept, given) = shares(round)
-            let to = isPaired ? rank ^ kept : communicator.right(by: kept)
-            let from = isPaired ? to : communicator.left(by: kept)
-            try sendChunks(given, from: isPaired ? to & ~(kept - 1) : to, to: to)
-            try receiveChunks(given, from: isPaired ? rank & ~(kept - 1) : rank, sentBy: from, adding: true)
+            let (kept, sent) = chunkCounts(inRound: round)
+            let target = isPaired ? rank ^ kept : communicator.right(by: kept)
+            let source = isPaired ? target : communicator.left(by: kept)
+            let targetStart = isPaired ? target & ~(kept - 1) : target
+            try sendChunks(sent, startingAt: targetStart, to: target)
+            let ownStart = isPaired ? rank & ~(kept - 1) : rank
+            try receiveChunks(sent, startingAt: ownStart, from: source, adding: true)
         }
         // Waits until the peers have read the posted chunks, because the next rounds overwrite them.
         try communicator.completeAll()
+        // Doubling: the same chunks travel back as finished sums.
         for round in (1...rounds).reversed() {
-            let (kept, given) = shares(round)
-            let to = isPaired ? rank ^ kept : communicator.left(by: kept)
-            let from = isPaired ? to : communicator.right(by: kept)
-            try sendChunks(given, from: isPaired ? rank & ~(kept - 1) : rank, to: to)
-            try receiveChunks(given, from: isPaired ? from & ~(kept - 1) : from, sentBy: from, adding: false)
+            let (kept, sent) = chunkCounts(inRound: round)
+            let target = isPaired ? rank ^ kept : communicator.left(by: kept)
+            let source = isPaired ? target : communicator.right(by: kept)
+            let ownStart = isPaired ? rank & ~(kept - 1) : rank
+            try sendChunks(sent, startingAt: ownStart, to: target)
+            let sourceStart = isPaired ? source & ~(kept - 1) : source
+            try receiveChunks(sent, startingAt: sourceStart, from: source, adding: false)
         }
         try communicator.completeAll()
     }
 
-    /// The number of chunks that a rank keeps in a round, and the number that it sends.
-    private func shares(_ round: Int) -> (kept: Int, given: Int) {
-        let kept = (communicator.count - 1) >> round + 1
-        return (kept, (communicator.count - 1) >> (round - 1) + 1 - kept)
+    /// The number of chunks that a rank keeps in a round, ceil(N / 2^round), and the number that it sends.
+    private func chunkCounts(inRound round: Int) -> (kept: Int, sent: Int) {
+        let kept = ((communicator.count - 1) >> round) + 1
+        let keptBefore = ((communicator.count - 1) >> (round - 1)) + 1
+        return (kept, keptBefore - kept)
     }
 
-    /// Sends `length` chunks starting at chunk `start`.
-    private func sendChunks(_ length: Int, from start: Int, to peer: Int) throws(FabricError) {
+    private func sendChunks(_ length: Int, startingAt start: Int, to peer: Int) throws(FabricError) {
         let (head, tail) = cyclicChunks(length, from: start)
         try send(head, and: tail, to: peer)
     }
 
-    /// Receives `length` chunks starting at chunk `start`, and adds them to the vector or copies them into it.
-    private func receiveChunks(_ length: Int, from start: Int, sentBy peer: Int, adding: Bool) throws(FabricError) {
+    private func receiveChunks(_ length: Int, startingAt start: Int, from peer: Int, adding: Bool) throws(FabricError) {
         let (head, tail) = cyclicChunks(length, from: start)
         try receive(head, and: tail, from: peer, adding: adding)
     }

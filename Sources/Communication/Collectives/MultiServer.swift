@@ -9,14 +9,14 @@
 // the previous one has left the port. If the ranks run in lockstep, they always send to different ranks, and no message
 // waits for a port. `Pattern.closedForm` has the times.
 //
-// If one worker is late, all messages to and from it queue at its ports. Clearing the queues takes the port time of 2
-// (N - 1) messages, as on the ring. But the waiting ranks also lose their lockstep, so their later messages collide at
-// receive ports. With one worker that is three times slower, this takes up to 10% longer than the ring. The AllReduce
-// would take up to 90% longer if each send waited for a receive.
+// If one worker is late, all messages to and from it queue at its ports. Clearing the queues takes the port time of
+// 2 (N - 1) messages, as on the ring. But the waiting ranks also lose their lockstep, so their later messages collide
+// at receive ports. With one worker that is three times slower, this takes up to 10% longer than the ring. The
+// AllReduce would take up to 90% longer if each send waited for a receive.
 //
 // A server adds its own chunk first, and then the others in the order of the steps. With compression its own chunk is
 // encoded and decoded too. The server encodes the mean once, and all ranks, itself included, decode the same bytes.
-// Phase 1 uses the compression sites 0..<N, and phase 2 uses site N.
+// A chunk's `site` selects its codec state and residual. Phase 1 uses the sites 0..<N, and phase 2 uses site N.
 
 public import Messaging
 
@@ -55,7 +55,7 @@ extension Payload {
             try communicator.awaitSendPort()
             _ = try post(chunk, to: server)
         }
-        // Handles the rank's own chunk while the messages are in flight.
+        // Starts the sum with this rank's own chunk while the messages are in flight. A codec encodes and decodes it.
         let own = chunk(rank, of: count)
         try pack(own)
         try unpack(own, as: .firstTerm)

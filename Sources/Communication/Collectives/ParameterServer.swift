@@ -2,7 +2,7 @@
 //
 // Ranks 0..<N are the workers, and rank N is the server. N messages come in and N go out, all through the server's two
 // ports. The server adds the vectors in rank order. With compression it encodes the mean once, and all ranks, itself
-// included, decode the same bytes. Every rank has one compression site.
+// included, decode the same bytes. `pack` encodes and `unpack` decodes; without a codec they do nothing.
 
 public import Messaging
 
@@ -18,6 +18,7 @@ extension Communicator {
 
     /// The first half: the server's vector becomes the sum of the workers' vectors, which do not change.
     public func parameterServerReduce(_ vector: FloatVector) throws {
+        // A server without workers gets the empty sum.
         if count == 1 { unsafe vector.update(repeating: 0) }
         try unsafe FloatPayload(vector, self).sendToServer()
         try completeAll()
@@ -44,7 +45,6 @@ extension Payload {
         }
     }
 
-    /// Sends the server's result to the workers.
     func receiveFromServer() throws {
         let server = communicator.count - 1
         guard communicator.rank == server else {

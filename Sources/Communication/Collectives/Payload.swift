@@ -29,34 +29,35 @@ protocol Payload {
 
     var communicator: Communicator { get }
     var elements: Int { get }
-    /// Prepares a chunk of this rank for sending.
+    /// Prepares a chunk of this rank for sending. With a codec, this encodes it.
     func pack(_ chunk: Chunk) throws(Failure)
     /// Sends a chunk that was packed, or received as `passedResult`.
     func post(_ chunk: Chunk, to peer: Int) throws(Failure) -> Communicator.Posted
-    /// Receives a message from `peer` into a chunk.
+    /// Receives a message from `peer` into a chunk. Without `releasing`, the caller must call `Communicator.release`.
     func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws(Failure)
     /// Applies this rank's own packed message to the chunk, so that the rank gets the same values as its receivers.
     func unpack(_ chunk: Chunk, as arrival: Arrival) throws(Failure)
 }
 
 extension Payload {
-    func chunk(_ index: Int, of owners: Int) -> Chunk {
-        Chunk(range: start(ofChunk: index, of: owners)..<start(ofChunk: index + 1, of: owners), site: index)
+    func chunk(_ index: Int, of chunkCount: Int) -> Chunk {
+        Chunk(range: start(ofChunk: index, of: chunkCount)..<start(ofChunk: index + 1, of: chunkCount), site: index)
     }
 
-    @inline(__always) func start(ofChunk index: Int, of owners: Int) -> Int { elements * index / owners }
+    @inline(__always) func start(ofChunk index: Int, of chunkCount: Int) -> Int { elements * index / chunkCount }
 
     var whole: Chunk { Chunk(range: 0..<elements, site: 0) }
 }
 
 /// A payload that loses nothing, so that packing and unpacking do not change it. Every collective can sum it.
 protocol ExactPayload: Payload where Failure == FabricError {
-    /// Sends the elements of two ranges as one message. They must not change until `completeAll` has returned.
+    /// Sends the elements of two ranges as one message. They must not change until `completeAll` has returned. `tail`
+    /// is empty unless the message wraps around the end of the vector.
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError)
     /// Receives such a message, and adds it to those elements or copies it there.
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError)
     /// Adds the whole vector of `peer`, in a sum that several ranks compute. They all pass the same `number`, so that
-    /// they can round alike. Each such sum of an exchange has its own number.
+    /// stochastic rounding gives them the same bits. Each such sum of an exchange has its own number.
     func addAlike(from peer: Int, number: Int) throws(FabricError)
 }
 
@@ -128,7 +129,7 @@ extension ExactPayload {
 public typealias FloatVector = UnsafeMutableBufferPointer<Float>
 
 extension Communicator {
-    /// Posts `vector` to `peer`. The vector must not change until `completeAll` has returned.
+    /// Posts `vector` to `peer`, which may read it in place. It must not change until `completeAll` has returned.
     @discardableResult
     func lend(_ vector: FloatVector, to peer: Int) throws(FabricError) -> Posted {
         try unsafe post(UnsafeRawBufferPointer(vector), to: peer)
@@ -140,7 +141,8 @@ extension Communicator {
     ) throws(FabricError) {
         // Offers the vector as the receive buffer, which saves a copy across processes. Only long messages can be
         // received that way, so short ones skip the call.
-        if !adding && vector.count > 512 { unsafe expect(UnsafeMutableRawBufferPointer(vector), from: peer) }
+        let mayArriveInPlace = !adding && vector.count > 512
+        if mayArriveInPlace { unsafe expect(UnsafeMutableRawBufferPointer(vector), from: peer) }
         try unsafe receive(byteCount: 4 * vector.count, from: peer, releasing: releasing) { bytes in
             unsafe vector.take(bytes.baseAddress, adding: adding)
         }
@@ -155,7 +157,7 @@ extension Communicator {
 
 extension FloatVector {
     /// Adds `count` floats from `source` to this vector, or copies them into it. `source` may be nil if the vector is
-    /// empty.
+    /// empty. It may also be the vector itself, if a message has arrived in place.
     @inline(__always) func take(_ source: UnsafeRawPointer?, adding: Bool) {
         guard count > 0, let target = baseAddress, let source = unsafe source?.assumingMemoryBound(to: Float.self)
         else { return }

@@ -1,9 +1,9 @@
 // AllReduce on a ring, chunk by chunk (Example 1.3.3 of the book). For the compressed form, see eq. 3.3 and Figure 3.3.
 //
 // With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. There are 2 (N - 1) steps. In step
-// k, rank n sends chunk n - k to rank n + 1 and receives chunk n - k - 1 from rank n - 1 (all mod N). In the first N -
-// 1 steps it adds the received chunk to its own, and in the other steps it overwrites its own chunk. In total, a rank
-// sends 2 (N - 1) / N times the vector.
+// k, rank n sends chunk n - k to rank n + 1 and receives chunk n - k - 1 from rank n - 1 (all mod N). In the first
+// N - 1 steps it adds the received chunk to its own, and in the other steps it overwrites its own chunk. In total, a
+// rank sends 2 (N - 1) / N times the vector.
 //
 // With compression each rank decodes the partial sum, adds its own chunk and encodes the result. So a chunk is
 // compressed N times. The last message goes around the ring unchanged, and every rank decodes it, including the rank
@@ -21,20 +21,21 @@ extension Communicator {
     ///   copied while it is still in a cache. It must be at least 1, and the same on every rank. Default: chosen from
     ///   the vector's size. On a modelled clock the default is 1, because more passes would change the modelled cost.
     public func ringAllReduce(_ vector: FloatVector, rings: Int? = nil) throws {
-        let rings = unsafe rings ?? defaultRingCount(for: vector)
-        precondition(rings > 0, "\(rings) rings")
-        if count == 2 && sharesMemory { return try unsafe exchangeHalves(vector, rings) }
+        let passes = unsafe rings ?? defaultPassCount(for: vector)
+        precondition(passes > 0, "\(passes) rings")
+        if count == 2 && sharesMemory { return try unsafe exchangeHalves(vector, passes: passes) }
         let steps = 0..<2 * (count - 1)
-        if rings > 1 && count > 1 { try checkNeighbourLength(vector.count) }
-        for ring in 0..<rings { try unsafe FloatPayload(vector, self).runRingSteps(steps, ring: ring, of: rings) }
+        if passes > 1 && count > 1 { try checkNeighbourLength(vector.count) }
+        for pass in 0..<passes { try unsafe FloatPayload(vector, self).runRingSteps(steps, pass: pass, of: passes) }
         try completeAll()
     }
 
     /// The ring of two ranks that share memory. It sends no messages: after one rendezvous, each rank knows the address
     /// of the other's vector.
-    private func exchangeHalves(_ vector: FloatVector, _ rings: Int) throws(FabricError) {
-        // This rank sums one half of the vector, and then copies the sums of the other half from its peer.
-        let summed = wholeLines(of: vector.count, for: 1 - rank)
+    private func exchangeHalves(_ vector: FloatVector, passes: Int) throws(FabricError) {
+        let peer = 1 - rank
+        // This rank sums one half of the vector's cache lines, and copies the sums of the other half from its peer.
+        let summed = wholeLines(of: vector.count, for: peer)
         let copied = wholeLines(of: vector.count, for: rank)
         func combine(_ range: Range<Int>, of other: UnsafeRawPointer?, adding: Bool) {
             unsafe FloatVector(rebasing: vector[range]).take(
@@ -44,32 +45,36 @@ extension Communicator {
         let name: StaticString = "ring-allreduce"
         // Short vectors are exchanged as copies, once before the sum and once after it. Then a rank need not wait until
         // its peer has finished reading.
-        if try unsafe withCopies(
-            of: memory, operation: name, { unsafe combine(summed, of: $0(1 - rank), adding: true) })
-        {
-            _ = try unsafe withCopies(of: memory, operation: name) {
-                unsafe combine(copied, of: $0(1 - rank), adding: false)
+        let wasShort = try unsafe withCopies(of: memory, operation: name) { copyOf in
+            unsafe combine(summed, of: copyOf(peer), adding: true)
+        }
+        if wasShort {
+            _ = try unsafe withCopies(of: memory, operation: name) { copyOf in
+                unsafe combine(copied, of: copyOf(peer), adding: false)
             }
         } else {
+            // A long vector is read in the peer's memory. `show` and each `finish` wait for the peer.
             let shared = try unsafe show(memory, operation: name)
-            let other = unsafe UnsafeRawPointer(shared.memory(of: 1 - rank).baseAddress)
-            for ring in 0..<rings {
-                unsafe combine(summed.part(ring, of: rings), of: other, adding: true)
+            let other = unsafe UnsafeRawPointer(shared.memory(of: peer).baseAddress)
+            for pass in 0..<passes {
+                unsafe combine(summed.part(pass, of: passes), of: other, adding: true)
                 shared.finish()
-                unsafe combine(copied.part(ring, of: rings), of: other, adding: false)
+                unsafe combine(copied.part(pass, of: passes), of: other, adding: false)
             }
             shared.finish()
         }
-        countAsMessages(2 * rings, byteCount: 4 * vector.count)
+        countAsMessages(2 * passes, byteCount: 4 * vector.count)
     }
 
     /// The default number of passes around the ring. A vector that exceeds the caches takes several passes, each of
     /// which handles half a megabyte of every chunk. In measurements, several passes were 20% faster than one for
     /// vectors of 64 MB, but slower for 16 MB.
-    private func defaultRingCount(for vector: FloatVector) -> Int {
+    private func defaultPassCount(for vector: FloatVector) -> Int {
         let bytes = 4 * vector.count
         let partBytes = 512 << 10
-        return !sharesMemory || bytes <= 32 << 20 ? 1 : (bytes / count + partBytes - 1) / partBytes
+        let mostBytesInOnePass = 32 << 20
+        guard sharesMemory, bytes > mostBytesInOnePass else { return 1 }
+        return (bytes / count + partBytes - 1) / partBytes
     }
 
     /// Throws if the left neighbour's vector has a different length. The ring's own messages may not reveal the
@@ -108,8 +113,9 @@ extension Payload {
     /// Runs the given steps of the ring. Steps 0 ..< N - 1 are the reduce-scatter, and the next N - 1 are the
     /// all-gather.
     ///
-    /// Each chunk is divided into `rings` parts, and only part `ring` is processed.
-    func runRingSteps(_ steps: Range<Int>, ring: Int = 0, of rings: Int = 1) throws {
+    /// Each chunk is divided into `passes` parts, and only part `pass` is processed. `pack` encodes and `unpack`
+    /// decodes; without a codec they do nothing.
+    func runRingSteps(_ steps: Range<Int>, pass: Int = 0, of passes: Int = 1) throws {
         let count = communicator.count
         if steps.isEmpty {
             // A single rank sends nothing, but a codec still compresses its vector once.
@@ -120,10 +126,10 @@ extension Payload {
         let right = communicator.right()
         // The messages that this rank posted in the last four steps of the reduce-scatter, indexed by step mod 4.
         var recentPosts = InlineArray<4, Communicator.Posted?>(repeating: nil)
+        // The number of the current chunk. It goes down, so each chunk ends where the previous one began.
         var index = communicator.left(by: steps.lowerBound)
-        // The chunk numbers go down, so each chunk ends where the previous one began.
         var start = elements * index / count
-        var chunk = Chunk(range: (start..<elements * (index + 1) / count).part(ring, of: rings), site: index)
+        var chunk = Chunk(range: (start..<elements * (index + 1) / count).part(pass, of: passes), site: index)
         for step in steps {
             let isGathering = step >= count - 1
 
@@ -133,13 +139,14 @@ extension Payload {
             // Releases the previously received message only after posting, so that the right neighbour gets its chunk
             // as early as possible.
             if step > steps.lowerBound { try communicator.release(from: left) }
+            // The rank that finishes a sum decodes its own message, to get the same values as all others.
             if step == count - 1 { try unpack(chunk, as: .result) }
 
             // Moves to the next lower chunk, which the left neighbour sends in this step.
             let end = index == 0 ? elements : start
             index = (index == 0 ? count : index) - 1
             start = elements * index / count
-            chunk = Chunk(range: (start..<end).part(ring, of: rings), site: index)
+            chunk = Chunk(range: (start..<end).part(pass, of: passes), site: index)
 
             // Reduce-scatter: adds the neighbour's partial sum to this rank's chunk.
             if !isGathering {
@@ -153,10 +160,9 @@ extension Payload {
             // four messages can be unread. With N = 2 it is guaranteed, because the neighbour reads before it sends.
             // Only N = 3 and N = 4 need to wait.
             let postingStep = step - (count - 1)
-            if count > 2 && count <= Communicator.messagesUnderWay, steps.contains(postingStep),
-                let posted = recentPosts[postingStep & 3]
-            {
-                try communicator.complete(posted)
+            let mayBeUnread = count > 2 && count <= Communicator.messagesUnderWay
+            if mayBeUnread, steps.contains(postingStep), let earlierPost = recentPosts[postingStep & 3] {
+                try communicator.complete(earlierPost)
             }
             let isLast = step + 1 == steps.upperBound
             try receive(chunk, from: left, as: isLast ? .result : .passedResult, releasing: false)
@@ -197,6 +203,7 @@ extension ExactPayload {
             // the sum cannot arrive earlier.
             try communicator.completeAll()
             try receive(whole, from: communicator.left(), adding: false)
+            // The sum stops at rank N - 2, because the last rank has computed it.
             if rank < last - 1 { _ = try post(whole, to: communicator.right()) }
         }
         try communicator.completeAll()

@@ -10,7 +10,7 @@ package enum SumCollective: Sendable {
 
     package var name: String { if case .flat(let algorithm) = self { algorithm.rawValue } else { Hierarchy.name } }
 
-    /// Nil for `direct` and for the hierarchical exchange.
+    /// The switch model's description of the messages; nil for `direct` and for the hierarchical exchange.
     package var pattern: Pattern? { if case .flat(let algorithm) = self { algorithm.pattern } else { nil } }
 
     /// The number of ranks that N workers need: one more if there is a dedicated server.
@@ -44,7 +44,8 @@ package enum SumCollective: Sendable {
         return PatternPrograms(pattern, workers: workers, chunks: chunks(pattern.chunks(workers: workers)))
     }
 
-    /// Sums a payload whose messages are copies. `direct` has no schedule of chunks.
+    /// Sums a payload whose messages are copies, so that no step needs to wait for their readers. `direct` has no
+    /// messages of its own, and uses those of `multiServer`.
     func run(_ payload: some ExactPayload) throws {
         switch self {
         case .hierarchical(let hierarchy): try payload.runRounds(of: hierarchy)
@@ -61,10 +62,11 @@ package enum SumCollective: Sendable {
             try payload.sendDownTree()
         case .flat(.halvingDoubling): try payload.halveAndDouble()
         case .flat(.recursiveDoubling):
-            try payload.folded { position in
-                for round in 0..<position.bits {
-                    _ = try payload.post(payload.whole, to: position.peer(inRound: round))
-                    try payload.addAlike(from: position.peer(inRound: round), number: position.sum(ofRound: round))
+            try payload.amongPowerOfTwoRanks { position in
+                for round in 0..<position.rounds {
+                    let peer = position.peer(inRound: round)
+                    _ = try payload.post(payload.whole, to: peer)
+                    try payload.addAlike(from: peer, number: position.sumNumber(afterRound: round))
                 }
             }
         }

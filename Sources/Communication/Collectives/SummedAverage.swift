@@ -15,8 +15,9 @@ final class SummedAverage {
     let residual: VectorResidual?
     /// The range of each round's floats in `memory`.
     let rounds: [Range<Int>]
+    /// The weight of one worker in the mean, 1/N.
     private let share: Float
-    /// The factor for what is recovered: see `Distortion.shrink`.
+    /// A factor of at most 1 for the recovered vector. It keeps error feedback from amplifying the codec's error.
     private let shrink: Float
     private let memory: PageBuffer<Float>
 
@@ -50,11 +51,12 @@ final class SummedAverage {
         try unsafe codec.contribute(
             Span(_unsafeElements: compensated), to: round, share: share, draw: draw, floats: &floats)
         guard let residual, codec.feedsBackOwnContribution, round + 1 == rounds.count else { return }
+        // Before the last sum, decodes this rank's contribution alone. The residual keeps what that has left out.
         try unsafe recover(into: vector, share: 1, draw)
         unsafe residual.subtract(vector)
     }
 
-    /// Replaces the vector by the mean.
+    /// Replaces the vector by the mean. If `contribute` has not updated the residual, subtracts the mean from it.
     func finish(_ vector: FloatVector, _ draw: CodecDraw) throws(CodecError) {
         try unsafe recover(into: vector, share: share, draw)
         if !codec.feedsBackOwnContribution { unsafe residual?.subtract(vector) }
@@ -68,6 +70,7 @@ final class SummedAverage {
 }
 
 extension CompressedAverage {
+    /// Replaces `vector` by the mean of all workers' vectors. `code` times the codec's work and charges the clock.
     func average(
         _ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator, by sums: SummedAverage
     ) throws {
@@ -91,7 +94,6 @@ final class VectorResidual {
 
     init(count: Int) throws(InputError) { memory = try PageBuffer(count: count, hugePages: true) }
 
-    /// The residual's floats, to be read or overwritten.
     var vector: FloatVector { unsafe FloatVector(start: memory.pointer, count: memory.count) }
 
     /// Sets the residual to v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1).

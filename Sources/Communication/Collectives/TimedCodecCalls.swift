@@ -16,9 +16,8 @@ package struct TimedCodecCalls {
     }
 
     /// The seconds of all calls, which have coded `floats` floats in total. A call that was not timed is assumed to
-    /// take as long per float as the timed ones.
-    ///
-    /// The slowest call counts only once, because a cold start or an interruption does not repeat in the other calls.
+    /// take as long per float as the timed ones. That rate leaves out the slowest call, unless it is the only one,
+    /// because a cold start or an interruption does not repeat in the other calls.
     package func seconds(ofAll floats: Int) -> Double {
         guard timedFloats > 0 else { return timedSeconds }
         let secondsPerFloat =

@@ -4,6 +4,7 @@ public import Messaging
 public struct NeighbourRound: Sendable {
     /// The target of each time slot; nil if the rank idles for that slot.
     let targets: [Int?]
+    /// The peers in the order of receiving. `place` is a peer's index in the list of sources that the caller gave.
     let sources: [(place: Int, peer: Int)]
     /// Whether the rank must wait until its last message has left the send port. A rank that receives fewer messages
     /// than it has time slots must wait. Otherwise it would begin the next round before the other ranks.
@@ -24,11 +25,11 @@ public struct NeighbourRound: Sendable {
     /// receives from k places to the left. So targets are sorted by their distance to the right (mod N), and sources by
     /// their distance to the left.
     fileprivate init(neighbours: [Int], rank: Int, count: Int) {
-        func right(_ peer: Int) -> Int { (peer - rank + count) % count }
-        func left(_ peer: Int) -> Int { (rank - peer + count) % count }
-        targets = neighbours.sorted { right($0) < right($1) }
+        func distanceRight(_ peer: Int) -> Int { (peer - rank + count) % count }
+        func distanceLeft(_ peer: Int) -> Int { (rank - peer + count) % count }
+        targets = neighbours.sorted { distanceRight($0) < distanceRight($1) }
         sources = neighbours.enumerated().map { (place: $0.offset, peer: $0.element) }.sorted {
-            left($0.peer) < left($1.peer)
+            distanceLeft($0.peer) < distanceLeft($1.peer)
         }
     }
 }
@@ -86,6 +87,7 @@ extension Communicator {
                     one.place, Span(_unsafeElements: $0.assumingMemoryBound(to: Float.self)), other.place,
                     Span(_unsafeElements: $1.assumingMemoryBound(to: Float.self)))
             }
+            // A modelled clock does not receive in pairs.
             if !areRead { break }
             next += 2
         }
@@ -110,7 +112,7 @@ extension Communicator {
     }
 
     private func exchange(
-        in round: NeighbourRound, at t: UInt64, _ faults: Faults, count: Int, _ vector: (_ place: Int) -> Vector,
+        in round: NeighbourRound, at t: UInt64, _ faults: Faults, count: Int, _ vector: (_ targetIndex: Int) -> Vector,
         _ missing: (_ place: Int) -> Void, _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
     ) throws(FabricError) {
         try post(in: round, at: t, faults, count: count, vector)
@@ -118,24 +120,27 @@ extension Communicator {
         try completeAll()
     }
 
+    /// Posts `count` floats to each target. `vector` gets the index among the targets that are not nil. A message that
+    /// `faults` marks as missing is replaced by an empty one, so that its receiver does not wait indefinitely.
     private func post(
-        in round: NeighbourRound, at t: UInt64, _ faults: Faults, count: Int, _ vector: (_ place: Int) -> Vector
+        in round: NeighbourRound, at t: UInt64, _ faults: Faults, count: Int, _ vector: (_ targetIndex: Int) -> Vector
     ) throws(FabricError) {
-        var place = 0
+        var targetIndex = 0
         for (slot, target) in round.targets.enumerated() {
             if slot > 0 { try awaitSendPort() }
             guard let peer = target else {
                 try letPass(byteCount: 4 * count)
                 continue
             }
-            defer { place += 1 }
+            defer { targetIndex += 1 }
             let isSent = faults.isNone || faults.passage(from: rank, to: peer, round: t) != .missing
-            let floats = unsafe UnsafeRawBufferPointer(vector(place).floats)
+            let floats = unsafe UnsafeRawBufferPointer(vector(targetIndex).floats)
             try unsafe post(isSent ? floats : UnsafeRawBufferPointer(start: nil, count: 0), to: peer)
         }
         if round.awaitsLastMessage { try awaitSendPort() }
     }
 
+    /// Receives from `round.sources[first...]`. A lost message has its full length, and a missing one is empty.
     private func receive(
         in round: NeighbourRound, from first: Int, at t: UInt64, _ faults: Faults, count: Int,
         _ missing: (_ place: Int) -> Void, _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
@@ -156,7 +161,7 @@ extension Communicator {
 }
 
 extension Communicator {
-    /// The size in bytes of the number at the start of a numbered message. The floats follow the number.
+    /// A numbered message is a `UInt64` that the sender chooses, followed by floats. This is the size of that number.
     private static var numberBytes: Int { MemoryLayout<UInt64>.size }
 
     /// Bytes of a message with a number and `count` floats.

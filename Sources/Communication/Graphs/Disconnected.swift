@@ -1,7 +1,6 @@
 package import Platform
 
-/// All ranks but the last are connected to each other, and the last is alone: rho is 1, and no training reaches
-/// consensus.
+/// All ranks but the last are connected to each other, and the last is alone. So no training reaches consensus.
 ///
 /// The last rank and rank 0 do exchange messages, with weight 0, so that the end of a run reaches every rank.
 package struct Disconnected: Graph {
@@ -27,7 +26,7 @@ package struct Disconnected: Graph {
     }
 
     package func slots(of rank: Int, round: Int) -> [Int?] {
-        // The last rank and rank 0 exchange their messages in the last slot.
+        // There are N - 1 time slots. The last rank and rank 0 exchange their messages in the final one.
         let last = workers - 1
         let peers = targets(of: rank, round: round)
         let idleSlots = [Int?](repeating: nil, count: last - peers.count)

@@ -21,6 +21,7 @@ package struct ErdosRenyi: Graph {
         let defaultProbability = workers < 2 ? 1 : min(1, 2 * log(Double(workers)) / Double(workers))
         let probability = try settings.positiveNumber("probability", upTo: 1) ?? defaultProbability
         for attempt in 0..<Self.mostTries {
+            // `rank` only selects a stream. `RandomRegular` uses 0.
             var stream = RandomStream(seed: seed, for: .graph, rank: 1, step: UInt64(attempt))
             var drawn = [[Int]](repeating: [], count: workers)
             for i in 0..<workers {

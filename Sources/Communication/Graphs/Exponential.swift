@@ -12,7 +12,7 @@ package struct Exponential: Graph {
         self.workers = workers
     }
 
-    /// The powers of 2 below N.
+    /// The powers of 2 below N. They end at 2^60, so that doubling cannot overflow.
     static func distances(workers: Int) -> [Int] {
         Array(sequence(first: 1) { $0 < 1 << 60 ? 2 * $0 : nil }.prefix { $0 < workers })
     }

@@ -29,29 +29,29 @@ package struct FileGraph: Graph {
     private let weightsByRank: [[Double]]?
 
     package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
-        try self.init(&settings, workers: workers...workers, usual: workers)
+        try self.init(&settings, workers: workers...workers, expected: workers)
     }
 
     /// Reads the graph from the file, which determines the number of workers. Throws if that number is outside
-    /// `workers`. `usual` is the expected number, which decides an ambiguous first line.
-    init(_ settings: inout NamedSettings, workers: ClosedRange<Int>, usual: Int) throws(InputError) {
+    /// `allowed`. The `expected` number of workers decides how an ambiguous first line is read.
+    init(_ settings: inout NamedSettings, workers allowed: ClosedRange<Int>, expected: Int) throws(InputError) {
         guard let path = settings.take("path") else {
             throw InputError(at: settings.place, found: "file without a path", expected: "file:PATH")
         }
         let text = try TextLines(reading: path, expected: "one edge per line")
-        let list = try EdgeList(text, workers: usual)
+        let list = try EdgeList(text, workers: expected)
         let nodes = list.nodes
-        if usual > 1, list.edges.isEmpty {
+        if expected > 1, list.edges.isEmpty {
             throw InputError(at: text.name, found: "no edge", expected: "one edge per line, such as 0,1")
         }
-        if !list.edges.isEmpty, !workers.contains(nodes.count) {
-            let usualWorkers = "\(nodes.count < usual ? "all " : "")\(usual) workers"
+        if !list.edges.isEmpty, !allowed.contains(nodes.count) {
+            let expectedWorkers = "\(nodes.count < expected ? "all " : "")\(expected) workers"
             throw InputError(
                 at: text.name,
                 found: "edges of \(nodes.count) workers, ranks \(nodes.lowerBound) to \(nodes.upperBound - 1)",
-                expected: workers.count > 1
-                    ? "at most \(workers.upperBound) workers"
-                    : "edges of \(usualWorkers), or \(Setting.workers) \(nodes.count)"
+                expected: allowed.count > 1
+                    ? "at most \(allowed.upperBound) workers"
+                    : "edges of \(expectedWorkers), or \(Setting.workers) \(nodes.count)"
             )
         }
         try self.init(list, name: text.name, workers: max(1, nodes.count))
@@ -63,36 +63,38 @@ package struct FileGraph: Graph {
     }
 
     private init(_ list: EdgeList, name: String, workers: Int) throws(InputError) {
-        // For each rank, its targets and their weights. The weight is nil in a file without weights.
-        var edges = [[Int: Double?]](repeating: [:], count: workers)
-        let first = list.nodes.lowerBound
+        // `edges[source][target]` is the weight of an edge, or nil if there is no edge. Without weights it is 0.
+        var edges = [[Int: Double]](repeating: [:], count: workers)
+        let firstNode = list.nodes.lowerBound
         for edge in list.edges {
-            let a = edge.from - first
-            let b = edge.to - first
-            guard max(a, b) < workers else {
-                throw list.refusal(edge.line, "two different ranks from \(first) to \(first + workers - 1)")
+            let source = edge.from - firstNode
+            let target = edge.to - firstNode
+            guard max(source, target) < workers else {
+                throw list.refusal(edge.line, "two different ranks from \(firstNode) to \(firstNode + workers - 1)")
             }
-            edges[a][b] = .some(edge.weight)
-            if !edge.isOneWay { edges[b][a] = .some(edge.weight) }
+            let weight: Double = edge.weight ?? 0
+            edges[source][target] = weight
+            if !edge.isOneWay { edges[target][source] = weight }
         }
         let isWeighted = list.edges.first?.weight != nil
         notes = list.notes.map { "\(name): \($0)".printable }
         self.workers = workers
-        isDirected = (0..<workers).contains { a in edges[a].keys.contains { edges[$0][a] == nil } }
+        isDirected = (0..<workers).contains { rank in edges[rank].keys.contains { peer in edges[peer][rank] == nil } }
         slots = Connections.slots(edges.map { $0.keys.sorted() })
-        let ordered = slots.map { $0.compactMap(\.self) }
-        neighbours = ordered
+        let targets = slots.map { $0.compactMap(\.self) }
+        neighbours = targets
         var sourcesByRank = [[Int]](repeating: [], count: workers)
         if isDirected {
-            for (rank, all) in ordered.enumerated() { for target in all { sourcesByRank[target].append(rank) } }
+            for rank in targets.indices { for target in targets[rank] { sourcesByRank[target].append(rank) } }
         } else {
-            sourcesByRank = ordered
+            sourcesByRank = targets
         }
         self.sourcesByRank = sourcesByRank
-        weightsByRank = isWeighted ? ordered.indices.map { a in ordered[a].map { edges[a][$0]!! } } : nil
-        for (rank, weights) in (weightsByRank ?? []).enumerated() where weights.reduce(0, +) > 1 + 1e-9 {
+        weightsByRank = isWeighted ? targets.indices.map { rank in targets[rank].map { edges[rank][$0]! } } : nil
+        let tolerance = 1e-9
+        for (rank, weights) in (weightsByRank ?? []).enumerated() where weights.reduce(0, +) > 1 + tolerance {
             throw InputError(
-                at: name, found: "weights of rank \(rank + first) that sum to \(weights.reduce(0, +))",
+                at: name, found: "weights of rank \(rank + firstNode) that sum to \(weights.reduce(0, +))",
                 expected: "at most 1; the rank keeps the rest for itself")
         }
     }

@@ -84,11 +84,14 @@ extension Graph {
         Connections.receivingOrder(of: rank, from: sources(of: rank, round: round)) { slots(of: $0, round: round) }
     }
 
+    /// All ranks, or only rank 0 if the graph looks the same from every rank.
+    private var representativeRanks: Range<Int> { 0..<(isVertexTransitive ? min(1, workers) : workers) }
+
     /// The largest number of messages that a rank sends in a round.
     package var degree: Int {
         var most = 0
         for round in 0..<period {
-            for rank in 0..<(isVertexTransitive ? min(1, workers) : workers) {
+            for rank in representativeRanks {
                 most = max(most, targets(of: rank, round: round).count)
             }
         }
@@ -100,8 +103,8 @@ extension Graph {
     package var diameter: Int? {
         var most = 0
         for start in 0..<period {
-            for rank in 0..<(isVertexTransitive ? min(1, workers) : workers) {
-                guard let rounds = rounds(from: rank, start: start) else { return nil }
+            for rank in representativeRanks {
+                guard let rounds = roundsToReachAll(from: rank, start: start) else { return nil }
                 most = max(most, rounds)
             }
         }
@@ -110,25 +113,25 @@ extension Graph {
 
     /// The number of rounds until information from `rank`, first sent in round `start`, has reached all ranks; nil if
     /// it never does.
-    private func rounds(from rank: Int, start: Int) -> Int? {
+    private func roundsToReachAll(from rank: Int, start: Int) -> Int? {
         var isInformed = [Bool](repeating: false, count: workers)
         isInformed[rank] = true
         var informed = [rank]
         // If the graph never changes, only ranks that were informed in the last round can inform others.
-        var fresh = [rank]
+        var newlyInformed = [rank]
         var round = 0
         var roundsWithoutProgress = 0
         while informed.count < workers {
-            let now = (start + round) % period
+            let roundInPeriod = (start + round) % period
             var next: [Int] = []
-            for source in period == 1 ? fresh : informed {
-                for target in targets(of: source, round: now) where !isInformed[target] {
+            for source in period == 1 ? newlyInformed : informed {
+                for target in targets(of: source, round: roundInPeriod) where !isInformed[target] {
                     isInformed[target] = true
                     next.append(target)
                 }
             }
             informed += next
-            fresh = next
+            newlyInformed = next
             round += 1
             roundsWithoutProgress = next.isEmpty ? roundsWithoutProgress + 1 : 0
             if roundsWithoutProgress >= period { return nil }
@@ -165,7 +168,7 @@ package struct GraphChoice: Sendable, CustomStringConvertible {
     }
 
     package init(_ value: SettingValue, at place: String, among known: [any Graph.Type] = builtIn) throws(InputError) {
-        // If the value is still unparsed text, parse it with the syntax for graphs.
+        // `.words` is text between colons that has not been read as settings. Parse it with the syntax for graphs.
         let value = if case .words = value { SettingValue(parsing: value.text, Self.syntax) } else { value }
         let name = Self.tree(of: value).name
         guard let type = known.first(where: { $0.facts.name == name }) else {
@@ -193,7 +196,7 @@ package struct GraphChoice: Sendable, CustomStringConvertible {
     {
         guard type == FileGraph.self else { return try make(workers: usual, seed: seed, at: place) }
         var named = try NamedSettings(Self.tree(of: value), at: place)
-        let graph = try FileGraph(&named, workers: 1...most, usual: usual)
+        let graph = try FileGraph(&named, workers: 1...most, expected: usual)
         try named.finish()
         return graph
     }
@@ -216,15 +219,16 @@ package enum Connections {
     package static func slots(_ targets: [[Int]]) -> [[Int?]] {
         var incoming = [Int](repeating: 0, count: targets.count)
         for target in targets.joined() { incoming[target] += 1 }
-        let count = max(targets.map(\.count).max() ?? 0, incoming.max() ?? 0)
-        // The peer of each sender and of each receiver in each slot.
-        var ports = [[[Int?]]](
-            repeating: Array(repeating: Array(repeating: nil, count: count), count: targets.count), count: 2)
+        let slotCount = max(targets.map(\.count).max() ?? 0, incoming.max() ?? 0)
+        // `ports[side][rank][slot]` is the rank's peer, or nil if the port is free. `1 - side` is the opposite side.
         let sending = 0
         let receiving = 1
+        var ports = [[[Int?]]](
+            repeating: Array(repeating: Array(repeating: nil, count: slotCount), count: targets.count), count: 2)
 
         for (sender, receivers) in targets.enumerated() {
             for receiver in receivers {
+                // The first free slot of the sender, and that of the receiver.
                 let slot = ports[sending][sender].firstIndex(of: nil)!
                 let other = ports[receiving][receiver].firstIndex(of: nil)!
                 if slot != other {
@@ -262,27 +266,27 @@ package enum Connections {
     /// each time slot.
     package static func receivingOrder(of rank: Int, from sources: [Int], slots: (_ source: Int) -> [Int?]) -> [Int] {
         // A source may be listed several times. Its k-th entry belongs to the k-th slot in which it sends to `rank`.
-        var seen: [Int: Int] = [:]
-        let turns = sources.map { source in
-            let turns = slots(source).enumerated().filter { $0.element == rank }.map(\.offset)
-            let occurrence = seen[source, default: 0]
-            seen[source] = occurrence + 1
-            return turns[occurrence]
+        var timesSeen: [Int: Int] = [:]
+        let arrivalSlots = sources.map { source in
+            let slotsToRank = slots(source).enumerated().filter { $0.element == rank }.map(\.offset)
+            let occurrence = timesSeen[source, default: 0]
+            timesSeen[source] = occurrence + 1
+            return slotsToRank[occurrence]
         }
-        return turns.indices.sorted { (turns[$0], $0) < (turns[$1], $1) }
+        return arrivalSlots.indices.sorted { (arrivalSlots[$0], $0) < (arrivalSlots[$1], $1) }
     }
 
     /// Whether rank 0 reaches all ranks along the edges.
     static func areConnected(_ neighbours: [[Int]]) -> Bool {
-        var known = [Bool](repeating: false, count: neighbours.count)
+        var isReached = [Bool](repeating: false, count: neighbours.count)
         var stack = neighbours.isEmpty ? [] : [0]
-        if !known.isEmpty { known[0] = true }
+        if !isReached.isEmpty { isReached[0] = true }
         while let rank = stack.popLast() {
-            for other in neighbours[rank] where !known[other] {
-                known[other] = true
+            for other in neighbours[rank] where !isReached[other] {
+                isReached[other] = true
                 stack.append(other)
             }
         }
-        return known.allSatisfy(\.self)
+        return isReached.allSatisfy(\.self)
     }
 }

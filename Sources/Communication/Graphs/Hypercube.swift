@@ -16,6 +16,6 @@ package struct Hypercube: Graph {
 
     package var isVertexTransitive: Bool { true }
     package func targets(of rank: Int, round: Int) -> [Int] {
-        (0..<workers.trailingZeroBitCount).map { rank ^ 1 << $0 }
+        (0..<workers.trailingZeroBitCount).map { bit in rank ^ (1 << bit) }
     }
 }

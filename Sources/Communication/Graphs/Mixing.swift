@@ -11,17 +11,16 @@ public enum MixingRule: String, CaseIterable, Sendable {
     /// Metropolis-Hastings: 1/(1 + max(degree, degree of the neighbour)) for each neighbour, and the rest for the rank
     /// itself (Xiao and Boyd 2004).
     case metropolis
-    /// (W + I)/2, where W has the standard weights. No eigenvalue is negative.
+    /// (W + I)/2, where the mixing matrix W has the standard weights. No eigenvalue is negative.
     case lazy
-    /// The symmetric, non-negative weights with the smallest rho (Boyd et al. 2004), found by subgradient steps. Only
-    /// for small N.
+    /// The symmetric, non-negative weights with the smallest rho, the factor by which a round shrinks the deviation
+    /// from the mean (Boyd et al. 2004). They are found by subgradient steps, and only for small N.
     case fastest
 }
 
 /// A communication graph with the weights by which neighbours average their models.
 ///
-/// In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes
-/// the row sum to 1.
+/// In a round, x_i becomes sum_j A_ij x_j, where A_ij > 0 if i receives from j, and A_ii makes the row sum to 1.
 ///
 /// If A is doubly stochastic, the mean over all ranks does not change. `init` makes sure of that, except for a graph's
 /// own weights. In the book's X W, with one column per rank, W is the transpose of A.
@@ -48,14 +47,14 @@ public struct Mixing: Sendable {
         var weightsByRound: [[[Double]]] = []
         for round in 0..<graph.period {
             let graphWeights = ranks.map { graph.weights(of: $0, round: round) }
+            var hasOwnWeights: Bool { graphWeights[0] != nil }
             let degrees = ranks.map { graph.targets(of: $0, round: round).count }
             let isRegular =
                 degrees.allSatisfy { $0 == degrees[0] }
                 && ranks.allSatisfy { graph.sources(of: $0, round: round).count == degrees[0] }
-            if graph.isDirected, graphWeights[0] == nil, !isRegular {
+            if graph.isDirected, !hasOwnWeights, !isRegular {
                 throw refusal(
-                    "the same number of edges in and out at every rank, to keep the mean (otherwise use push-sum)"
-                )
+                    "the same number of edges in and out at every rank, to keep the mean (otherwise use push-sum)")
             }
             func uniform() -> [[Double]] {
                 ranks.map { rank in
@@ -68,7 +67,7 @@ public struct Mixing: Sendable {
                 }
             }
             func standard() -> [[Double]] {
-                if graphWeights[0] != nil { return graphWeights.map { $0 ?? [] } }
+                if hasOwnWeights { return graphWeights.map { $0 ?? [] } }
                 return isRegular ? uniform() : metropolis()
             }
             switch rule {
@@ -85,8 +84,7 @@ public struct Mixing: Sendable {
             case .fastest:
                 guard !graph.isDirected, graph.period == 1, graph.workers <= Self.mostForFastest else {
                     throw refusal(
-                        "at most \(Self.mostForFastest) workers and a graph that never changes, with edges both ways"
-                    )
+                        "at most \(Self.mostForFastest) workers and a graph that never changes, with edges both ways")
                 }
                 weightsByRound.append(try FastestMixing.weights(graph))
             }
@@ -111,17 +109,17 @@ public struct Mixing: Sendable {
         }
     }
 
-    /// Whether the weights between each pair of ranks are equal in both directions, in every round and except for
-    /// rounding.
+    /// Whether each pair of ranks has equal weights in both directions, in every round and except for rounding.
     package var isSymmetric: Bool {
         (0..<period).allSatisfy { round in
-            var sums: [[Int]: Double] = [:]
+            // For each pair of ranks, the weight in one direction minus that in the other.
+            var imbalances: [[Int]: Double] = [:]
             for rank in 0..<workers {
                 for (source, weight) in weightedSources(of: rank, round: round) {
-                    sums[[min(rank, source), max(rank, source)], default: 0] += rank < source ? weight : -weight
+                    imbalances[[min(rank, source), max(rank, source)], default: 0] += rank < source ? weight : -weight
                 }
             }
-            return sums.values.allSatisfy { abs($0) < 1e-12 }
+            return imbalances.values.allSatisfy { abs($0) < 1e-12 }
         }
     }
 
@@ -133,7 +131,6 @@ public struct Mixing: Sendable {
     /// The weights that `rank` gives to `graph.sources(of:round:)`, in the same order.
     package func incoming(of rank: Int, round: Int) -> [Double] { weights[round % period][rank] }
 
-    /// The sources of `rank` with their weights.
     private func weightedSources(of rank: Int, round: Int) -> Zip2Sequence<[Int], [Double]> {
         zip(graph.sources(of: rank, round: round % period), incoming(of: rank, round: round))
     }
@@ -154,11 +151,11 @@ public struct Mixing: Sendable {
 
 /// Finds edge weights by projected subgradient steps (Boyd, Diaconis and Xiao 2004, section 7).
 ///
-/// rho = max(lambda_2, -lambda_N) is convex in the edge weights. An eigenvector u of that eigenvalue gives the
-/// subgradient: -(u_i - u_j)^2 for lambda_2, and (u_i - u_j)^2 for -lambda_N. The weights found have a rho within about
-/// 1e-3 of the smallest.
+/// With the eigenvalues in decreasing order, rho = max(lambda_2, -lambda_N) is convex in the edge weights. An
+/// eigenvector u of that eigenvalue gives the subgradient for the edge (i, j): -(u_i - u_j)^2 for lambda_2, and
+/// (u_i - u_j)^2 for -lambda_N. The weights found have a rho within about 1e-3 of the smallest.
 enum FastestMixing {
-    /// The number of subgradient steps. Each step solves an eigenvalue problem, which takes N^3 time.
+    /// The number of subgradient steps. Larger graphs get fewer, because each solves an eigenvalue problem in N^3 time.
     private static func steps(_ n: Int) -> Int { max(400, 8_000 / max(1, n)) }
 
     /// Returns the weights that each rank gives to its sources.
@@ -169,6 +166,7 @@ enum FastestMixing {
             for b in Set(graph.targets(of: a, round: 0)).sorted() where a < b { edges.append((a, b)) }
         }
         let degrees = (0..<n).map { Set(graph.targets(of: $0, round: 0)).count }
+        // Starts from the Metropolis-Hastings weights.
         var weights = edges.map { 1 / Double(1 + max(degrees[$0.a], degrees[$0.b])) }
         var best = (rho: Double.infinity, weights: weights)
         for step in 0..<steps(n) where n > 1 {
@@ -180,16 +178,18 @@ enum FastestMixing {
                 matrix[edge.b, edge.b] -= weight
             }
             let (values, vectors) = try matrix.symmetricEigen()
-            let isSecond = values[1] >= -values[n - 1]
+            let isRhoLambda2 = values[1] >= -values[n - 1]
             let rho = max(values[1], -values[n - 1])
             if rho < best.rho { best = (rho, weights) }
-            let u = vectors[isSecond ? 1 : n - 1]
-            let sign = isSecond ? 1.0 : -1
-            let gradient = edges.map { sign * (u[$0.a] - u[$0.b]) * (u[$0.a] - u[$0.b]) }
-            let norm = gradient.reduce(0) { $0 + $1 * $1 }.squareRoot()
+            let u = vectors[isRhoLambda2 ? 1 : n - 1]
+            let sign = isRhoLambda2 ? 1.0 : -1
+            let descent = edges.map { sign * (u[$0.a] - u[$0.b]) * (u[$0.a] - u[$0.b]) }
+            let norm = descent.reduce(0) { $0 + $1 * $1 }.squareRoot()
             if norm == 0 { break }
-            let length = 0.5 / Double(1 + step).squareRoot() / Double(n).squareRoot() / norm
-            for i in weights.indices { weights[i] = max(0, weights[i] + length * gradient[i]) }
+            // Moves against the subgradient, by a distance that shrinks as 1 / sqrt(1 + step).
+            let distance = 0.5 / Double(1 + step).squareRoot() / Double(n).squareRoot()
+            let stepSize = distance / norm
+            for i in weights.indices { weights[i] = max(0, weights[i] + stepSize * descent[i]) }
             restrict(&weights, edges, n)
         }
         return (0..<n).map { rank in

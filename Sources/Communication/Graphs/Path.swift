@@ -13,6 +13,7 @@ package struct Path: Graph {
 
     package func targets(of rank: Int, round: Int) -> [Int] { slots(of: rank, round: round).compactMap(\.self) }
 
+    /// A rank sends to the right in the first time slot, and to the left in the second. Two ranks need only one slot.
     package func slots(of rank: Int, round: Int) -> [Int?] {
         if workers <= 2 { return workers == 1 ? [] : [1 - rank] }
         return [rank + 1 < workers ? rank + 1 : nil, rank > 0 ? rank - 1 : nil]

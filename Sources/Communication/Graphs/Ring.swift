@@ -13,6 +13,7 @@ package struct Ring: Graph {
     package var isVertexTransitive: Bool { true }
 
     package func targets(of rank: Int, round: Int) -> [Int] {
+        // The prefix leaves one neighbour for N = 2, and none for N = 1.
         Array([(rank + 1) % workers, (rank + workers - 1) % workers].prefix(workers - 1))
     }
 }

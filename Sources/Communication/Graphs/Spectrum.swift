@@ -1,7 +1,7 @@
 internal import Glibc
 package import Platform
 
-/// The eigenvalues of a mixing matrix, and how fast the ranks reach consensus.
+/// The eigenvalues of a mixing matrix W, and how fast the ranks reach consensus.
 package struct Spectrum: Sendable {
     /// Eigenvalues of W, or of the product over one period, by decreasing real part.
     package let eigenvalues: [SquareMatrix.Eigenvalue]
@@ -56,11 +56,12 @@ package struct Spectrum: Sendable {
             for j in 0..<n { uniform[i, j] = mean }
         }
         // Skip the largest eigenvalue, whose eigenvector is the consensus state.
-        let others = eigenvalues.map(\.modulus).sorted(by: >).dropFirst()
-        let second = others.first ?? 0
-        rho = second < 1e-12 * Double(n) ? 0 : min(1, root(second, period))
+        let secondModulus = eigenvalues.map(\.modulus).sorted(by: >).dropFirst().first ?? 0
+        let roundingError = 1e-12 * Double(n)
+        rho = secondModulus < roundingError ? 0 : min(1, root(secondModulus, period))
         roundsToConsensus = try Self.rounds(matrices, uniform, rho: rho)
         if period == 1 {
+            // The eigenvalues of W^T W are the s_i^2.
             let squares = try (product.transposed * product).eigenvalues().map { max(0, $0.real) }
             let noise = squares.reduce(0) { $0 + $1 / (1 - Self.memory * min(1, $1)) } / Double(n)
             effectiveNeighbours = 1 / (1 - Self.memory) / noise
@@ -75,10 +76,11 @@ package struct Spectrum: Sendable {
     ) throws(InputError) -> Int? {
         if matrices[0].count == 1 { return 0 }
         if matrices.count == 1 && matrices[0].isNormal() {
-            // In the worst case, the deviation shrinks by the factor rho in each round.
+            // With one normal matrix, the worst deviation shrinks by exactly the factor rho in each round.
             if rho >= 1 - 1e-12 { return nil }
             return rho == 0 ? 1 : max(1, Int((log(consensus) / log(rho)).rounded(.up)))
         }
+        // Otherwise rho holds only in the long run, so simulate the rounds.
         if rho >= 1 - 1e-9 { return nil }
         var deviation = SquareMatrix.identity(matrices[0].count) - uniform
         for round in 0..<mostRounds {

@@ -90,9 +90,11 @@ package struct SquareMatrix: Sendable, Equatable {
         }
         var n = Int32(count)
         var info = Int32(0)
+        // LAPACK stores matrices column by column.
         var matrix = transposed.elements
         var real = [Double](repeating: 0, count: count)
         var imaginary = [Double](repeating: 0, count: count)
+        // dgeev needs a workspace of at least 3 N.
         var work = [Double](repeating: 0, count: 8 * max(1, count))
         var workCount = Int32(work.count)
         // LAPACK takes every argument by reference, so each needs its own variable.
@@ -101,10 +103,10 @@ package struct SquareMatrix: Sendable, Equatable {
         var unusedLeft: Double = 0
         var unusedRight: Double = 0
         var noRightVectors = noLeftVectors
+        // The last two arguments are the lengths of the two Fortran strings.
         unsafe dgeev_(
             &noLeftVectors, &noRightVectors, &n, &matrix, &n, &real, &imaginary, &unusedLeft, &one, &unusedRight, &one,
-            &work,
-            &workCount, &info, 1, 1)
+            &work, &workCount, &info, 1, 1)
         try Self.check(info)
         return zip(real, imaginary).map { Eigenvalue(real: $0, imaginary: $1) }.sorted {
             ($0.real, $0.imaginary) > ($1.real, $1.imaginary)
@@ -119,12 +121,14 @@ package struct SquareMatrix: Sendable, Equatable {
         var info = Int32(0)
         var matrix = elements
         var values = [Double](repeating: 0, count: count)
+        // dsyev is fastest with a workspace of (block size + 2) N, and LAPACK's usual block size is 32.
         var work = [Double](repeating: 0, count: 34 * max(1, count))
         var workCount = Int32(work.count)
         var job = CChar(UInt8(ascii: withVectors ? "V" : "N"))
         var upper = CChar(UInt8(ascii: "U"))
         unsafe dsyev_(&job, &upper, &n, &matrix, &n, &values, &work, &workCount, &info, 1, 1)
         try Self.check(info)
+        // dsyev returns increasing eigenvalues, and overwrites `matrix` with their vectors.
         let vectors =
             withVectors
             ? (0..<count).reversed().map { Array(matrix[$0 * count..<($0 + 1) * count]) } : []
@@ -140,7 +144,8 @@ package struct SquareMatrix: Sendable, Equatable {
 
     /// The largest singular value.
     func spectralNorm() throws(InputError) -> Double {
-        max(0, try (transposed * self).symmetrised.symmetricEigen(withVectors: false).values.first ?? 0).squareRoot()
+        let squaredSingularValues = try (transposed * self).symmetrised.symmetricEigen(withVectors: false).values
+        return max(0, squaredSingularValues.first ?? 0).squareRoot()
     }
 
     /// The matrix with each pair of mirrored elements replaced by its mean, to remove differences from rounding.

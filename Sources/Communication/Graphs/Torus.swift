@@ -14,6 +14,7 @@ package struct Torus: Graph {
     package var columns: Int { workers / rows }
 
     package init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {
+        // The largest divisor of N that does not exceed its square root.
         let squarest = (1...max(1, Int(Double(workers).squareRoot()))).last { workers.isMultiple(of: $0) } ?? 1
         let given = try settings.integer("rows", default: squarest, in: 1...max(1, workers))
         guard workers.isMultiple(of: given), given > 1, workers / given > 1 else {
@@ -30,6 +31,7 @@ package struct Torus: Graph {
     package func targets(of rank: Int, round: Int) -> [Int] {
         let (row, column) = rank.quotientAndRemainder(dividingBy: columns)
         func at(_ row: Int, _ column: Int) -> Int { (row + rows) % rows * columns + (column + columns) % columns }
+        // With two columns or two rows, the prefix drops the repeated neighbour.
         return Array([at(row, column + 1), at(row, column - 1)].prefix(columns - 1))
             + [at(row + 1, column), at(row - 1, column)].prefix(rows - 1)
     }

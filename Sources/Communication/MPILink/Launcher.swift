@@ -17,14 +17,15 @@ package enum Launcher {
         let isOrdinaryStep = step.flatMap { Int32($0) }.map { $0 >= 0 } ?? false
         if step == nil || isOrdinaryStep {
             names.append("SLURM_STEP_NUM_TASKS")
-            if step != nil || environment["SLURM_PROCID", default: "0"] != "0" { names.append("SLURM_NTASKS") }
+            let mayBeBatchScript = step == nil && environment["SLURM_PROCID", default: "0"] == "0"
+            if !mayBeBatchScript { names.append("SLURM_NTASKS") }
         }
         return names.compactMap { environment[$0].flatMap { Int($0) } }.first ?? 1
     }
 
-    /// Kills this process with a signal, which makes MPICH's launcher end the other processes too. Call this when a
-    /// process fails before it has started MPI. If the process exited normally, the others would wait for it
-    /// indefinitely.
+    /// Kills this process with a signal after 0.2 seconds, which makes MPICH's launcher end the other processes too.
+    /// Call this when a process fails before it has started MPI. If the process exited normally, the others would wait
+    /// for it indefinitely. Does nothing for a single process, or without `PMI_SIZE`, which that launcher sets.
     ///
     /// Pass true for `mayBeIndependent` if the program may not use MPI at all. The user can then keep the others
     /// running with RELAXED_INDEPENDENT_TASKS=1.
@@ -34,25 +35,30 @@ package enum Launcher {
         guard environment["PMI_SIZE"] != nil, processCount() > 1 else { return }
         if mayBeIndependent {
             if environment[variable] == "1" { return }
-            tell("note: this ends all processes, which might wait for this one; \(variable)=1 lets them continue")
+            printError("note: this ends all processes, which might wait for this one; \(variable)=1 lets them continue")
         }
         usleep(200_000)
         kill(getpid(), SIGKILL)
     }
 
     /// Writes a line to standard error in one piece, so that the lines of processes do not mix.
-    static func tell(_ line: String) { _ = unsafe write(STDERR_FILENO, line + "\n", line.utf8.count + 1) }
+    static func printError(_ line: String) { _ = unsafe write(STDERR_FILENO, line + "\n", line.utf8.count + 1) }
 
     /// The path of the launcher's executable, if one of this process's eight nearest ancestors is a launcher.
     static var path: String? {
-        sequence(first: "\(getppid())") { process in
-            let status = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
-            // The parent's ID is the second field after the command name, which is in parentheses.
-            return status?.split(separator: ")").last?.split(separator: " ").dropFirst().first.map(String.init)
+        let ancestors = sequence(first: "\(getppid())") { parent(of: $0) }.prefix(8)
+        let executables = ancestors.compactMap {
+            try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\($0)/exe")
         }
-        .prefix(8).compactMap { try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/\($0)/exe") }
-        .first {
-            ["mpi", "orte", "prte", "hydra"].contains(where: URL(fileURLWithPath: $0).lastPathComponent.hasPrefix)
+        let launcherPrefixes = ["mpi", "orte", "prte", "hydra"]
+        return executables.first {
+            launcherPrefixes.contains(where: URL(fileURLWithPath: $0).lastPathComponent.hasPrefix)
         }
+    }
+
+    private static func parent(of processID: String) -> String? {
+        let status = try? String(contentsOfFile: "/proc/\(processID)/stat", encoding: .utf8)
+        // The parent's ID is the second field after the command name, which is in parentheses.
+        return status?.split(separator: ")").last?.split(separator: " ").dropFirst().first.map(String.init)
     }
 }

@@ -12,20 +12,22 @@ package enum MPILibrary {
     package struct Kind: Sendable {
         fileprivate let abi: cmpi_kind
         package let name: String
-        /// These identify the kind of MPI. `sign` is an environment variable that only this MPI's launcher sets. Under
-        /// Slurm's `srun`, the name of the start-up protocol begins with `slurmProtocol`.
-        fileprivate let sign, slurmProtocol: String
+        /// An environment variable that only this MPI's launcher sets.
+        fileprivate let launcherVariable: String
+        /// Under Slurm's `srun`, the name of the start-up protocol begins with this.
+        fileprivate let slurmProtocol: String
         fileprivate let files: [String]
+        /// The command that installs it.
         package let remedy: String
     }
 
     /// MVAPICH and Intel MPI have the ABI of MPICH.
     private static let kinds = [
         Kind(
-            abi: CMPI_OPEN_MPI, name: "Open MPI", sign: "OMPI_COMM_WORLD_SIZE", slurmProtocol: "pmix",
+            abi: CMPI_OPEN_MPI, name: "Open MPI", launcherVariable: "OMPI_COMM_WORLD_SIZE", slurmProtocol: "pmix",
             files: ["libmpi.so.40"], remedy: "apt install openmpi-bin"),
         Kind(
-            abi: CMPI_MPICH, name: "MPICH", sign: "MPI_LOCALNRANKS", slurmProtocol: "pmi2",
+            abi: CMPI_MPICH, name: "MPICH", launcherVariable: "MPI_LOCALNRANKS", slurmProtocol: "pmi2",
             files: ["libmpi.so.12", "libmpich.so.12", "libmpi.so.0"], remedy: "pip install mpich"),
     ]
 
@@ -35,7 +37,7 @@ package enum MPILibrary {
     /// Under `srun`, the kind that usually has Slurm's start-up protocol is preferred. The other kind is a fallback,
     /// because a cluster may have built it for the same protocol.
     package static func candidates(in environment: [String: String]) -> [[Kind]] {
-        if let kind = kinds.first(where: { environment[$0.sign] != nil }) { return [[kind]] }
+        if let kind = kinds.first(where: { environment[$0.launcherVariable] != nil }) { return [[kind]] }
         let slurmProtocol =
             environment["SLURM_MPI_TYPE"] ?? environment["PMIX_RANK"].map { _ in "pmix" }
             ?? environment["PMI_FD"].map { _ in "pmi2" } ?? ""
@@ -52,25 +54,27 @@ package enum MPILibrary {
         let names = groups[0].map(\.name).joined(separator: " or ")
         let files = wanted.flatMap(\.files)
         let userPaths = environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
+        let isUserChoice = userPaths != nil
+        let place = isUserChoice ? variable : "MPI"
         let loaded = files.filter { unsafe dlopen($0, RTLD_NOW | RTLD_NOLOAD) != nil }
-        let searchPaths = groups.map { $0.flatMap(\.files) }.flatMap { near($0) + $0 }
-        var reason: String?
+        // For a name without a folder, `dlopen` searches the system's libraries.
+        let searchPaths = groups.map { $0.flatMap(\.files) }.flatMap { fileNames in nearbyPaths(fileNames) + fileNames }
+        var firstFailure: String?
         for path in userPaths ?? loaded + searchPaths {
             guard let library = unsafe dlopen(path, RTLD_NOW | RTLD_GLOBAL) else {
                 let text = unsafe String(cString: dlerror())
-                if userPaths != nil || !text.hasPrefix(path + ": cannot open") { reason = reason ?? text }
+                let isAbsent = text.hasPrefix(path + ": cannot open")
+                if isUserChoice || !isAbsent { firstFailure = firstFailure ?? text }
                 continue
             }
+            // `cmpi_adopt` makes it the MPI library of this process, and returns its ABI.
             if wanted.map(\.abi).contains(unsafe cmpi_adopt(library)) { return }
             throw InputError(
-                at: userPaths == nil ? "MPI" : variable, found: "\(path), a library of another kind",
-                expected: "the launcher's \(names)")
+                at: place, found: "\(path), a library of another kind", expected: "the launcher's \(names)")
         }
-        if let reason {
-            throw InputError(
-                at: userPaths == nil ? "MPI" : variable,
-                "cannot be loaded (\(reason))"
-                    + (userPaths == nil ? "; install the wheel, which uses this machine's C library" : ""))
+        if let firstFailure {
+            let advice = isUserChoice ? "" : "; install the wheel, which uses this machine's C library"
+            throw InputError(at: place, "cannot be loaded (\(firstFailure))" + advice)
         }
         let remedies = groups[0].map(\.remedy) + ["set \(variable)"]
         throw InputError(at: "--clock mpi", "needs \(names): " + remedies.joined(separator: ", or "))
@@ -78,8 +82,9 @@ package enum MPILibrary {
 
     /// The paths of the existing libraries with these names: first in the launcher's installation, then in the Python
     /// environment that contains this code.
-    private static func near(_ files: [String]) -> [String] {
+    private static func nearbyPaths(_ files: [String]) -> [String] {
         let codePath = unsafe relaxed_code_path().map { unsafe String(cString: $0) } ?? ""
+        // The launcher is PREFIX/bin/NAME, and a Python package lies below PREFIX/lib/python3.x.
         var folders: [String] = []
         if let launcher = Launcher.path?.split(separator: "/") {
             let prefix = launcher.dropLast(2).map { "/" + $0 }.joined()

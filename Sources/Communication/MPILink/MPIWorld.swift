@@ -8,6 +8,7 @@ package import Platform
 
 /// The group of all processes that the launcher has started. Without a launcher, it contains only this process.
 package enum MPIWorld {
+    /// `owner` is the process that has started MPI. A forked child inherits this value, but must not use the group.
     private static let started = Locked<(group: ProcessGroup, owner: pid_t)?>(nil)
     private static let hasEnded = Locked(false)
     /// If this closure is set, warnings about stalls go to it and not to standard error.
@@ -26,9 +27,10 @@ package enum MPIWorld {
         }
         // If the launcher belongs to a different MPI, each process would think that it is alone, and all would write
         // the same files.
-        if case let size = Launcher.processCount(), size > 1, group.count == 1 {
+        let launchedCount = Launcher.processCount()
+        if launchedCount > 1, group.count == 1 {
             throw InputError(
-                at: "--clock mpi", found: "\(size) processes that cannot reach each other",
+                at: "--clock mpi", found: "\(launchedCount) processes that cannot reach each other",
                 expected: "the launcher's library in RELAXED_MPI_LIBRARY, or srun --mpi=pmix")
         }
         return group
@@ -49,7 +51,10 @@ package enum MPIWorld {
         guard let seconds = Double(text), seconds > 0 else {
             throw InputError(at: variable, found: text.debugDescription, expected: "a number of seconds above 0")
         }
-        return StallWatch(seconds: seconds) { (onStall.withLock { $0 } ?? Launcher.tell)("warning: " + $0) }
+        return StallWatch(seconds: seconds) { stall in
+            let warning = "warning: " + stall
+            if let handler = onStall.withLock({ $0 }) { handler(warning) } else { Launcher.printError(warning) }
+        }
     }
 
     /// Closes the group, and waits until all other processes have closed it too. If this process has failed, pass its

@@ -16,12 +16,14 @@ struct AbsenceTrace: Sendable, Equatable {
             func refusal(_ expected: String) -> InputError {
                 InputError(at: text.place(row.line), found: TextLines.shown(text.lines[row.line]), expected: expected)
             }
-            let numbers = row.fields.compactMap { Int(whole: $0).flatMap { UInt32(exactly: $0) } }.map { UInt64($0) }
+            let numbers = row.fields.compactMap { Int(whole: $0) }.compactMap { UInt32(exactly: $0) }.map { UInt64($0) }
             guard row.fields.count == 3, numbers.count == 3, numbers[2] > 0 else {
                 throw refusal("WORKER FROM ROUNDS: whole numbers below 2^32, ROUNDS at least 1")
             }
             guard numbers[0] < ranks else { throw refusal("a worker from 0 to \(ranks - 1)") }
-            stops.append((Int(numbers[0]), numbers[1]..<numbers[1] + numbers[2]))
+            let firstRound = numbers[1]
+            let duration = numbers[2]
+            stops.append((rank: Int(numbers[0]), rounds: firstRound..<firstRound + duration))
         }
         if stops.isEmpty { throw InputError(at: text.name, found: "no lines with numbers", expected: Self.form) }
         absences = Array(repeating: [], count: ranks)
@@ -34,17 +36,20 @@ struct AbsenceTrace: Sendable, Equatable {
         }
     }
 
-    /// All absences as a flat list, with three numbers for each: the rank, the first round, and the round after the
-    /// last.
+    /// All absences as a flat list. Each has three numbers: the rank, the first round, and the round after the last.
     var numbers: [UInt64] {
-        absences.enumerated().flatMap { rank, ranges in ranges.flatMap { [UInt64(rank), $0.lowerBound, $0.upperBound] }
+        var numbers: [UInt64] = []
+        for (rank, ranges) in absences.enumerated() {
+            for range in ranges { numbers += [UInt64(rank), range.lowerBound, range.upperBound] }
         }
+        return numbers
     }
 
     /// Whether the rank is absent in a round. Servers, whose ranks follow those of the workers, are never absent.
     func isAbsent(_ rank: Int, round: UInt64) -> Bool {
         guard rank < absences.count else { return false }
         let ranges = absences[rank]
+        // A binary search for the first range that ends after `round`.
         var (low, high) = (0, ranges.count)
         while low < high {
             let middle = (low + high) / 2

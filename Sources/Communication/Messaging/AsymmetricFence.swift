@@ -14,8 +14,8 @@ public import Synchronization
 /// If threads outnumber processors, or the kernel has no such fence, each side executes its own fence. The futex word
 /// is then never 0. So the waker always takes the slow path, in which it fences and reads the word again.
 @usableFromInline package struct AsymmetricFence: Sendable {
-    /// The value of the futex word while no thread sleeps on it. The value is 0 if wakers need no fence. Otherwise only
-    /// its top bit is set. A sleeper stores a token in the word, and tokens never use that bit.
+    /// The value of the futex word while no thread sleeps on it: 0 if the sleeper fences all threads, and only the top
+    /// bit if each side fences itself. A sleeper stores a token in the word, and tokens never use that bit.
     @usableFromInline package let idle: UInt32
 
     /// With `sleepsRarely`, the sleeper pays for both fences, if the kernel supports that.
@@ -30,13 +30,13 @@ public import Synchronization
     }
 
     /// The sleeper's fence, between announcing its sleep and checking the condition a last time. Pairs with
-    /// `afterChange`, and with the fence in `sleeper`.
+    /// `afterChange`, and with the fence in `sleeper(at:found:)`.
     func beforeFinalCheck() {
         if idle != 0 { atomicMemoryFence(ordering: .sequentiallyConsistent) } else { relaxed_fence_all_threads() }
     }
 
     /// Reads a sleeper's word after a condition has changed. 0 means that no thread sleeps there; pass any other value
-    /// to `sleeper`.
+    /// to `sleeper(at:found:)`.
     @inlinable @inline(__always) package func loadSleeperWord(at word: UnsafeMutablePointer<Atomic<UInt32>>) -> UInt32 {
         relaxed_compiler_barrier()
         // Relaxed: this load is ordered by the sleeping thread's fence, or by the fence in `sleeper(at:found:)`.
@@ -88,6 +88,7 @@ public import Synchronization
     @inline(never) package func keepWaiting(
         at word: UnsafeMutablePointer<Atomic<UInt32>>, token: UInt32, _ spinning: Spinning, until condition: () -> Bool
     ) {
+        // A brief spin is already over, so only a long one continues here.
         var backoff = Backoff(spinning == .long ? .long : .never)
         while backoff.pauseBriefly() {
             if condition() { return }

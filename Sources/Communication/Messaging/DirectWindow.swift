@@ -3,17 +3,19 @@
 public import Platform
 public import Synchronization
 
-/// The lock and the counts of a window, for updates that take only tens of nanoseconds.
+/// The lock and the counts of a window (a vector that all ranks update), for updates of only tens of nanoseconds.
 ///
-/// Unlike a `Window`, it logs nothing, wakes no rank that waits for a condition, and passes on no `endsBefore`. The rank
-/// must `report` its updates before it uses its communicator again.
+/// Unlike a `Window`, it logs nothing, wakes no rank that waits for a condition, and passes on no stop request. The
+/// rank must `report` its updates before it uses its communicator again.
 @usableFromInline @safe package struct DirectWindow {
     /// Each rank's count of updates has cache lines of its own.
     @inlinable static var countStride: Int { 128 / MemoryLayout<UInt64>.stride }
 
     @usableFromInline let fairLock: UnsafeMutablePointer<FairLock>
+    /// The number of updates so far (`version`), and the number at which the window closes. The lock protects both.
     @usableFromInline let guarded: UnsafeMutablePointer<GuardedCounts>
     @usableFromInline let updateCounts: UnsafeMutablePointer<UInt64>
+    /// The ticket of the lock that is reserved for this rank, or 0.
     @usableFromInline let reservedTicket: UnsafeMutablePointer<Atomic<UInt64>>
 
     package init(_ window: Window) {
@@ -31,10 +33,10 @@ public import Synchronization
     @inlinable @inline(__always) package func tryLock() -> Bool { unsafe fairLock.pointee.tryLock() }
     @inlinable @inline(__always) package func unlock() { unsafe fairLock.pointee.unlock() }
 
-    /// Counts an update of `rank`, and returns t, the number of earlier updates. Nil if the window is closed. The caller
-    /// holds the lock.
+    /// Counts an update of `rank`, and returns t, the number of earlier updates. Nil if the window is closed. The
+    /// caller holds the lock.
     @inlinable @inline(__always) package func beginUpdate(of rank: Int) -> UInt64? {
-        // Relaxed: see `version`.
+        // Relaxed: only the holder of the lock writes the version.
         let t = unsafe guarded.pointee.version.load(ordering: .relaxed)
         if unsafe t >= guarded.pointee.lastVersion { return nil }
         unsafe guarded.pointee.version.store(t &+ 1, ordering: .relaxed)
@@ -52,6 +54,7 @@ extension Window {
             communicator.traffic.pushed.bytes += byteCount
         }
         communicator.note(version: version, of: memory)
+        // An empty call only checks whether the run is over.
         try communicator.call { () throws(FabricError) in }
     }
 

@@ -18,8 +18,8 @@ internal import Synchronization
         return rounds
     }
 
-    /// The number of zeroed bytes that the barrier needs. Each rank has one cache line for its epoch, and one for its
-    /// flag in each round.
+    /// The number of zeroed bytes that the barrier needs. Each rank has a line of 128 bytes for its epoch, which counts
+    /// its barriers, and then one line for its flag in each round.
     static func byteCount(ranks: Int) -> Int { ranks * (rounds(ranks) + 1) * 128 }
 
     init(count: Int, memory: UnsafeMutableRawPointer, sleepers: RankSleepers) {
@@ -37,26 +37,25 @@ internal import Synchronization
         unsafe line(rank, round + 1).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
-    /// The `Communicator.endsBefore` of the peer that signals `rank` in this round. It shares a cache line with the
-    /// flag.
-    private func end(of rank: Int, _ round: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
+    /// The `endsBefore` of the peer that signals `rank` in this round. It follows the flag in the same cache line.
+    private func stopRequest(for rank: Int, _ round: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe (line(rank, round + 1) + 8).assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
     /// Waits until all ranks have arrived, and returns nil. If `isLost` reports that an awaited rank will never arrive,
     /// returns that rank instead.
     ///
-    /// Lowers `endsBefore` to the smallest value of all ranks.
+    /// Lowers `endsBefore`, the step before which a rank stops, to the smallest value of all ranks.
     func wait(rank: Int, endsBefore: inout UInt64, or isLost: (_ awaited: Int) -> Bool) -> Int? {
-        // The epoch counts this rank's barriers. A flag holds the epoch of its latest signal, so it needs no reset.
+        // A flag holds the epoch of its latest signal, so it needs no reset.
         let epoch = unsafe line(rank, 0).assumingMemoryBound(to: UInt64.self)
         unsafe epoch.pointee += 1
         let currentEpoch = unsafe epoch.pointee
         for round in 0..<rounds {
-            let peer = (rank + 1 << round) % count
+            let peer = (rank + (1 << round)) % count
             // Relaxed: the store of the flag below releases this value. This rank may lower the value again in the next
             // barrier before the peer has read it, which does no harm.
-            unsafe end(of: peer, round).pointee.store(endsBefore, ordering: .relaxed)
+            unsafe stopRequest(for: peer, round).pointee.store(endsBefore, ordering: .relaxed)
             // Releases this rank's writes, and those that it has acquired from other ranks: pairs with the peer's
             // acquiring load below.
             unsafe flag(of: peer, round).pointee.store(currentEpoch, ordering: .releasing)
@@ -71,7 +70,7 @@ internal import Synchronization
                 }
                 if unsafe flag.pointee.load(ordering: .acquiring) < currentEpoch { return awaited }
             }
-            endsBefore = unsafe min(endsBefore, end(of: rank, round).pointee.load(ordering: .relaxed))
+            endsBefore = unsafe min(endsBefore, stopRequest(for: rank, round).pointee.load(ordering: .relaxed))
         }
         return nil
     }

@@ -32,6 +32,8 @@ public enum FabricClock: Sendable {
 }
 
 /// A group of N ranks that run the same program and can send each other messages. It works on every clock.
+///
+/// A window is a vector that other ranks can read and update without help from its owner's program.
 package final class Fabric: Sendable {
     /// The number of ranks, N.
     let count: Int
@@ -44,8 +46,9 @@ package final class Fabric: Sendable {
     private let windows = Locked<[WindowKey: WindowMemory]>([:])
     let gate: PauseGate
     private let isUsed = Atomic(false)
-    private let counted = PaddedCounter()
+    private let updateCount = PaddedCounter()
     package let failure: FabricFailure
+    /// `wall` is set only on the wall clock, and `scheduler` only on the virtual clock.
     let wall: WallClock?
     let scheduler: VirtualScheduler?
     let barrier: DisseminationBarrier
@@ -55,8 +58,7 @@ package final class Fabric: Sendable {
     private let activeCount: Int
     /// Whether ranks synchronise in shared memory through a `TreeRendezvous`.
     private let meetsByTree: Bool
-    /// The state that this process's ranks share with the link to other processes; nil unless the fabric spans
-    /// processes.
+    /// The state that this process's ranks share with the link to other processes; nil if there is no such link.
     let processState: ProcessState?
     /// The recorded activity of each rank of this process. It is only kept if the fabric spans processes.
     package let activities: [RankActivity]
@@ -66,6 +68,7 @@ package final class Fabric: Sendable {
     let keepsThreadTimeline: Bool
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
     private let synchronizationMemory: PageBuffer<UInt8>
+    /// One for each rank; none on the virtual clock.
     private let arenas: [Arena]
 
     private struct WindowKey: Hashable {
@@ -78,8 +81,7 @@ package final class Fabric: Sendable {
         let block: PageBuffer<UInt8>
 
         init(senders: Int, node: Int?) throws(InputError) {
-            // The pages stay untouched until they are used, because most ranks have only a few peers. See
-            // `memoryBytes`.
+            // The pages stay untouched until they are used, because most ranks have only a few peers.
             block = try unsafe PageBuffer(count: senders * MailboxSlots.blockBytes, touching: 0)
             if let node { block.bind(0..<block.count, toNode: node) }
         }
@@ -138,7 +140,8 @@ package final class Fabric: Sendable {
             : RankCores(count: count, passive: passiveRanks, placement: placement, spansProcesses: processes != nil)
         activeCount = count - passiveRanks
         // A tree only helps if the ranks have their own cores. Otherwise each level would cost another context switch.
-        self.meetsByTree = meetsByTree ?? (count > RankTree.span(1) && cores.mostHaveOwn)
+        let exceedsOneGroup = count > RankTree.span(1)
+        self.meetsByTree = meetsByTree ?? (exceedsOneGroup && cores.mostHaveOwn)
         let barrierBytes = DisseminationBarrier.byteCount(ranks: count)
         let sharedBytes = clock.isModel ? 0 : MemoryRendezvous.byteCount(ranks: count)
         synchronizationMemory = try PageBuffer(
@@ -146,13 +149,13 @@ package final class Fabric: Sendable {
         let memory = unsafe UnsafeMutableRawPointer(synchronizationMemory.pointer)
         sleepers = unsafe RankSleepers(cores, sleepsOften: clock.isModel, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
-        gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
+        gate = PauseGate(count: local.count, oneStopsAll: clock.isVirtual, resumesTogether: cores.mostHaveOwn)
         processState = processes.map { ProcessState($0, count: count, hasTasks: lanes > 0) }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         let hasThreads = !clock.isVirtual && processes == nil
         let recordsTimeline = hasThreads && keptEvents > 0
         let hasRealStragglers = hasThreads && !clock.isModel && straggler != .none
-        let logsAll = recordsTimeline || hasThreads && logsAllThreads
+        let logsAll = recordsTimeline || (hasThreads && logsAllThreads)
         let logClock = logsAll || hasRealStragglers ? gate.makeLogClock() : nil
         keepsThreadTimeline = recordsTimeline
         threadLogs = (0..<count).map { rank in
@@ -178,7 +181,7 @@ package final class Fabric: Sendable {
 
     /// Runs `program` once on every rank, through all its pauses, and returns the results by rank; see `PausableRun`.
     ///
-    /// `team` is as for `PausableRun`. Calls `whileWaiting` on the calling thread ten times a second.
+    /// `team` supplies the threads (default: new ones). Calls `whileWaiting` on the calling thread ten times a second.
     @discardableResult
     package func run<Result: Sendable>(
         on team: WorkerTeam? = nil, whileWaiting: () -> Void = {},
@@ -227,8 +230,7 @@ package final class Fabric: Sendable {
 
     // MARK: What ranks use
 
-    /// Opens a window on rank `owner` and returns its vector of `count` zeros. A window is a vector that other ranks
-    /// can read and update without help from the owner's program. Call this before `run`.
+    /// Opens a window on rank `owner` and returns its vector of `count` zeros. Call this before `run`.
     ///
     /// The caller may fill the vector before the run, and read it in a pause and after the run. Throws if the kernel
     /// refuses the memory.
@@ -260,19 +262,19 @@ package final class Fabric: Sendable {
             owner: owner, vector: vector, serverState: Vector(count: serverState), ranks: self.count,
             isCounted: isCounted, lastVersion: lastVersion, lock: FairLock(threads: activeCount, isFair: isFair),
             signals: failure.signals)
-        let before = windows.withLock { windows in
+        let replaced = windows.withLock { windows in
             memory.index = windows.count
             return windows.updateValue(memory, forKey: WindowKey(name: name, owner: owner))
         }
-        precondition(before == nil, "window \(name.text) on rank \(owner), opened twice")
+        precondition(replaced == nil, "window \(name.text) on rank \(owner), opened twice")
         return vector
     }
 
     /// The number of updates that ranks have counted with `Communicator.countUpdate`.
-    package var updates: UInt64 { counted.value.load(ordering: .relaxed) }
+    package var updates: UInt64 { updateCount.value.load(ordering: .relaxed) }
 
     // Relaxed: the count is read in a pause or after the run, and both synchronise with every rank.
-    func countUpdate() -> UInt64 { counted.value.wrappingAdd(1, ordering: .relaxed).oldValue }
+    func countUpdate() -> UInt64 { updateCount.value.wrappingAdd(1, ordering: .relaxed).oldValue }
 
     /// The update counts of a window. Call this in a pause or after the run.
     package func state(of name: WindowName, on owner: Int) -> WindowState {
@@ -302,6 +304,7 @@ package final class Fabric: Sendable {
             seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals, byTree: meetsByTree)
     }
 
+    /// `lane` is 0 for the rank's main program, and above 0 for its background tasks.
     func makeTransport(rank: Int, lane: Int) -> any Transport {
         if let scheduler { return VirtualTransport(fabric: self, rank: rank, lane: lane, scheduler: scheduler) }
         if let wall { return WallTransport(fabric: self, rank: rank, wall: wall) }
@@ -331,8 +334,8 @@ extension Fabric {
         }
         // Peers read posted messages in place, so only the mailboxes take memory. If few pairs exchange messages, only
         // the pages of their mailboxes are touched, so the second estimate is the smaller one.
-        let all = ranks.multiplied(by: PageBuffer<UInt8>.byteCount(of: ranks.multiplied(by: mailboxBytes)))
-        return min(all, pairs.multiplied(by: PageBuffer<UInt8>.byteCount(of: mailboxBytes)))
+        let allMailboxes = ranks.multiplied(by: PageBuffer<UInt8>.byteCount(of: ranks.multiplied(by: mailboxBytes)))
+        return min(allMailboxes, pairs.multiplied(by: PageBuffer<UInt8>.byteCount(of: mailboxBytes)))
     }
 
     /// The approximate bytes of extra address space that the ranks map on the virtual clock but never touch.
@@ -341,6 +344,6 @@ extension Fabric {
         clock.isVirtual ? ranks.multiplied(by: FiberRanks.bytesPerRank + (56 << 10)) : 0
     }
 
-    /// The slots and the `Mailbox` of one ordered pair.
+    /// The memory of one ordered pair: its message slots, and 256 bytes for its `Mailbox`.
     private static var mailboxBytes: Int { unsafe MailboxSlots.blockBytes + 256 }
 }

@@ -40,20 +40,24 @@ package struct CompressedExchange: Sendable {
 
     /// The value of `--collective`; nil if the route is the codec's default for every model.
     package var collectiveOption: String? {
-        route == .coded(.multiServer) && !(codec.specimen is any LayeredCodec) ? nil : route.name
+        // The default for a layered codec depends on the model's tensors: see `usualRoute`.
+        let isDefault = route == .coded(.multiServer) && !(codec.specimen is any LayeredCodec)
+        return isDefault ? nil : route.name
     }
 
     /// The options of `relaxed train`, each with its value.
     package var options: [String] {
-        [
-            "\(Setting.algorithm) \(algorithm)", hasFeedback && algorithm == "csgd" ? "\(Setting.errorFeedback)" : nil,
-            "\(Setting.codec) \(codec)", collectiveOption.map { "\(Setting.collective) \($0)" },
-        ].compactMap(\.self)
+        var options = ["\(Setting.algorithm) \(algorithm)"]
+        if hasFeedback && algorithm == "csgd" { options.append("\(Setting.errorFeedback)") }
+        options.append("\(Setting.codec) \(codec)")
+        if let collectiveOption { options.append("\(Setting.collective) \(collectiveOption)") }
+        return options
     }
 }
 
+// `tree` has a codec's parsed name and settings, unless the codec is a closure. In `a+b`, `tree.joined` has `b`.
 extension CodecConfiguration {
-    /// An instance for the properties that do not depend on the length of the vector.
+    /// A codec for one float, from which to read the properties that do not depend on the length of the vector.
     package var specimen: (any Codec)? { try? makeCodec(count: 1) }
 
     package var hasHalfFloats: Bool { specimen is HalfCodec }
@@ -82,8 +86,8 @@ extension CodecConfiguration {
 
     /// The codec for a model with tensors of these shapes, and the route that training takes by default.
     package func usualRoute(shapes: [[Int]]) throws(InputError) -> (route: ExchangeRoute, codec: CodecConfiguration) {
-        let layered = shapes.isEmpty ? nil : try layered(shapes)
-        let codec = try layered?.makeCodec(count: shapes.reduce(0) { $0 + $1.reduce(1, *) })
-        return (.usual(forLayered: codec) ?? .coded(.multiServer), layered ?? self)
+        let perLayer = shapes.isEmpty ? nil : try layered(shapes)
+        let codec = try perLayer?.makeCodec(count: shapes.reduce(0) { floats, shape in floats + shape.reduce(1, *) })
+        return (.usual(forLayered: codec) ?? .coded(.multiServer), perLayer ?? self)
     }
 }

@@ -29,8 +29,8 @@ package enum ExchangeRoute: Hashable, Sendable {
         }
     }
 
-    /// The default for a codec that knows the model's tensors, because chunks would cut across them. Nil without such
-    /// a codec.
+    /// The default route for a codec that compresses a model tensor by tensor; nil if `codec` is nil. It encodes whole
+    /// vectors, because chunks would cut across the tensors.
     package static func usual(forLayered codec: (any Codec)?) -> ExchangeRoute? {
         codec.map { $0 is any SummedCodec ? .coded(.natural) : .allGather }
     }
@@ -52,7 +52,8 @@ package enum ExchangeRoute: Hashable, Sendable {
         if case .coded(let collective) = self { collective } else { .natural }
     }
 
-    /// A pattern in which the same ranks exchange messages; nil for `hierarchical`.
+    /// A pattern of the switch model in which the same ranks exchange messages; nil for `hierarchical`. A route without
+    /// a pattern of its own counts as a ring.
     package var pattern: Pattern? {
         switch self {
         case .coded, .allGather: collective.pattern ?? .ringAllReduce

@@ -1,18 +1,19 @@
 // Averages vectors by a plain AllReduce of 16-bit floats. The thread of one rank uses an instance.
 //
-// A rank divides its vector by N, so that the sum cannot overflow unless a term does, and encodes it once. The AllReduce
-// then works within that message, and the rank decodes the result. Messages have no header. As in a plain AllReduce, a
-// modelled clock does not charge the additions.
+// A rank divides its vector by N, so that the sum cannot overflow unless a term does, and encodes it once. The
+// AllReduce then works within that message, and the rank decodes the result. Messages have no header. As in a plain
+// AllReduce, a modelled clock does not charge the additions.
 //
-// With `fp16`, each rank's floats have a scale of their own, so a message begins with its sender's exponent. The receiver
-// adopts the larger of the two exponents. Every complete sum therefore has the largest exponent of all ranks. A modelled
-// clock treats these two bytes like the length of the message, and does not charge them.
+// With `fp16`, each rank's floats have a scale of their own, so a message begins with its sender's exponent. The
+// receiver adopts the larger of the two exponents. Every complete sum therefore has the largest exponent of all ranks.
+// A modelled clock treats these two bytes like the length of the message, and does not charge them.
 
 internal import Compression
 internal import Kernels
 internal import Messaging
 
 /// The 16-bit floats of one rank. Messages are copies, so the floats may change as soon as they are sent.
+/// A message has the floats of the range `head`, and those of `tail` if it wraps around the end of the vector.
 @safe private final class HalfPayload: ExactPayload {
     typealias Failure = FabricError
 
@@ -23,8 +24,8 @@ internal import Messaging
     private let adder: HalfAdder
     private let seed, step: UInt64
 
-    /// The site numbers that select the random draws: `own` for additions that only this rank computes, and `alike`
-    /// for those that several ranks compute and must round alike. Site 0 encodes the terms.
+    /// The site numbers that select the random draws of stochastic rounding: `own` for additions that only this rank
+    /// computes, and `alike` for those that several ranks compute and must round alike. Site 0 encodes the terms.
     private static let sites = (own: 1, alike: 2)
 
     init(
@@ -56,9 +57,9 @@ internal import Messaging
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
         let bytes = 2 * (head.count + tail.count)
         try unsafe communicator.send(byteCount: adder.exponentBytes + bytes, pricedAs: bytes, to: peer) { message in
-            guard let first = message.baseAddress else { return }
-            unsafe first.copyMemory(from: body.baseAddress!, byteCount: adder.exponentBytes)
-            let target = unsafe first + adder.exponentBytes
+            guard let messageStart = message.baseAddress else { return }
+            unsafe messageStart.copyMemory(from: body.baseAddress!, byteCount: adder.exponentBytes)
+            let target = unsafe messageStart + adder.exponentBytes
             unsafe target.copyMemory(from: start(of: head), byteCount: 2 * head.count)
             unsafe (target + 2 * head.count).copyMemory(from: start(of: tail), byteCount: 2 * tail.count)
         }
@@ -67,18 +68,18 @@ internal import Messaging
     func receive(_ head: Range<Int>, and tail: Range<Int>, from peer: Int, adding: Bool) throws(FabricError) {
         let bytes = 2 * (head.count + tail.count)
         try unsafe communicator.receive(byteCount: adder.exponentBytes + bytes, from: peer) { message in
-            guard let first = message.baseAddress else { return }
-            let own = unsafe adder.exponent(of: body.baseAddress!)
-            let theirs = unsafe adder.exponent(of: first)
-            let common = max(own, theirs)
-            let shifts = (own: own - common, source: theirs - common)
-            let source = unsafe first + adder.exponentBytes
+            guard let messageStart = message.baseAddress else { return }
+            let ownExponent = unsafe adder.exponent(of: body.baseAddress!)
+            let sourceExponent = unsafe adder.exponent(of: messageStart)
+            let commonExponent = max(ownExponent, sourceExponent)
+            let shifts = (own: ownExponent - commonExponent, source: sourceExponent - commonExponent)
+            let source = unsafe messageStart + adder.exponentBytes
             unsafe take(source, into: head, shifts, adding: adding)
             unsafe take(source + 2 * head.count, into: tail, shifts, adding: adding)
             // Rescales the elements that the message did not cover. A tail always begins at element 0.
             rescale(tail.count..<head.lowerBound, by: shifts.own)
             rescale(head.upperBound..<elements, by: shifts.own)
-            unsafe adder.setExponent(common, of: body.baseAddress!)
+            unsafe adder.setExponent(commonExponent, of: body.baseAddress!)
         }
         communicator.countReceived(adder.exponentBytes + bytes, as: bytes)
     }
@@ -106,7 +107,7 @@ internal import Messaging
         if !fits { hasOverflowed = true }
     }
 
-    /// Multiplies elements by 2^`shift`, which is at most 1.
+    /// Multiplies elements by 2^`shift`. The shift is at most 0, so the result cannot overflow.
     private func rescale(_ range: Range<Int>, by shift: Int) {
         guard shift < 0 else { return }
         _ = unsafe adder.add(nil, shiftedBy: 0, to: start(of: range), shiftedBy: shift, count: range.count)
@@ -114,6 +115,7 @@ internal import Messaging
 }
 
 extension CompressedAverage {
+    /// Replaces `vector` by the mean of all workers' vectors. `sum` adds them as 16-bit floats, in `messages[0]`.
     func average(
         _ vector: FloatVector, _ iteration: Iteration, _ communicator: Communicator, with adder: HalfAdder,
         over sum: SumCollective
@@ -124,13 +126,13 @@ extension CompressedAverage {
             }
         }
         try code(elements, communicator) { () throws(CodecError) in
-            // What a dedicated server's vector held before must not decide the scale.
+            // A dedicated server, rank N, has no term. What its vector held before must not decide the exponent.
             if rank >= workers { unsafe vector.update(repeating: 0) }
             if let floats = vector.baseAddress { unsafe scale(floats, by: share, count: elements) }
             try unsafe encode(vector, at: 0, step: iteration.step)
         }
         if case .flat(.direct) = sum {
-            // Without messages, only the terms are rounded.
+            // `direct` adds float32 in shared memory, so only the terms are rounded to 16 bits.
             try decode()
             return try unsafe sum.sum(vector, over: communicator)
         }

@@ -1,6 +1,7 @@
 // Holds the measured sizes of messages whose size depends on their values.
 
-/// The bytes that each rank has encoded at each of its sites in one average. `CompressedAverage.draw` numbers the sites.
+/// The size in bytes of each message that a rank has encoded in one average. A site is a point at which a rank
+/// compresses, such as one chunk of the vector. `CompressedAverage.draw` describes how sites are numbered.
 package struct MessageSizes: Sendable {
     private struct Origin: Hashable { let rank, site: Int }
 
@@ -15,5 +16,5 @@ package struct MessageSizes: Sendable {
         set { bytes[Origin(rank: rank, site: site)] = newValue }
     }
 
-    package mutating func merge(_ other: MessageSizes) { bytes.merge(other.bytes) { $1 } }
+    package mutating func merge(_ other: MessageSizes) { bytes.merge(other.bytes) { _, newer in newer } }
 }

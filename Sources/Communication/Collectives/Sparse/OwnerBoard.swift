@@ -1,4 +1,5 @@
-// Hands each entry of the workers' lists to the owner of its cache line. All threads of a run share one instance.
+// Hands each entry of the workers' sparse gradients ("lists") to the rank that owns its cache line of the model. All
+// threads of a run share one instance.
 
 package import Kernels
 package import Messaging
@@ -18,8 +19,8 @@ package import Platform
     /// For each rank, the N + 1 positions at which its list passes from one owner to the next.
     private let starts: PageBuffer<UInt32>
     /// Each rank's scratch space for counting, laid out like `starts`.
-    private let places: PageBuffer<UInt32>
-    /// The distance between the starts of two ranks: whole pairs of cache lines.
+    private let scratch: PageBuffer<UInt32>
+    /// The distance between two ranks in `starts`: N + 1, rounded up to the 32 numbers that fill a pair of cache lines.
     private let stride: Int
 
     /// A board for lists whose entries have `width` floats.
@@ -30,7 +31,7 @@ package import Platform
         addresses = try PageBuffer(count: ranks)
         stride = (ranks + 32) & ~31
         starts = try PageBuffer(count: ranks.multiplied(by: stride))
-        places = try PageBuffer(count: starts.count)
+        scratch = try PageBuffer(count: starts.count)
     }
 
     /// Call this on the thread of `rank` before the run: see `SparseVector.allocate`.
@@ -46,12 +47,13 @@ package import Platform
         let list = lists[rank]
         unsafe owners.group(
             ownList.entries, into: list, starts: starts.pointer + rank &* stride,
-            places: places.pointer + rank &* stride)
+            places: scratch.pointer + rank &* stride)
         let address = unsafe UInt(bitPattern: list.entries.bytes.baseAddress)
+        // Writes only a changed address, because a write takes the cache line away from all readers.
         if unsafe addresses.pointer[rank] != address { unsafe addresses.pointer[rank] = address }
         try communicator.barrier()
 
-        // All this memory is in the caches of other cores. Ask for it first, so that the transfers overlap.
+        // Prefetches the starts and each part's first four lines, so that their transfers from other cores overlap.
         let peers = 0..<owners.count
         for peer in peers { unsafe prefetchForReading(starts.pointer + (peer &* stride &+ rank)) }
         for peer in peers {
@@ -68,9 +70,9 @@ package import Platform
 
     /// The entries in the list of `peer` that belong to `owner`.
     @inline(__always) private func part(of peer: Int, for owner: Int) -> UnsafeRawBufferPointer {
-        let start = unsafe starts.pointer + (peer &* stride &+ owner)
-        let entryBytes = 4 &* (width &+ 1)
-        let first = unsafe UnsafeRawPointer(bitPattern: addresses.pointer[peer])! + Int(start[0]) &* entryBytes
-        return unsafe UnsafeRawBufferPointer(start: first, count: Int(start[1] &- start[0]) &* entryBytes)
+        let bounds = unsafe starts.pointer + (peer &* stride &+ owner)
+        let entryBytes = 4 &* (width &+ 1)  // `width` floats and a 32-bit index
+        let first = unsafe UnsafeRawPointer(bitPattern: addresses.pointer[peer])! + Int(bounds[0]) &* entryBytes
+        return unsafe UnsafeRawBufferPointer(start: first, count: Int(bounds[1] &- bounds[0]) &* entryBytes)
     }
 }

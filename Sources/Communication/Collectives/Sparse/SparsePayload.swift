@@ -4,7 +4,8 @@ internal import Compression
 internal import Kernels
 internal import Messaging
 
-/// Lists of nonzeros. Messages are copies, because a list may move in memory when it grows.
+/// Lists of nonzeros, one for each chunk of the vector. Messages are copies, because a list may move in memory when it
+/// grows. A message has the lists of two ranges of elements, `head` and `tail`, of which the second is often empty.
 struct SparsePayload: ExactPayload {
     typealias Failure = FabricError
 
@@ -13,6 +14,7 @@ struct SparsePayload: ExactPayload {
 
     var elements: Int { sum.elements }
 
+    /// A list needs no encoding. This only adds the chunk to the statistics of the codec `nonzeros`, if that is used.
     func pack(_ chunk: Chunk) {
         guard case .nonzeros(let average) = sum.price else { return }
         average.count(
@@ -31,11 +33,11 @@ struct SparsePayload: ExactPayload {
     }
 
     func send(_ head: Range<Int>, and tail: Range<Int>, to peer: Int) throws(FabricError) {
-        let first = sum.chunks(of: head)
-        let second = sum.chunks(of: tail)
+        let headChunks = sum.chunks(of: head)
+        let tailChunks = sum.chunks(of: tail)
         func forEachList(_ body: (UnsafeRawBufferPointer) -> Void) {
-            for index in first { unsafe body(sum.chunks[index].entries.bytes) }
-            for index in second { unsafe body(sum.chunks[index].entries.bytes) }
+            for index in headChunks { unsafe body(sum.chunks[index].entries.bytes) }
+            for index in tailChunks { unsafe body(sum.chunks[index].entries.bytes) }
         }
         var byteCount = 0
         unsafe forEachList { byteCount += $0.count }
@@ -54,8 +56,8 @@ struct SparsePayload: ExactPayload {
             let entries = unsafe SparseEntries(message, width: sum.chunks[0].width)
             unsafe communicator.countReceived(
                 message.count, as: chargedBytes(head.count + tail.count, nonzeros: entries.nonzeroCount))
-            let rest = unsafe sum.take(entries, into: sum.chunks(of: head), adding: adding)
-            unsafe sum.take(rest, into: sum.chunks(of: tail), adding: adding)
+            let tailEntries = unsafe sum.take(entries, into: sum.chunks(of: head), adding: adding)
+            unsafe sum.take(tailEntries, into: sum.chunks(of: tail), adding: adding)
         }
     }
 

@@ -6,8 +6,8 @@ package import Messaging
 
 /// One rank's part in summing lists of nonzeros. All ranks get the same bits.
 ///
-/// The lists follow the schedule of the dense collective: a message has the nonzeros of the same chunks, and its
-/// receiver adds them to its own.
+/// An entry of a list is an index and `width` consecutive floats. The lists follow the schedule of the dense
+/// collective: a message has the nonzeros of the same chunks, and its receiver adds them to its own.
 @safe package final class SparseSum {
     /// The size that a modelled clock charges for a message. Other clocks count the bytes of the list.
     package enum Price {
@@ -26,14 +26,13 @@ package import Messaging
 
     /// The initial lists of `chunks`, for `circulate`. They are unmanaged, because reference counting would keep the
     /// cache misses of receiving and of sending from overlapping.
-    private let circulated: [Unmanaged<SparseVector>]
+    private let ringLists: [Unmanaged<SparseVector>]
     private let collective: SumCollective
     /// Whether lists are added by concatenating them. Otherwise they are sorted, and entries of equal index are merged.
-    private let joins: Bool
-    /// The element after each chunk.
-    private let ends: [Int]
-    /// Scratch space for grouping the entries by chunk.
-    private var places: [Int]
+    private let concatenates: Bool
+    /// The index after the last element of each chunk.
+    private let chunkEnds: [Int]
+    private var groupingScratch: [Int]
     private let sorter: SparseSorter
     /// This rank's entries, sorted by index or grouped by chunk.
     private let sorted: SparseVector
@@ -54,18 +53,18 @@ package import Messaging
         self.price = price
         sorter = SparseSorter(elements: elements)
         sorted = SparseVector(width: width)
-        // The codec's chunks cut through entries. Single floats keep its sizes exact.
+        // A wide entry can cross the border of a chunk. Prices that count a chunk's nonzeros need single floats.
         let sentWidth = if case .dense = price { width } else { 1 }
         result = SparseVector(width: sentWidth)
         spare = SparseVector(width: sentWidth)
         let chunkCount = collective.cutsVector ? workers : 1
         chunks = (0..<chunkCount).map { _ in SparseVector(width: sentWidth) }
-        unsafe circulated = chunks.map { unsafe .passUnretained($0) }
-        ends = (1...chunkCount).map { elements * $0 / chunkCount }
-        places = ends
-        // Merging takes longer than applying single floats one by one. But in recursive doubling, two ranks must get
-        // the same list although they add in opposite orders.
-        joins = if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
+        unsafe ringLists = chunks.map { unsafe .passUnretained($0) }
+        chunkEnds = (1...chunkCount).map { elements * $0 / chunkCount }
+        groupingScratch = chunkEnds
+        // For single floats, merging takes longer than applying the repeated indices one by one. Recursive doubling
+        // must still merge, because two ranks must get the same list although they add in opposite orders.
+        concatenates = if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
     }
 
     /// Gives the lists room for `workers` terms of this many `entries` each: see `SparseVector.allocate`.
@@ -99,7 +98,7 @@ package import Messaging
     private var passesWholeLists: Bool {
         switch collective {
         case .flat(.direct): true
-        case .flat(.ring): joins
+        case .flat(.ring): concatenates
         default: false
         }
     }
@@ -120,15 +119,16 @@ package import Messaging
         return result
     }
 
-    /// Deals the entries of `own` to the chunks.
+    /// Replaces the entries of each chunk by those of `own` that belong to it.
     private func divide(_ own: SparseVector) {
-        if joins {
-            unsafe sorted.group(own.entries, byChunksEndingAt: ends, places: &places)
+        if concatenates {
+            unsafe sorted.group(own.entries, byChunksEndingAt: chunkEnds, places: &groupingScratch)
         } else {
             unsafe sorter.sort(own.entries, into: sorted)
         }
         var entries = unsafe sorted.entries
-        if spare.width != own.width {
+        let needsSingleFloats = spare.width != own.width
+        if needsSingleFloats {
             result.removeAll()
             unsafe result.append(splitting: entries)
             unsafe entries = result.entries
@@ -137,20 +137,22 @@ package import Messaging
     }
 
     /// The first element of a chunk. For the number of chunks, it is the end of the vector.
-    private func start(ofChunk index: Int) -> Int { index == 0 ? 0 : ends[index - 1] }
+    private func start(ofChunk index: Int) -> Int { index == 0 ? 0 : chunkEnds[index - 1] }
 
     /// The chunks that make up some elements, which must begin and end at borders between chunks.
     func chunks(of range: Range<Int>) -> Range<Int> {
+        // Chunk c starts at floor(elements * c / chunks.count). Rounding up inverts that.
         func chunk(at element: Int) -> Int { (element * chunks.count + elements - 1) / elements }
         return chunk(at: range.lowerBound)..<chunk(at: range.upperBound)
     }
 
-    /// Adds the first of `entries` to the chunks in `range`, or replaces these. Returns the entries of other chunks.
+    /// Adds the leading entries to the chunks in `range`, or without `adding` replaces the content of these chunks.
+    /// Returns the remaining entries, which belong to other chunks. `entries` must be in the order of their chunks.
     @discardableResult func take(_ entries: SparseEntries, into range: Range<Int>, adding: Bool) -> SparseEntries {
         var rest = unsafe entries
         for index in range {
             let count = unsafe rest.countLeading(in: start(ofChunk: index)..<start(ofChunk: index + 1))
-            if adding && !joins {
+            if adding && !concatenates {
                 unsafe spare.merge(chunks[index].entries, rest[0..<count])
                 swap(&spare, &chunks[index])
             } else {
@@ -162,16 +164,16 @@ package import Messaging
         return unsafe rest
     }
 
-    /// The ring for lists that are joined. A joined list is as long as its terms, so a reduce-scatter would save
-    /// nothing. Instead, each rank's whole list travels around the ring in N - 1 steps, and chunk n receives that of
-    /// rank n. The last list to arrive is not passed on, so it is read in place.
+    /// The ring for concatenated lists. Their sum is as long as its terms together, so a reduce-scatter would save
+    /// nothing. Instead, each rank's whole list travels around the ring in N - 1 steps, and `ringLists[n]` stores that
+    /// of rank n. The right neighbour's list arrives last and is not passed on, so it is read in place.
     private func circulate(_ own: SparseVector, over communicator: Communicator, _ body: (SparseEntries) -> Void) throws
     {
         var passed = unsafe own.entries
         for distance in 1..<communicator.count {
             try unsafe communicator.post(passed.bytes, to: communicator.right())
             if distance == communicator.count - 1 { break }
-            let list = unsafe circulated[communicator.left(by: distance)]
+            let list = unsafe ringLists[communicator.left(by: distance)]
             unsafe passed = try communicator.receive(from: communicator.left()) { bytes in
                 unsafe list._withUnsafeGuaranteedRef {
                     $0.removeAll()
@@ -188,7 +190,7 @@ package import Messaging
                     unsafe body(SparseEntries($0, width: own.width))
                 }
             } else {
-                unsafe body(circulated[rank]._withUnsafeGuaranteedRef { unsafe $0.entries })
+                unsafe body(ringLists[rank]._withUnsafeGuaranteedRef { unsafe $0.entries })
             }
         }
         try communicator.completeAll()
@@ -198,8 +200,8 @@ package import Messaging
     private func readAllLists(
         _ own: SparseVector, over communicator: Communicator, _ body: (SparseEntries) -> Void
     ) throws {
-        if !joins { unsafe sorter.sort(own.entries, into: sorted) }
-        let sent = unsafe joins ? own.entries : sorted.entries
+        if !concatenates { unsafe sorter.sort(own.entries, into: sorted) }
+        let sent = unsafe concatenates ? own.entries : sorted.entries
         for distance in 1..<max(1, communicator.count) {
             try unsafe communicator.post(sent.bytes, to: communicator.right(by: distance))
         }

@@ -11,14 +11,15 @@ internal import SwitchModel
 /// A large model is represented by at most 8 workers and a sample of their gradients. The sample is still too large for
 /// the caches, as the real vectors and residuals are.
 package struct CodecTrial: Sendable {
-    /// What one rank has measured.
     private struct RankTimes: Sendable {
         var seconds: [Double] = []
+        /// The floats that were encoded or decoded in one iteration.
         var floats = 0
     }
 
     /// The floats that all ranks of a trial have together, unless the codec needs the whole model.
     private static let mostFloats = 1 << 23
+    private static let mostUnsampledWorkers = 64
     private static let sampledWorkers = 8
 
     /// The workers and the length of the vectors that the trial really runs.
@@ -29,9 +30,9 @@ package struct CodecTrial: Sendable {
     package init(_ exchange: CompressedExchange, parameters: Int, workers: Int, seed: UInt64 = 1) {
         self.exchange = exchange
         self.seed = seed
-        // The groups may not suit fewer workers. The codec does the same work in every plain AllReduce.
+        // A hierarchy's groups may not suit fewer workers. The codec does the same work in every plain AllReduce.
         if exchange.sum != nil { self.exchange.route = .summed(.halvingDoubling) }
-        if parameters <= Self.mostFloats / workers && workers <= 64 {
+        if parameters <= Self.mostFloats / workers && workers <= Self.mostUnsampledWorkers {
             size = (workers, parameters)
         } else if exchange.codec.isLayered {
             // A sample would not have the shapes of the tensors.
@@ -39,22 +40,26 @@ package struct CodecTrial: Sendable {
         } else {
             let ranks = min(workers, Self.sampledWorkers)
             // Keep the length of a chunk if possible, because short calls take longer for each float.
-            size = (ranks, min(Self.mostFloats / ranks, ranks * max(1, parameters / workers)))
+            let chunkLength = max(1, parameters / workers)
+            size = (ranks, min(Self.mostFloats / ranks, ranks * chunkLength))
         }
     }
 
-    /// The approximate memory that `run` needs.
+    /// The approximate memory of a trial: six vectors of 4-byte floats for each worker, and for one more rank.
     package var memoryBytes: Int { size.elements.multiplied(by: 4 * 6 * (size.workers + 1)) }
 
-    /// Runs a warm-up and `iterations` timed averages. For each of these, returns the mean seconds to encode or decode a
-    /// megabyte of floats. `gradient` returns the numbers of a rank.
+    /// Runs a warm-up and `iterations` timed averages. For each of these, returns the mean seconds to encode or decode
+    /// a megabyte of floats. `gradient` returns the numbers of a rank.
     package func secondsPerMegabyte(iterations: Int, gradient: @Sendable (_ rank: Int) -> SampleGradient) throws
         -> [Double]
     {
         let fabric = try Fabric(count: exchange.route.ranks(workers: size.workers), clock: .virtual(.free))
         let rankTimes = try fabric.run { try measure(gradient($0.rank), iterations: iterations, $0) }
         let megabytes = Double(4 * rankTimes.reduce(0) { $0 + $1.floats }) / 1e6
-        return (0..<iterations).map { i in megabytes > 0 ? rankTimes.reduce(0) { $0 + $1.seconds[i] } / megabytes : 0 }
+        return (0..<iterations).map { iteration in
+            let seconds = rankTimes.reduce(0.0) { $0 + $1.seconds[iteration] }
+            return megabytes > 0 ? seconds / megabytes : 0
+        }
     }
 
     private func measure(_ gradient: SampleGradient, iterations: Int, _ communicator: Communicator) throws -> RankTimes

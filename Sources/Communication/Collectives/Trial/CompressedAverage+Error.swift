@@ -15,21 +15,21 @@ extension CompressedAverage {
         try unsafe average(vector.floats, step: 0, over: communicator)
         let result = unsafe vector.floats
         let sum = unsafe spare.floats
-        var error = 0.0
-        var norm = 0.0
+        var squaredError = 0.0
+        var squaredNorm = 0.0
         for i in 0..<vector.count {
             let mean = unsafe Double(sum[i]) / Double(workers)
             let difference = unsafe Double(result[i]) - mean
-            error += difference * difference
-            norm += mean * mean
+            squaredError += difference * difference
+            squaredNorm += mean * mean
         }
-        return norm > 0 ? error / norm : nil
+        return squaredNorm > 0 ? squaredError / squaredNorm : nil
     }
 }
 
 extension CompressedExchange {
-    /// Runs the first step of N `workers` on the calling thread, and returns its error. `gradient` returns the numbers
-    /// of a rank.
+    /// Runs the first step of N `workers` on the calling thread, and returns the error that rank 0 measures. `gradient`
+    /// returns the numbers of a rank.
     package func errorOfFirstStep(
         elements: Int, workers: Int, seed: UInt64, gradient: @Sendable (_ rank: Int) throws -> SampleGradient
     ) throws -> Double? {

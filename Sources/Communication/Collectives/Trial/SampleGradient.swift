@@ -9,7 +9,9 @@ package struct SampleGradient: Sendable {
     /// period is prime, so that no two buckets or rows of a codec are equal.
     private static let period = 65_521
     /// A vector that is shorter than a real gradient gets blocks of this many floats from all over it.
-    private static let block = 4_096
+    private static let blockLength = 4_096
+    /// Extra random numbers, so that a vector can start at any of the offsets of `randomRange`.
+    private static let roomForOffsets = 1_024
 
     private let numbers: [Float]
     private let isReal: Bool
@@ -22,7 +24,7 @@ package struct SampleGradient: Sendable {
 
     /// Random numbers for vectors of `count` floats. `draw` returns as many as it is asked for.
     package init(count: Int, draw: (Int) -> [Float]) {
-        numbers = draw(min(Self.period, count + 1_024))
+        numbers = draw(min(Self.period, count + Self.roomForOffsets))
         isReal = false
     }
 
@@ -31,12 +33,12 @@ package struct SampleGradient: Sendable {
         isReal ? SampleGradient(real: (0..<count).map { numbers[$0 * numbers.count / count] }) : self
     }
 
-    /// Random numbers start at a different offset in each iteration. Otherwise the processor would learn to predict the
-    /// codec's branches.
+    /// Fills `vector` with the numbers. Random numbers start at a different offset in each iteration. Otherwise the
+    /// processor would learn to predict the codec's branches.
     package func fill(_ vector: Vector, iteration: Int) {
         var filled = 0
         while filled < vector.count {
-            let source = isReal ? block(at: filled, of: vector.count) : run(at: filled, iteration: iteration)
+            let source = isReal ? block(at: filled, of: vector.count) : randomRange(at: filled, iteration: iteration)
             let count = min(source.count, vector.count - filled)
             unsafe numbers.withUnsafeBufferPointer {
                 unsafe copy(
@@ -46,15 +48,16 @@ package struct SampleGradient: Sendable {
         }
     }
 
-    /// The block of a real gradient that lies at the same relative position as `place` in a vector of `length` floats.
-    private func block(at place: Int, of length: Int) -> Range<Int> {
-        let start = place * numbers.count / length
-        return start..<min(start + Self.block, numbers.count)
+    /// The block of a real gradient that lies at the same relative position as `index` in a vector of `length` floats.
+    private func block(at index: Int, of length: Int) -> Range<Int> {
+        let start = index * numbers.count / length
+        return start..<min(start + Self.blockLength, numbers.count)
     }
 
-    /// The random numbers to copy next. The first copy of an iteration starts at one of 16 offsets.
-    private func run(at place: Int, iteration: Int) -> Range<Int> {
-        (place == 0 ? 61 * (iteration & 15) : 0)..<numbers.count
+    /// The random numbers to copy to `index`. The first copy of an iteration starts at one of 16 offsets, 61 apart.
+    private func randomRange(at index: Int, iteration: Int) -> Range<Int> {
+        let offset = index == 0 ? 61 * (iteration & 15) : 0
+        return offset..<numbers.count
     }
 }
 

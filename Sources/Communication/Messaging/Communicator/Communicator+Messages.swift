@@ -1,4 +1,7 @@
 // Sends and receives the messages of one rank. Only the rank's own thread uses this code.
+//
+// On the native clock, calls go directly to `native`, which is faster than the general `transport`. `enter` logs the
+// rank's activity for timelines, and `leaveRun` takes the rank out of the run after an error.
 
 public import Platform
 internal import SwitchModel
@@ -21,8 +24,7 @@ extension Communicator {
         } catch { throw leaveRun(error) }
     }
 
-    /// Waits until the peer has read a posted message, so that the caller may change its memory. Takes no modelled
-    /// time.
+    /// Waits until the peer has read a posted message, so that its memory may change. Takes no modelled time.
     public func complete(_ posted: Posted) throws(FabricError) {
         do {
             if let native { return try native.complete(posted) }
@@ -51,8 +53,7 @@ extension Communicator {
         return result
     }
 
-    /// Sends `byteCount` bytes that `fill` writes in place, in memory on the receiver's node. Returns when they are
-    /// written.
+    /// Sends `byteCount` bytes that `fill` writes in place, on the receiver's memory node. Returns once it has done so.
     ///
     /// Waits while `messagesUnderWay` earlier messages to `peer` are unread. The duration of `fill` is not charged to
     /// the modelled clock.
@@ -96,9 +97,9 @@ extension Communicator {
     /// Returns `byteCount` bytes of uninitialised scratch memory, from which the rank may also post messages. The
     /// memory is valid until the next call of this function.
     public func scratch(byteCount: Int) throws(InputError) -> UnsafeMutableRawBufferPointer {
-        if scratchMemory?.count ?? -1 < byteCount {
-            scratchMemory = try PageBuffer(count: byteCount, hugePages: true)
-        }
+        // With -1, the first call allocates even for 0 bytes.
+        let capacity = scratchMemory?.count ?? -1
+        if capacity < byteCount { scratchMemory = try PageBuffer(count: byteCount, hugePages: true) }
         return unsafe UnsafeMutableRawBufferPointer(start: scratchMemory?.pointer, count: byteCount)
     }
 
@@ -148,16 +149,14 @@ extension Communicator {
         return try unsafe receive(byteCount: byteCount, from: peer, body)
     }
 
-    /// Tells `peer` that this rank has read all messages received from it. Needed after `receive` with
-    /// `releasing: false`.
+    /// Tells `peer` that this rank has read all messages received from it. Needed after `receive` without `releasing`.
     public func release(from peer: Int) throws(FabricError) {
         try check(peer)
         if let native { return native.release(from: peer) }
         transport.release(from: peer)
     }
 
-    /// Waits for the next message from `peer` and returns its bytes, which stay in place until `finishMessage` releases
-    /// them.
+    /// Waits for the next message from `peer` and returns its bytes. They stay in place until they are released.
     @usableFromInline func awaitMessage(byteCount: Int?, from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         try check(peer)
         let bytes: UnsafeRawBufferPointer
@@ -179,6 +178,7 @@ extension Communicator {
         } catch { throw leaveRun(error) }
     }
 
+    /// Moves on to the next message from `peer`. With `releasing`, also tells `peer` that this one has been read.
     @usableFromInline func finishMessage(from peer: Int, _ releasing: Bool) throws(FabricError) {
         guard let native else { return try finishThroughTransport(from: peer, releasing) }
         native.finish(from: peer, releasing: releasing)

@@ -9,8 +9,9 @@ extension Communicator {
     package func compute<Result>(steps: Int, seconds: (Int) -> Double, _ body: () -> Result) throws -> Result {
         guard isModel else { return unmodelled(body) }
         var duration = 0.0
-        for step in 0..<steps - 1 { duration += try timed(seconds(step), true) {}.seconds }
-        let (result, lastDuration) = try timed(seconds(steps - 1), true, body)
+        // The earlier steps run no code, and only contribute their durations.
+        for step in 0..<steps - 1 { duration += try timed(seconds(step), isStep: true, {}).seconds }
+        let (result, lastDuration) = try timed(seconds(steps - 1), isStep: true, body)
         let start = now
         try call { () throws(FabricError) in try transport.endComputation(seconds: duration + lastDuration) }
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: start, to: now)
@@ -23,7 +24,7 @@ extension Communicator {
     package func compute(seconds: Double?, lead: inout Double, _ body: () -> Void) throws {
         guard isModel else { return unmodelled(body) }
         let start = now - lead
-        let duration = try timed(seconds, true, body).seconds
+        let duration = try timed(seconds, isStep: true, body).seconds
         let remainingSeconds = max(0, duration - lead)
         lead = max(0, lead - duration)
         try call { () throws(FabricError) in try transport.endComputation(seconds: remainingSeconds) }

@@ -44,17 +44,15 @@ extension Communicator {
         _ body: (_ copy: (_ rank: Int) -> UnsafeRawPointer) -> Void
     ) throws(FabricError) -> Bool {
         let bytes = memory.count
-        let most = MemoryRendezvous.mostBytes
-        if bytes == 0 || bytes > (count == 2 ? most / 2 : most) || bytes * count > 4 * most || meetsByTree {
-            return false
-        }
+        let mostPerRank = count == 2 ? MemoryRendezvous.mostBytes / 2 : MemoryRendezvous.mostBytes
+        let isTooLong = bytes > mostPerRank || bytes * count > 4 * MemoryRendezvous.mostBytes
+        if bytes == 0 || isTooLong || meetsByTree { return false }
         let shared = try unsafe show(memory, asBytes: true, operation)
         unsafe body { unsafe shared.bytes(of: $0) }
         return true
     }
 
-    /// Whether ranks synchronise along the `RankTree`. They do if there are more than eight, and most have their own
-    /// core.
+    /// Whether ranks synchronise along the `RankTree`: if there are more than eight, and most have their own core.
     package var meetsByTree: Bool { shared?.tree != nil }
 
     /// Replaces `floats` by their sums over all ranks, added along the `RankTree` during one rendezvous. Requires
@@ -78,7 +76,7 @@ extension Communicator {
         _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
     ) throws(FabricError) -> Bool {
         if isModel { return false }
-        // A message stays in place until it is released, even after `finishMessage`.
+        // With false, `finishMessage` does not release a message, so it stays in place until `release`.
         let one = try unsafe awaitMessage(byteCount: byteCount, from: first)
         try finishMessage(from: first, false)
         let other = try unsafe awaitMessage(byteCount: byteCount, from: second)
@@ -89,6 +87,7 @@ extension Communicator {
         return true
     }
 
+    /// Publishes the address of `memory`, or with `asBytes` a copy of it, and waits for all other ranks.
     @inline(__always) private func show(
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, _ operation: StaticString
     ) throws(FabricError) -> MemoryRendezvous {

@@ -15,21 +15,23 @@ extension Communicator {
             unmodelled(body)
             return try shares.indices.forEach(meanwhile)
         }
+        // `dueSeconds` is the current time, without any lag of this machine behind the model.
         var partEnd = transport.dueSeconds
-        let duration = try timed(seconds, true, body).seconds
+        let duration = try timed(seconds, isStep: true, body).seconds
         fabric.scheduler?.recorder?.note(rank, isCoding: false, from: partEnd, to: partEnd + duration)
         for (part, share) in shares.enumerated() {
             partEnd += share * duration
             // For the first part, `timed` has already begun the computation.
             if part > 0 { transport.beginComputation() }
             enter(.computing)
+            // A later part has been running during the previous call of `meanwhile`, so only its rest is charged.
             let remainingSeconds = part == 0 ? share * duration : max(0, partEnd - transport.dueSeconds)
             try call { () throws(FabricError) in try transport.endComputation(seconds: remainingSeconds) }
             try meanwhile(part)
         }
     }
 
-    /// Runs a computation in real time.
+    /// Runs a computation in real time. Across processes, a service thread finishes the pending transfers meanwhile.
     @inline(__always) func unmodelled<Result>(_ body: () throws -> Result) rethrows -> Result {
         enter(.computing)
         guard let processes else { return try body() }
@@ -45,7 +47,7 @@ extension Communicator {
     package func stage(_ kind: RankStage.Kind, _ name: String, seconds: Double, _ body: () throws -> Void) throws {
         let start = now
         if seconds > 0 && isModel {
-            let duration = try timed(seconds, false, body).seconds
+            let duration = try timed(seconds, isStep: false, body).seconds
             try call { () throws(FabricError) in try transport.endComputation(seconds: duration) }
         } else {
             try body()

@@ -1,4 +1,7 @@
 // Reads and updates windows for one rank. Only the rank's own thread uses this code.
+//
+// A window is a vector that other ranks can read (pull) and update (push) without help from its owner's program. Its
+// version, t, is the number of updates so far.
 
 extension Communicator {
     /// The window that `Fabric.openWindow` opened as `name` on rank `owner`.
@@ -24,13 +27,14 @@ extension Communicator {
     }
 
     /// Waits until the condition holds, then calls `read` with the window's vector. Returns the window's version at
-    /// that time.
+    /// that time. With `beforePorts`, `read` runs before the wait for the ports of a modelled clock.
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: (Vector) -> Void
     ) throws(FabricError) -> UInt64 {
         if window.owner != rank { count(&traffic.pulled, byteCount) }
         var version: UInt64 = 0
+        // A plain read in shared memory takes the short path. Conditions and errors need the general one.
         if condition == nil, let nativeWindows = unsafe nativeWindows, !signals.isOver {
             version = unsafe nativeWindows._withUnsafeGuaranteedRef { $0.pull(window, read) }
         } else {
@@ -47,13 +51,13 @@ extension Communicator {
         return version
     }
 
-    /// Lowers this rank's `endsBefore` to that of the ranks that have ended. Call this after waiting for a window's
-    /// condition. The condition may have become true only because those ranks stopped, and then this rank must stop
-    /// too.
+    /// Lowers `endsBefore`, the step at which this rank stops, to that of the ranks that have ended. Call this after
+    /// waiting for a window's condition. The condition may have become true only because those ranks stopped, and then
+    /// this rank must stop too.
     func noteLeavers() { end(before: signals.endKnownToLeavers) }
 
-    /// Calls `apply`, which may change the window's vector and returns whether it made an update. Returns the window's
-    /// version before the call of `apply`, and whether there was an update.
+    /// Calls `apply` with the window's vector and version. It may change the vector, and returns whether it made an
+    /// update. Returns that version and that answer. Throws `windowClosed` if the window takes no more updates.
     @inline(__always) func push(
         _ window: WindowMemory, byteCount: Int, _ apply: (Vector, UInt64) -> Bool
     ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
@@ -105,6 +109,7 @@ extension Communicator {
         if window.isCounted { newestVersion = max(newestVersion, version) }
     }
 
+    /// Exchanges `byteCount` bytes with the owner of `window`, then calls `apply`. `own` is this rank's window.
     func exchange(
         _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
     ) throws(FabricError) {

@@ -4,7 +4,10 @@ internal import SwitchModel
 /// The interface of a worker program: its rank, its peers, messages, windows, a barrier and a clock.
 ///
 /// Messages between two ranks arrive in the order in which they were sent. All calls block. Only the rank's own thread
-/// may use its communicator.
+/// may use its communicator. A window is a vector that other ranks can read and update without its owner's help.
+///
+/// The native clock is real time without a model. On the modelled clocks, `wall` and `virtual`, the switch model sets
+/// the duration of messages, and the straggler model multiplies that of computations by a factor.
 @safe public final class Communicator {
     /// This rank, in 0..<count.
     public let rank: Int
@@ -41,6 +44,7 @@ internal import SwitchModel
     }
 
     let fabric: Fabric
+    /// The flags that tell whether the run is over, and which ranks have left it.
     let signals: FailureSignals
     /// The rendezvous in shared memory; nil on a modelled clock and across processes.
     let shared: MemoryRendezvous?
@@ -50,8 +54,7 @@ internal import SwitchModel
     /// The native transport's messages; nil on a modelled clock. Calls go here directly and not through `transport`,
     /// because a message takes only about 40 ns.
     let native: NativeMessages?
-    /// The native transport; nil on a modelled clock. Unmanaged to avoid reference counting: `transport` keeps it
-    /// alive.
+    /// The native transport; nil on a modelled clock. `transport` keeps it alive, so this avoids reference counting.
     let nativeWindows: Unmanaged<NativeTransport>?
     /// Whether the clock is modelled (`wall` or `virtual`): the switch model determines how long messages take.
     public let isModel: Bool
@@ -70,6 +73,7 @@ internal import SwitchModel
     /// When this rank last read a window, in seconds of the modelled clock; 0 on the native clock.
     public internal(set) var lastReadSeconds = 0.0
 
+    /// `lane` is 0 for the rank's main program, and above 0 for its background tasks.
     init(fabric: Fabric, rank: Int, lane: Int = 0) {
         self.fabric = fabric
         self.rank = rank
@@ -120,13 +124,13 @@ internal import SwitchModel
     /// `body`.
     ///
     /// `seconds` must be finite and at least 0. With `isStep` a new step of the straggler model begins; without it the
-    /// computation belongs to the current step.
+    /// computation belongs to the current step, and a timeline shows it as the work of a codec.
     public func compute<Result>(
         seconds: Double? = nil, isStep: Bool = true, _ body: () throws -> Result
     ) throws -> Result {
         if let seconds { precondition(seconds >= 0 && seconds.isFinite, "\(seconds) seconds of computation") }
         if !isModel { return try unmodelled(body) }
-        let (result, duration) = try timed(seconds, isStep, body)
+        let (result, duration) = try timed(seconds, isStep: isStep, body)
         let start = now
         try call { () throws(FabricError) in try transport.endComputation(seconds: duration) }
         fabric.scheduler?.recorder?.note(rank, isCoding: !isStep, from: start, to: now)
@@ -143,7 +147,7 @@ internal import SwitchModel
     ) throws -> Result? {
         if let seconds { precondition(seconds >= 0 && seconds.isFinite, "\(seconds) seconds of computation") }
         try check(peer)
-        let (result, duration) = isModel ? try timed(seconds, true, body) : (try unmodelled(body), 0)
+        let (result, duration) = isModel ? try timed(seconds, isStep: true, body) : (try unmodelled(body), 0)
         let start = now
         let hasFinished = try call { () throws(FabricError) in
             try transport.endComputation(seconds: duration, untilMessageFrom: peer)
@@ -155,13 +159,15 @@ internal import SwitchModel
     /// Begins a computation on a modelled clock and runs `body`. Returns the result of `body` and the modelled
     /// duration, which includes the straggler's factor. The caller must end the computation.
     func timed<Result>(
-        _ seconds: Double?, _ isStep: Bool, _ body: () throws -> Result
+        _ seconds: Double?, isStep: Bool, _ body: () throws -> Result
     ) throws -> (Result, seconds: Double) {
         enter(.computing)
         if isStep { steps += 1 }
         let straggler = fabric.straggler
         // A trace records the durations of whole steps, so it does not apply to the smaller computations within a step.
-        let factor = isStep || !straggler.isTrace ? straggler.factor(rank: rank, step: max(steps, 1) - 1) : 1
+        let isSlowed = isStep || !straggler.isTrace
+        // Steps count from 0. Work before the first step belongs to step 0.
+        let factor = isSlowed ? straggler.factor(rank: rank, step: max(steps, 1) - 1) : 1
         transport.beginComputation()
         // If the duration is given, this skips measuring it. Reading the thread's processor time is a system call,
         // which can take longer than computing a small gradient.
@@ -181,6 +187,7 @@ internal import SwitchModel
     /// Waits until this rank's send port is free, that is until its messages are on their way. Returns at once on the
     /// native clock.
     public func awaitSendPort() throws(FabricError) {
+        // The native clock has no ports, but the call may still have to log the transfer, or throw.
         if native == nil || isLogged || signals.isOver { try awaitSendPortOfTransport() }
     }
 
@@ -255,7 +262,7 @@ internal import SwitchModel
 
     // MARK: The end of the run
 
-    /// Runs a call of the transport. If it throws, this rank leaves the run.
+    /// Runs a call of the transport. If it throws, or if the run is already over, this rank leaves the run.
     func call<Result>(_ body: () throws(FabricError) -> Result) throws(FabricError) -> Result {
         if signals.isOver { throw leaveEndedRun() }
         do { return try body() } catch { throw leaveRun(error) }
@@ -268,10 +275,11 @@ internal import SwitchModel
 
     // This is not inlined, to keep the code of successful calls short.
     @inline(never) private func refusal(of peer: Int) -> FabricError {
-        peer < 0 || peer >= count || peer == rank
-            ? leaveRun(.noSuchPeer(rank: rank, peer: peer, count: count)) : leaveEndedRun()
+        let isInvalid = peer < 0 || peer >= count || peer == rank
+        return isInvalid ? leaveRun(.noSuchPeer(rank: rank, peer: peer, count: count)) : leaveEndedRun()
     }
 
+    /// Adds one message of this size to `traffic`.
     func count(_ traffic: inout Traffic, _ bytes: Int) {
         traffic.bytes &+= bytes
         traffic.messages &+= 1
