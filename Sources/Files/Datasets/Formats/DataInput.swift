@@ -3,7 +3,8 @@
 
 public import Platform
 
-/// An open file, standard input or lent arrays, decompressed and with its format recognised. It can be read only once.
+/// An open file, standard input, or arrays in a calling program's memory. The data are decompressed, and their format
+/// is recognised. They can be read only once.
 public final class DataInput {
     /// The path as the user gave it; `-` for standard input.
     public let path: String
@@ -64,23 +65,24 @@ public final class DataInput {
         }
         file = try TextFile(path, expected: "a data file")
         let (decoder, canBeMapped) = try file.decoder()
+        // Up to three conversions are stacked on `head`: unzipping, another encoding, and other line ends.
         var head = try HeadDecoder(decoder, byteCount: Self.headBytes)
         var name = file.name
         var isConverted = false
         var zip: ZipFile?
         var isSparseMatrix = false
         if ZipFile.isZip(head.head) {
-            let file =
+            let archive =
                 canBeMapped
                 ? try ZipFile(name: file.name, descriptor: file.descriptor)
                 : try ZipFile(name: file.name, reading: head)
-            if let table = try file.onlyFile() {
+            if let table = try archive.onlyFile() {
                 head = try HeadDecoder(table.content, byteCount: Self.headBytes)
                 name = table.name
                 isConverted = true
             } else {
-                zip = file
-                isSparseMatrix = SparseMatrix.isMatrix(try file.arrayNames())
+                zip = archive
+                isSparseMatrix = SparseMatrix.isMatrix(try archive.arrayNames())
             }
         }
         arrays = zip
@@ -101,7 +103,8 @@ public final class DataInput {
         self.canBeMapped = canBeMapped && !isConverted
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
         if !isArray { try Self.requireText(head.head, name: file.name) }
-        if isSparseMatrix || format != nil && earlier == nil {
+        let skipsDetection = isSparseMatrix || (format != nil && earlier == nil)
+        if skipsDetection {
             let known = format ?? .libsvm
             recognisedFormat = known
             self.format = known
@@ -166,7 +169,7 @@ public final class DataInput {
 
     /// Calls `read` and returns its result. Throws if the file changed meanwhile. That error replaces any error from
     /// `read`, because the change is its likely cause.
-    func unchanged<Result: ~Copyable>(
+    func checkingForChanges<Result: ~Copyable>(
         _ read: () throws(InputError) -> Result
     ) throws(InputError) -> Result {
         do throws(InputError) {

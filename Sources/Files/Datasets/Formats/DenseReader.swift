@@ -100,7 +100,8 @@ public struct DenseReader: Sendable {
     /// - Precondition: the data are dense.
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
-        let (dataset, textBytes, notes, spelling) = try input.unchanged { () throws(InputError) in try readDense(input)
+        let (dataset, textBytes, notes, spelling) = try input.checkingForChanges { () throws(InputError) in
+            try readDense(input)
         }
         let mayGrow = options.addsCategories && input.format == .csv
         if let like = options.like, like.count != dataset.columnCount, !mayGrow {
@@ -129,7 +130,7 @@ public struct DenseReader: Sendable {
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: chunkBytes)
         let ((dataset, spelling), notes) = unsafe try reader.read(text.text) { fields throws(InputError) in
             if options.addsCategories { fields.addNewCategories() }
-            return (try fields.denseRows(isLikeOthers: options.like != nil), fields.spelling)
+            return (try fields.denseRows(followsTraining: options.like != nil), fields.spelling)
         }
         return (dataset, unsafe text.text.count, notes, spelling)
     }
@@ -138,6 +139,7 @@ public struct DenseReader: Sendable {
         let bytes = try ByteReader(input)
         let rows = try Self.array(input.name, input.format, bytes)
         let labels = try labelPath(input).map(Self.labels(at:))
+        // A number means a column of the rows. Anything else is the path of a file with one number per row.
         let groups = try options.groups.flatMap { path throws(InputError) in
             Int(path) == nil ? try Self.labels(at: path) : nil
         }
@@ -150,7 +152,7 @@ public struct DenseReader: Sendable {
         guard input.format == .idx || input.format == .npy else {
             throw InputError(at: path, found: "another kind of file", expected: "an IDX or NPY file with labels")
         }
-        return try input.unchanged { () throws(InputError) in
+        return try input.checkingForChanges { () throws(InputError) in
             try array(input.name, input.format, ByteReader(input), asLabels: true)
         }
     }
@@ -178,7 +180,7 @@ public struct DenseReader: Sendable {
 
     /// The names of the arrays with the rows and the labels; nil for the usual names. Without an option, they are the
     /// names in the training file if this file has them, too.
-    private func arrays(in all: any NamedArrays) throws(InputError) -> (rows: String?, labels: String?) {
+    private func wantedArrayNames(in all: any NamedArrays) throws(InputError) -> (rows: String?, labels: String?) {
         guard let earlier = options.earlier, earlier.array != nil || earlier.labelArray != nil else {
             return (options.array, options.label)
         }
@@ -192,7 +194,7 @@ public struct DenseReader: Sendable {
         guard let all = input.arrays else {
             throw InputError(at: input.name, found: "another kind of file", expected: "a zip file of NumPy arrays")
         }
-        let wanted = try arrays(in: all)
+        let wanted = try wantedArrayNames(in: all)
         var names: [String] = []
         var rows: NumberArray?
         var labels: NumberArray?
@@ -229,10 +231,12 @@ public struct DenseReader: Sendable {
         }
         let numbered = try dataset(rows, labels: labels, groups: groups)
         guard let columnNames else { return (numbered, textBytes, [], nil) }
+        // The archive also has the names of the columns, as the bytes of a JSON text.
         let (named, spelling) = try ArrayNames.naming(numbered, json: columnNames)
         return (named, textBytes, [], spelling)
     }
 
+    /// Reads the header and the numbers of an IDX or NPY file.
     static func array(
         _ name: String, _ format: DataFormat, _ bytes: ByteReader, asLabels: Bool = false
     ) throws(InputError) -> NumberArray {

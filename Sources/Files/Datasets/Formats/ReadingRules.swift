@@ -11,12 +11,13 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     /// The key in the metadata of a safetensors file.
     package static let key = "reading"
 
-    /// The raw value of the format; nil if detection alone always suffices.
+    /// The raw value of the training file's format; nil if detection alone always suffices.
     private var format: String?
     /// The format that was detected, if an option has overruled it.
     private var mistakenFormat: String?
     /// The encoding of text files, if an option has named it.
     package var encoding: String?
+    /// The separator, the header and the decimal mark of the training file, if it was a table.
     package var table: TableSpelling?
     /// The lists of `DenseReader.Options` with the same names.
     package var missing, ignored, categories: [String]?
@@ -68,8 +69,9 @@ package struct ReadingRules: Codable, Sendable, Equatable {
         guard let trained = format.flatMap(DataFormat.init) else { return recognised }
         // A text without a known separator is recognised as LIBSVM, even if it has no INDEX:VALUE.
         let isUnknown = recognised == .libsvm && !head.contains(UInt8(ascii: ":"))
-        let isAlike = recognised.rawValue == mistakenFormat || trained == .ratings && recognised == .csv
-        return isUnknown || isAlike ? trained : recognised
+        let repeatsMistake = recognised.rawValue == mistakenFormat
+        let mayBeRatings = trained == .ratings && recognised == .csv
+        return isUnknown || repeatsMistake || mayBeRatings ? trained : recognised
     }
 
     /// Whether the user has named or declared this column of the training file as categorical.

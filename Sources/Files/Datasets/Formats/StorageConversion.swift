@@ -10,7 +10,9 @@ extension SparseDataset {
     package var canBeDense: Bool { featureCount <= Self.mostColumns }
 
     /// Whether a dense copy is small, or takes at most four times the memory of these rows.
-    package var hasSmallDenseCopy: Bool { 4 * rowCount * featureCount <= max(Self.smallCopyBytes, 4 * byteCount) }
+    package var hasSmallDenseCopy: Bool {
+        MemoryLayout<Float>.size * rowCount * featureCount <= max(Self.smallCopyBytes, 4 * byteCount)
+    }
 
     /// Converts to dense rows, leaving out features beyond `columns`. A feature that is always 0 or 1 becomes an
     /// indicator, which is not standardised.
@@ -23,12 +25,13 @@ extension SparseDataset {
                 at: name, found: "\(width) features", expected: "1 to \(Self.mostColumns) for a network")
         }
         // Standardising copies the training rows and the test rows, one after the other.
-        let memory = MemoryEstimate(4 * width, times: rowCount + testRows + max(rowCount, testRows))
+        let memory = MemoryEstimate(
+            MemoryLayout<Float>.size * width, times: rowCount + testRows + max(rowCount, testRows))
         try memory.requireFit(at: name, "\(rowCount) dense rows" + (testRows > 0 ? " and \(testRows) test rows" : ""))
         let values = try PageBuffer<Float>(count: rowCount * width, hugePages: true)
         let source = unsafe rows
         let target = unsafe values.pointer
-        let areBinary = Blocks.map(of: rowCount, length: max(256, Blocks.length(forRowsOf: width))) { block in
+        let isBinaryByBlock = Blocks.map(of: rowCount, length: max(256, Blocks.length(forRowsOf: width))) { block in
             var isBinary = Array(repeating: true, count: width)
             for row in block {
                 for k in unsafe source.rowOffsets[row]..<source.rowOffsets[row + 1] {
@@ -41,7 +44,7 @@ extension SparseDataset {
             }
             return isBinary
         }
-        let isBinary = (0..<width).map { column in areBinary.allSatisfy { $0[column] } }
+        let isBinary = (0..<width).map { column in isBinaryByBlock.allSatisfy { $0[column] } }
         let all = (0..<width).map {
             isBinary[$0] ? DenseColumn(column: "\($0 + 1)", category: "1") : DenseColumn(name: "\($0 + 1)")
         }
@@ -70,6 +73,7 @@ extension DenseDataset {
             (rows.lowerBound * width..<rows.upperBound * width).count { unsafe source[$0] != 0 }
         }
         let count = starts[starts.count - 1]
+        // A nonzero (index and value) takes 8 bytes, and so does the offset of a row.
         try MemoryEstimate.requireRoomForCopy(of: count + rowCount, bytes: 8, at: name)
         let offsets = try PageBuffer<Int>(count: rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: count, hugePages: true)

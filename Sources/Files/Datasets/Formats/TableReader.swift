@@ -28,6 +28,7 @@ package struct TableReader {
     package var positive: [String]?
     /// Whether the model cannot use dense rows.
     package var needsSparseRows = false
+    /// Whether the rows are for training, so that a table without labels is an error.
     package var needsLabels = false
     /// Whether to widen the scales of `Form.like` for columns whose values are out of range.
     package var widensScales = false
@@ -35,7 +36,9 @@ package struct TableReader {
     package var hasIntercept = true
     /// The rows that will be held out for testing. The scales of sparse rows are fitted without them.
     package var holdOut: (rule: HoldOut, seed: UInt64)?
+    /// The reader for dense rows. Its options also apply to sparse rows.
     package var dense: DenseReader
+    /// If the table has more categories than this, they are hashed into this many features.
     package var mostCodes = TableEncoding.mostCodes
     private let team: WorkerTeam
 
@@ -50,24 +53,17 @@ package struct TableReader {
         let start = monotonicNanoseconds()
         var options = dense.options
         if case .like(let encoding) = form {
-            // Give each categorical column one dummy category, so that the reader treats all its fields as strings.
-            options.like = encoding.columns.map {
-                $0.scale == nil
-                    ? DenseColumn(column: $0.name, category: "", joinsWholeNumbers: $0.joinsWholeNumbers == true)
-                    : DenseColumn(
-                        name: $0.name, hasDates: $0.hasDates == true, isDayFirst: $0.isDayFirst, firstYear: $0.firstYear
-                    )
-            }
+            options.like = encoding.columns.map(Self.denseColumn)
             options.likeColumns = encoding.fileColumns
             options.usualLabel = encoding.label
         }
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: dense.chunkBytes)
-        return try input.unchanged { () throws(InputError) -> Rows in
+        return try input.checkingForChanges { () throws(InputError) -> Rows in
             let text = try input.wholeText()
-            let (rows, notes) = unsafe try reader.read(text.text) { fields throws(InputError) -> Made in
-                if needsLabels && fields.labelName == nil { throw fields.lacksLabels(path: input.path) }
+            let (rows, notes) = unsafe try reader.read(text.text) { fields throws(InputError) -> ParsedTable in
+                if needsLabels && fields.labelName == nil { throw fields.missingLabelsError(path: input.path) }
                 guard let encoding = try encoding(of: fields, as: form) else {
-                    return .dense(try fields.denseRows(isLikeOthers: false), fields.spelling)
+                    return .dense(try fields.denseRows(followsTraining: false), fields.spelling)
                 }
                 return .sparse(try fields.sparseRows(encoding, needsEveryRow: options.needsEveryRow))
             }
@@ -82,8 +78,18 @@ package struct TableReader {
         }
     }
 
+    /// A categorical column gets one dummy category, so that the reader treats all its fields as strings.
+    private static func denseColumn(_ column: TableEncoding.Column) -> DenseColumn {
+        if column.scale == nil {
+            return DenseColumn(column: column.name, category: "", joinsWholeNumbers: column.joinsWholeNumbers == true)
+        }
+        return DenseColumn(
+            name: column.name, hasDates: column.hasDates == true, isDayFirst: column.isDayFirst,
+            firstYear: column.firstYear)
+    }
+
     /// The rows, before their reading time and notes are known.
-    private enum Made {
+    private enum ParsedTable {
         case dense(DenseDataset, TableSpelling)
         case sparse(SparseTable)
     }
@@ -99,16 +105,15 @@ package struct TableReader {
         }
         try fields.checkSentences(isTraining: needsLabels)
         fields.removeUniqueTexts()
-        func fitted(hashing: Int? = nil, usual: ColumnScaling? = nil) throws(InputError) -> TableEncoding {
-            let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)
-            return try fields.encoding(
-                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive)
+        var defaultScaling: ColumnScaling { (hasClasses ?? fields.hasClassLabels) ? .logarithmic : .byKind }
+        func fitted(hashing: Int?, byDefault: ColumnScaling) throws(InputError) -> TableEncoding {
+            try fields.encoding(
+                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? byDefault, positive: positive)
         }
-        if case .sparse(let hashing) = form { return try fitted(hashing: hashing) }
-        let counts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }
-        guard let most = counts.max(), most > CategoryTable.limit else {
-            return needsSparseRows ? try fitted(usual: .byKind) : nil
-        }
-        return try fitted()
+        if case .sparse(let hashing) = form { return try fitted(hashing: hashing, byDefault: defaultScaling) }
+        let categoryCounts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }
+        let isTooWideForDense = categoryCounts.contains { $0 > CategoryTable.limit }
+        if isTooWideForDense { return try fitted(hashing: nil, byDefault: defaultScaling) }
+        return needsSparseRows ? try fitted(hashing: nil, byDefault: .byKind) : nil
     }
 }

@@ -12,8 +12,10 @@ package struct TextFormat {
     /// The number of rows that make the result certain. The vote also ends when one side leads by this many.
     private static let leastRows = 25
 
-    /// Examines the first bytes of a text. Unless `isWhole`, they may end in the middle of a line.
+    /// Examines the first bytes of a text. Unless `isWhole`, they may end in the middle of a line. `isNamedTable` means
+    /// that the file's name ends in `.csv` or `.tsv`.
     package init(head: [UInt8], isWhole: Bool, isNamedTable: Bool) {
+        // Data with a zero byte are not text, so their lines cannot vote.
         if head.contains(0) {
             format = isNamedTable ? .csv : .libsvm
             isCertain = true
@@ -66,27 +68,31 @@ package struct TextFormat {
 
     /// Whether a line is `LABEL INDEX:VALUE …`, possibly with another token, such as a weight, before the first pair.
     private static func isSparse(_ tokens: [Token]) -> Bool {
-        guard let first = tokens.indices.dropFirst().prefix(2).first(where: { isPair(tokens[$0], behind: tokens[0]) })
-        else { return false }
-        // A date and a time, such as `2023-05-04 10:00`, look like a label and a pair.
-        let isDate = { (token: Token) in
-            !token.contains(UInt8(ascii: ","))
-                && "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
+        let secondAndThird = tokens.indices.dropFirst().prefix(2)
+        guard let firstPair = secondAndThird.first(where: { isPair(tokens[$0], after: tokens[0]) }) else {
+            return false
         }
-        if tokens.prefix(2).contains(where: { !$0.contains(UInt8(ascii: ":")) && isDate($0) }) { return false }
+        // A date and a time, such as `2023-05-04 10:00`, look like a label and a pair.
+        if tokens.prefix(2).contains(where: isDate) { return false }
         // A time of day can also look like INDEX:VALUE, as in `7,lunch at 12:30` or `7 12:30 0.5`. So if all pairs
         // could be times, the line must consist of a numeric label and pairs only.
-        let pairs = tokens[first...].filter { $0.contains(UInt8(ascii: ":")) }
+        let pairs = tokens[firstPair...].filter { $0.contains(UInt8(ascii: ":")) }
         guard pairs.allSatisfy({ WrittenDate(Array($0), isDayFirst: false) != nil }) else { return true }
-        return isNumber(tokens[0]) && pairs.count == tokens.count - first
+        return isNumber(tokens[0]) && pairs.count == tokens.count - firstPair
+    }
+
+    /// Whether a token has one of `-/.` at least twice after its first byte, and neither a colon nor a comma.
+    private static func isDate(_ token: Token) -> Bool {
+        if token.contains(UInt8(ascii: ":")) || token.contains(UInt8(ascii: ",")) { return false }
+        return "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
     }
 
     /// Whether a token is INDEX:VALUE.
     ///
     /// A comma usually means that the line is CSV, as in `12:30,lunch`. The exception is a decimal comma in VALUE,
     /// after a numeric label. That token counts as a pair, so that the LIBSVM reader can report the comma as an error.
-    private static func isPair(_ token: Token, behind label: Token) -> Bool {
-        let isDigit = { (byte: UInt8) in byte &- 48 < 10 }
+    private static func isPair(_ token: Token, after label: Token) -> Bool {
+        let isDigit = { (byte: UInt8) in byte &- UInt8(ascii: "0") < 10 }
         guard token.first.map(isDigit) == true, token.contains(UInt8(ascii: ":")) else { return false }
         if !token.contains(UInt8(ascii: ",")) { return true }
         let value = token.drop(while: isDigit).dropFirst()

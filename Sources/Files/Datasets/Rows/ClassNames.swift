@@ -14,7 +14,8 @@ package struct ClassNames: Codable, Sendable, Equatable {
 extension ClassNames {
     /// The classes of a new model. Nil if all `names` are small whole numbers, which can be labels themselves.
     package init?(fitting names: [String], positive: [String]?) throws(InputError) {
-        if names.allSatisfy({ Spellings.isWholeNumber($0.utf8) && $0.count < 8 || $0 == "+1" }) { return nil }
+        // A Float holds every integer of up to 7 digits exactly.
+        if names.allSatisfy({ (Spellings.isWholeNumber($0.utf8) && $0.count < 8) || $0 == "+1" }) { return nil }
         if let positive, names.count > 2 {
             self.init(names: try names.twoClasses(positive: positive), positive: positive)
         } else {

@@ -38,13 +38,13 @@ package struct DatasetProfile: Sendable {
             most = max(most, end - begin)
         }
         // An array with a counter per feature is fastest, unless there are far more features than nonzeros.
-        let isDense = dataset.featureCount / 16 <= dataset.nonzeroCount
-        var features = isDense ? try Self.countInPlace(dataset) : try Self.countBySorting(dataset)
+        let usesCounters = dataset.featureCount / 16 <= dataset.nonzeroCount
+        var features = usesCounters ? try Self.countWithCounters(dataset) : try Self.countBySorting(dataset)
         let shared = features.reduce(0.0) { sum, feature in
             let share = Double(feature.rows) / Double(dataset.rowCount)
             return sum + share * share
         }
-        features.sort { ($1.rows, $0.feature) < ($0.rows, $1.feature) }
+        features.sort { a, b in a.rows == b.rows ? a.feature < b.feature : a.rows > b.rows }
         rowCount = dataset.rowCount
         featureCount = dataset.featureCount
         nonzeroCount = dataset.nonzeroCount
@@ -57,7 +57,7 @@ package struct DatasetProfile: Sendable {
     }
 
     /// The features that occur, ascending. Time and memory grow with the number of features.
-    private static func countInPlace(_ dataset: SparseDataset) throws(InputError) -> [FeatureCount] {
+    private static func countWithCounters(_ dataset: SparseDataset) throws(InputError) -> [FeatureCount] {
         let counters = try PageBuffer<UInt32>(count: dataset.featureCount)
         let counts = unsafe UnsafeMutableBufferPointer(start: counters.pointer, count: dataset.featureCount)
         let rows = unsafe dataset.rows
@@ -70,7 +70,7 @@ package struct DatasetProfile: Sendable {
         return features
     }
 
-    /// Like `countInPlace`, but time and memory grow with the number of nonzeros instead.
+    /// Like `countWithCounters`, but time and memory grow with the number of nonzeros instead.
     private static func countBySorting(_ dataset: SparseDataset) throws(InputError) -> [FeatureCount] {
         let copy = try PageBuffer<UInt32>(count: dataset.nonzeroCount)
         var indices = unsafe UnsafeMutableBufferPointer(start: copy.pointer, count: dataset.nonzeroCount)

@@ -9,7 +9,7 @@ extension DenseDataset {
     /// rows, pass its classes as `names`. Throws if there are no labels, if more than `LabelSummary.limit` are
     /// distinct, or if one is not among `names`.
     package func classified(as names: [String]? = nil) throws(InputError) -> DenseDataset {
-        guard let summary = labelSummary() else { throw unlabelled() }
+        guard let summary = labelSummary() else { throw missingLabelsError() }
         if let classNames, names == nil || names == classNames { return self }
         guard case .distinct(let counts) = summary else {
             throw InputError(
@@ -18,17 +18,19 @@ extension DenseDataset {
         }
         let labelTexts = counts.map { count in classNames.map { $0[Int(count.label.value)] } ?? count.label.text }
         let names = names ?? labelTexts
+        let numbers = names.places(ofLabels: labelTexts)
         var classes: [(label: Label, number: Float)] = []
-        for (count, (text, number)) in zip(counts, zip(labelTexts, names.places(ofLabels: labelTexts))) {
-            guard let number else {
+        for (k, text) in labelTexts.enumerated() {
+            guard let number = numbers[k] else {
                 let known = names.prefix(20).joined(separator: ", ") + (names.count > 20 ? ", …" : "")
                 throw InputError(
                     at: name, found: "label \"\(text)\"", expected: "one of the model's \(names.count) classes \(known)"
                 )
             }
-            classes.append((count.label, Float(number)))
+            classes.append((counts[k].label, Float(number)))
         }
         let sorted = classes.sorted { $0.label < $1.label }
+        // Find the class of each row by binary search.
         let indices = try labels.mapped { label in sorted[sorted.partitioningIndex { $0.label >= label }].number }
         return with(labels: indices, classNames: names)
     }
@@ -70,15 +72,14 @@ extension DenseDataset {
     ///
     /// Throws if there are no labels, or if they are strings.
     package func measured() throws(InputError) -> DenseDataset {
-        if labelName == nil { throw unlabelled() }
+        if labelName == nil { throw missingLabelsError() }
         guard let classNames else { return self }
         throw InputError(
             at: name, found: "labels that are texts, such as \"\(classNames[0])\"",
             expected: "numeric labels for a squared loss")
     }
 
-    /// The error for data without labels.
-    private func unlabelled() -> InputError {
+    private func missingLabelsError() -> InputError {
         let isRatings = RatingColumns(fileColumns ?? []).areKnown
         return InputError(
             at: name, found: "rows without labels",
@@ -91,10 +92,11 @@ extension [String] {
     /// Returns the index of each label in this array of class names, or nil for a label that is not in it. Differences
     /// of spelling are ignored.
     package func places(ofLabels labels: [String]) -> [Int?] {
-        let places = Spellings(self)
-        func asNumber(_ text: String) -> String { Label(parsing: text)?.text ?? text }
-        let numbers = Spellings(map(asNumber))
-        return labels.map { places[$0] ?? places[asNumber($0)] ?? numbers[asNumber($0)] }
+        /// One spelling for each number, so that `1.0` matches `1`. Other strings stay as they are.
+        func normalised(_ text: String) -> String { Label(parsing: text)?.text ?? text }
+        let byName = Spellings(self)
+        let byNormalisedName = Spellings(map(normalised))
+        return labels.map { byName[$0] ?? byName[normalised($0)] ?? byNormalisedName[normalised($0)] }
     }
 
     /// Merges these classes into a negative and a positive one, and returns the two names. Throws if a label in

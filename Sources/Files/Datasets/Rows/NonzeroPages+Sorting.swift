@@ -11,14 +11,16 @@ extension NonzeroPages {
         team: WorkerTeam
     ) throws(InputError) -> NonzeroPages {
         let rows = rowOffsets.count - 1
-        let length = max(1, Blocks.usualLength / 8 / (1 + indices.count / max(1, rows)))
+        let nonzerosPerRow = 1 + indices.count / max(1, rows)
+        let nonzerosPerBlock = Blocks.usualLength / 8
+        let blockRows = max(1, nonzerosPerBlock / nonzerosPerRow)
         // Each block sorts its own rows.
         nonisolated(unsafe) let offsets = unsafe rowOffsets.pointer
         nonisolated(unsafe) let features = unsafe indices.pointer
         nonisolated(unsafe) let numbers = unsafe values.pointer
         // Relaxed ordering suffices: the end of the loop orders the stores before the load.
         let hasRepeats = Atomic(false)
-        team.forEachBlock(of: rows, length: length) { block in
+        team.forEachBlock(of: rows, length: blockRows) { block in
             // Each pair has the feature in its upper 32 bits and the value in its lower ones, so it sorts by feature.
             var pairs: [UInt64] = []
             for row in block {
@@ -36,7 +38,7 @@ extension NonzeroPages {
         }
         var nonzeroCount = indices.count
         if hasRepeats.load(ordering: .relaxed) {
-            nonzeroCount = unsafe addRepeats(offsets, features, numbers, rows: rows, length: length)
+            nonzeroCount = unsafe addRepeats(offsets, features, numbers, rows: rows, blockRows: blockRows)
         }
         try indices.resize(to: nonzeroCount)
         try values.resize(to: nonzeroCount)
@@ -47,21 +49,22 @@ extension NonzeroPages {
     /// remaining nonzeros.
     private static func addRepeats(
         _ offsets: UnsafeMutablePointer<Int>, _ features: UnsafeMutablePointer<UInt32>,
-        _ numbers: UnsafeMutablePointer<Float>, rows: Int, length: Int
+        _ numbers: UnsafeMutablePointer<Float>, rows: Int, blockRows: Int
     ) -> Int {
-        let most = Float.greatestFiniteMagnitude
+        let greatestFloat = Float.greatestFiniteMagnitude
         // Save the start of each block first. It is also the end of the previous block, which another thread will
         // change.
-        let starts = stride(from: 0, to: rows, by: length).map { unsafe offsets[$0] }
-        let kept = Blocks.map(of: rows, length: length) { block in
-            let first = starts[block.lowerBound / length]
-            var next = first
-            var start = first
+        let starts = stride(from: 0, to: rows, by: blockRows).map { unsafe offsets[$0] }
+        let kept = Blocks.map(of: rows, length: blockRows) { block in
+            let blockStart = starts[block.lowerBound / blockRows]
+            var next = blockStart
+            var rowStart = blockStart
             for row in block {
-                let end = unsafe offsets[row + 1]
-                for k in start..<end {
-                    if unsafe k > start && features[k] == features[next - 1] {
-                        unsafe numbers[next - 1] = min(max(numbers[next - 1] + numbers[k], -most), most)
+                let rowEnd = unsafe offsets[row + 1]
+                for k in rowStart..<rowEnd {
+                    if unsafe k > rowStart && features[k] == features[next - 1] {
+                        let sum = unsafe numbers[next - 1] + numbers[k]
+                        unsafe numbers[next - 1] = min(max(sum, -greatestFloat), greatestFloat)
                     } else {
                         unsafe features[next] = features[k]
                         unsafe numbers[next] = numbers[k]
@@ -69,14 +72,14 @@ extension NonzeroPages {
                     }
                 }
                 unsafe offsets[row + 1] = next
-                start = end
+                rowStart = rowEnd
             }
-            return first..<next
+            return blockStart..<next
         }
         unsafe Blocks.closeGaps(between: kept, in: features)
         let places = unsafe Blocks.closeGaps(between: kept, in: numbers)
-        Blocks.forEach(of: rows, length: length) { block in
-            let shift = kept[block.lowerBound / length].lowerBound - places[block.lowerBound / length].lowerBound
+        Blocks.forEach(of: rows, length: blockRows) { block in
+            let shift = kept[block.lowerBound / blockRows].lowerBound - places[block.lowerBound / blockRows].lowerBound
             for row in block { unsafe offsets[row + 1] -= shift }
         }
         return places.last?.upperBound ?? 0

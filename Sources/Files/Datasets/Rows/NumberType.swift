@@ -18,7 +18,7 @@ struct NumberType: Equatable {
     var columnKind: DenseColumn.Kind { isByte ? .pixel : .numeric }
 
     /// Whether this type has numbers that a Float cannot represent exactly.
-    var needsDouble: Bool { byteCount == 8 || byteCount == 4 && kind != .real }
+    var needsDouble: Bool { byteCount == 8 || (byteCount == 4 && kind != .real) }
 
     /// Converts `count` numbers, at any address, to Float or Double. Numbers beyond the range of that type become
     /// infinite.
@@ -26,14 +26,14 @@ struct NumberType: Equatable {
         _ count: Int, at raw: UnsafeRawPointer, into target: UnsafeMutablePointer<Value>
     ) {
         switch (kind, byteCount) {
-        case (.unsigned, 1): unsafe integers(UInt8.self, count, raw, target)
-        case (.unsigned, 2): unsafe integers(UInt16.self, count, raw, target)
-        case (.unsigned, 4): unsafe integers(UInt32.self, count, raw, target)
-        case (.unsigned, 8): unsafe integers(UInt64.self, count, raw, target)
-        case (.signed, 1): unsafe integers(Int8.self, count, raw, target)
-        case (.signed, 2): unsafe integers(Int16.self, count, raw, target)
-        case (.signed, 4): unsafe integers(Int32.self, count, raw, target)
-        case (.signed, 8): unsafe integers(Int64.self, count, raw, target)
+        case (.unsigned, 1): unsafe convertIntegers(UInt8.self, count, raw, target)
+        case (.unsigned, 2): unsafe convertIntegers(UInt16.self, count, raw, target)
+        case (.unsigned, 4): unsafe convertIntegers(UInt32.self, count, raw, target)
+        case (.unsigned, 8): unsafe convertIntegers(UInt64.self, count, raw, target)
+        case (.signed, 1): unsafe convertIntegers(Int8.self, count, raw, target)
+        case (.signed, 2): unsafe convertIntegers(Int16.self, count, raw, target)
+        case (.signed, 4): unsafe convertIntegers(Int32.self, count, raw, target)
+        case (.signed, 8): unsafe convertIntegers(Int64.self, count, raw, target)
         case (.real, 2):
             for k in 0..<count { unsafe target[k] = Value(Float16(bitPattern: word(UInt16.self, k, raw))) }
         case (.real, 4):
@@ -50,21 +50,22 @@ struct NumberType: Equatable {
     func convert<Value: FixedWidthInteger>(
         _ count: Int, at raw: UnsafeRawPointer, into target: UnsafeMutablePointer<Value>, atMost limit: Int
     ) -> Bool {
-        func words<Word: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(_: Word.Type) -> Bool {
+        func convertWords<Word: FixedWidthInteger & UnsignedInteger & BitwiseCopyable>(_: Word.Type) -> Bool {
             var largest: Word = 0
             for k in 0..<count {
                 let word = unsafe word(Word.self, k, raw)
                 largest = max(largest, word)
                 unsafe target[k] = Value(truncatingIfNeeded: word)
             }
+            // The words are read as unsigned, so a negative number has the top bit set and is the largest.
             return largest <= limit && (kind != .signed || largest.leadingZeroBitCount > 0)
         }
         if kind == .real { return false }
         return switch byteCount {
-        case 1: words(UInt8.self)
-        case 2: words(UInt16.self)
-        case 4: words(UInt32.self)
-        default: words(UInt64.self)
+        case 1: convertWords(UInt8.self)
+        case 2: convertWords(UInt16.self)
+        case 4: convertWords(UInt32.self)
+        default: convertWords(UInt64.self)
         }
     }
 
@@ -88,7 +89,7 @@ struct NumberType: Equatable {
     }
 
     @inline(__always)
-    private func integers<Word: FixedWidthInteger & BitwiseCopyable, Value: BinaryFloatingPoint>(
+    private func convertIntegers<Word: FixedWidthInteger & BitwiseCopyable, Value: BinaryFloatingPoint>(
         _: Word.Type, _ count: Int, _ raw: UnsafeRawPointer, _ target: UnsafeMutablePointer<Value>
     ) {
         for k in 0..<count { unsafe target[k] = Value(word(Word.self, k, raw)) }

@@ -16,22 +16,22 @@ struct RatingColumns {
     /// user ratings`.
     static func areNamed(by words: [String]) -> Bool {
         let names = Set(words.map { $0.lowercased().filter(\.isLetter) })
-        return [users, items, ratings].allSatisfy { role in role.contains { !names.isDisjoint(with: [$0, $0 + "id"]) } }
+        func isPresent(_ word: String) -> Bool { names.contains(word) || names.contains(word + "id") }
+        return [userWords, itemWords, ratingWords].allSatisfy { $0.contains(where: isPresent) }
     }
 
-    private static let ratings = [
+    private static let ratingWords = [
         "rating", "stars", "score", "grade", "overall", "rate", "vote", "preference", "points",
     ]
-    private static let users = [
+    private static let userWords = [
         "user", "reviewer", "customer", "member", "visitor", "client", "account", "uid", "profile", "person", "buyer",
     ]
-    private static let items = [
+    private static let itemWords = [
         "item", "movie", "film", "product", "book", "isbn", "asin", "business", "song", "track", "artist", "anime",
-        "joke",
-        "restaurant", "game", "recipe", "article", "course", "place", "beer", "sku", "iid",
+        "joke", "restaurant", "game", "recipe", "article", "course", "place", "beer", "sku", "iid",
     ]
     /// A column whose name contains one of these words is not taken for the user, the item or the rating.
-    private static let never = [
+    private static let excludedWords = [
         "time", "date", "review", "comment", "text", "summary", "genre", "helpful", "index", "year",
     ]
 
@@ -39,29 +39,33 @@ struct RatingColumns {
         let names = fields.map { $0.lowercased() }
         var equalMatches: [Int] = []
         func isID(_ k: Int) -> Bool { names[k].hasSuffix("id") }
+        func isTaken(_ k: Int) -> Bool { k == rating || k == user || k == item }
+        func hasAny(_ words: [String], in k: Int) -> Bool { words.contains { names[k].contains($0) } }
         /// The unassigned column that suits `words` best: one with exactly such a name, else one that contains it.
-        func first(_ words: [String]) -> Int? {
+        func bestMatch(_ words: [String]) -> Int? {
             if let exact = names.indices.first(where: { !isTaken($0) && words.contains(names[$0]) }) { return exact }
             let matches = names.indices.filter { k in
-                !isTaken(k) && !Self.never.contains { names[k].contains($0) && !names[k].hasPrefix("review") }
-                    && words.contains { names[k].contains($0) }
+                // The exception keeps names such as `reviewerID`.
+                let isExcluded = hasAny(Self.excludedWords, in: k) && !names[k].hasPrefix("review")
+                return !isTaken(k) && !isExcluded && hasAny(words, in: k)
             }
             // Exclude false matches: `rating_id` is not a column of ratings, and `uuid` is not a column of users.
-            let usable = matches.filter { words == Self.ratings ? !isID($0) : !["uuid", "guid"].contains(names[$0]) }
+            let isForRatings = words == Self.ratingWords
+            let usable = matches.filter { isForRatings ? !isID($0) : !["uuid", "guid"].contains(names[$0]) }
             guard let match = usable.first, !isID(match) else { return usable.first }
-            // `user_id` is a better match than `user_age`.
-            let alike = usable.filter { k in words.contains { names[k].contains($0) && names[match].contains($0) } }
+            // Among the names with the same word, `user_id` is a better match than `user_age`.
+            let matchedWords = words.filter { names[match].contains($0) }
+            let alike = usable.filter { hasAny(matchedWords, in: $0) }
             if let id = alike.first(where: isID) { return id }
             if alike.count > 1 { equalMatches = alike }
             return match
         }
-        func isTaken(_ k: Int) -> Bool { k == rating || k == user || k == item }
-        rating = first(Self.ratings)
-        user = first(Self.users)
-        item = first(Self.items)
+        rating = bestMatch(Self.ratingWords)
+        user = bestMatch(Self.userWords)
+        item = bestMatch(Self.itemWords)
         ambiguous = equalMatches
         others = names.indices.filter { k in
-            !isTaken(k) && !["", "id", "#"].contains(names[k]) && !Self.never.contains { names[k].contains($0) }
+            !isTaken(k) && !["", "id", "#"].contains(names[k]) && !hasAny(Self.excludedWords, in: k)
         }
     }
 
@@ -71,7 +75,8 @@ struct RatingColumns {
     /// The columns of the user, the item and, if there is one, the rating.
     func columns(_ fields: [String], needsRatings: Bool, name: String) throws(InputError) -> [Int] {
         // Up to three columns with unknown names are taken in order, unless the third looks like a time.
-        if user == nil && item == nil && fields.count <= 3 && (rating ?? 2) == 2 {
+        let mayHaveRatingThird = rating == nil || rating == 2
+        if user == nil && item == nil && fields.count <= 3 && mayHaveRatingThird {
             let third = rating == nil && fields.count == 3 ? fields[2].lowercased() : ""
             if !["time", "date", "year"].contains(where: { third.contains($0) }) { return Array(fields.indices) }
             if !needsRatings { return [0, 1] }

@@ -62,9 +62,11 @@ extension DenseDataset {
         }
     }
 
+    /// The statistics of packed rows, in which one stored number (a field) stands for all one-hot indicators of a
+    /// categorical column. That number is the category, or -1 for an unknown one, or NaN if it is missing.
     private func statistics(of packing: PackedColumns) -> [ColumnStatistics] {
         let stored = storedStatistics()
-        // The number of rows of each category.
+        // Count the rows of each category.
         let values = unsafe values.numbers
         let fields = packing.fields
         let categoricalFields = fields.indices.filter { fields[$0].categories != nil }
@@ -84,6 +86,7 @@ extension DenseDataset {
             return field.indicators.map { column in
                 let category = column - field.first
                 let rowsInCategory = counts[column]
+                // An indicator has three values: for rows with its category, with another one, and with none.
                 let parts = [
                     (rowsInCategory, packing.indicator(column, category, of: Double(category))),
                     (rowCount - rowsInCategory - stored.missing, packing.indicator(column, category, of: -1)),
@@ -100,7 +103,7 @@ extension DenseDataset {
         // Sum the differences from the first row, so that a column far from 0 loses no precision.
         let origins = (0..<width).map { c in unsafe values[c].number.isNaN ? 0 : values[c].number }
         let totals = tiles(rowCount, width) { unsafe Self.totals(values, $0, $1, width: width, origins) }
-        let counts = totals.map { $0.reduce(0) { $0 + $1.count } }
+        let counts = totals.map { blocks in blocks.reduce(0) { $0 + $1.count } }
         let means = (0..<width).map { c -> Double in
             if counts[c] == 0 { return 0 }
             let sum: Double = totals[c].reduce(0) { $0 + $1.sum }
@@ -128,20 +131,24 @@ extension DenseDataset {
     private static func tiles<Result>(
         _ rowCount: Int, _ width: Int, _ body: (_ rows: Range<Int>, _ columns: Range<Int>) -> [Result]
     ) -> [[Result]] {
-        let height = Blocks.usualLength
-        let span = 64
-        let down = (rowCount + height - 1) / height
-        let across = (width + span - 1) / span
-        let length = Blocks.length(forRowsOf: min(rowCount, height) * min(width, span))
-        let results = Blocks.elements(of: down * across, length: length) { tile in
-            let row = tile / across * height
-            let column = tile % across * span
-            return body(row..<min(rowCount, row + height), column..<min(width, column + span))
+        let tileRows = Blocks.usualLength
+        let tileColumns = 64
+        let tilesDown = (rowCount + tileRows - 1) / tileRows
+        let tilesAcross = (width + tileColumns - 1) / tileColumns
+        let tilesPerTask = Blocks.length(forRowsOf: min(rowCount, tileRows) * min(width, tileColumns))
+        let results = Blocks.elements(of: tilesDown * tilesAcross, length: tilesPerTask) { tile in
+            let row = tile / tilesAcross * tileRows
+            let column = tile % tilesAcross * tileColumns
+            return body(row..<min(rowCount, row + tileRows), column..<min(width, column + tileColumns))
         }
-        return (0..<width).map { c in (0..<down).map { results[$0 * across + c / span][c % span] } }
+        return (0..<width).map { column in
+            let (across, columnInTile) = column.quotientAndRemainder(dividingBy: tileColumns)
+            return (0..<tilesDown).map { down in results[down * tilesAcross + across][columnInTile] }
+        }
     }
 
     // Both loops use spans without checks: checking each access to an array would cost more than the sum.
+    // `value == value` is false only for NaN, which marks a missing value.
 
     private static func totals<Value: DenseElement>(
         _ values: UnsafePointer<Value>, _ rows: Range<Int>, _ columns: Range<Int>, width: Int, _ origins: [Double]
@@ -164,9 +171,9 @@ extension DenseDataset {
         var least = least.mutableSpan
         var greatest = greatest.mutableSpan
         for row in rows {
-            let row = unsafe values + row * width
+            let rowValues = unsafe values + row * width
             for c in 0..<origins.count {
-                let value = unsafe row[c]
+                let value = unsafe rowValues[c]
                 let isPresent = value == value
                 unsafe counts[unchecked: c] &+= isPresent ? 1 : 0
                 unsafe sums[unchecked: c] += isPresent ? value.number - origins[unchecked: c] : 0
@@ -186,9 +193,9 @@ extension DenseDataset {
         var sums = [Double](repeating: 0, count: columns.count)
         var squares = sums.mutableSpan
         for row in rows {
-            let row = unsafe values + row * width + columns.lowerBound
+            let rowValues = unsafe values + row * width + columns.lowerBound
             for c in 0..<means.count {
-                let value = unsafe row[c]
+                let value = unsafe rowValues[c]
                 let difference = unsafe value == value ? value.number - means[unchecked: c] : 0
                 unsafe squares[unchecked: c] += difference * difference
             }

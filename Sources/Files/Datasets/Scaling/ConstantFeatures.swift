@@ -64,27 +64,31 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
         entries.removeLast(entries.count - kept)
     }
 
-    /// Returns test rows in which these features have their training values. A run then evaluates on them what its saved
-    /// model will predict for `data`.
+    /// Returns test rows in which these features have their training values. The saved model ignores the features (see
+    /// `moveIntoIntercepts`), so it predicts for `data` what the model in training predicts for these rows.
     package func imposed(on data: SparseDataset) throws(InputError) -> SparseDataset {
         if remaining(in: data) == self { return data }
         let constant = Set(entries.map(\.feature))
-        func row(_ index: Int) -> [Entry] {
+        func imposedRow(_ index: Int) -> [Entry] {
             let varying = data.features(ofRow: index).filter { !constant.contains($0.index) }
             return (entries + varying.map { Entry(feature: $0.index, value: $0.value) }).sorted {
                 $0.feature < $1.feature
             }
         }
         let length = data.blockRows
-        let starts = Blocks.starts(of: data.rowCount, length: length) { $0.reduce(0) { $0 + row($1).count } }
-        try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + data.rowCount, bytes: 8, at: data.name)
+        let starts = Blocks.starts(of: data.rowCount, length: length) { block in
+            block.reduce(0) { $0 + imposedRow($1).count }
+        }
+        let nonzeroCount = starts[starts.count - 1]
+        // A nonzero (index and value) takes 8 bytes, and so does the offset of a row.
+        try MemoryEstimate.requireRoomForCopy(of: nonzeroCount + data.rowCount, bytes: 8, at: data.name)
         let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
-        let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
+        let indices = try PageBuffer<UInt32>(count: nonzeroCount, hugePages: true)
         let values = try PageBuffer<Float>(count: indices.count, hugePages: true)
         Blocks.forEach(of: data.rowCount, length: length) { block in
             var next = starts[block.lowerBound / length]
             for index in block {
-                for entry in row(index) {
+                for entry in imposedRow(index) {
                     unsafe indices.pointer[next] = entry.feature
                     unsafe values.pointer[next] = entry.value
                     next += 1
@@ -103,12 +107,12 @@ package struct ConstantFeatures: Codable, Sendable, Equatable {
     /// `features` of them. The intercepts follow.
     package func moveIntoIntercepts(of parameters: inout [Float], features: Int, outputs: Int, isByOutput: Bool = false)
     {
-        let intercepts = features * outputs
+        let firstIntercept = features * outputs
         for entry in entries {
             for output in 0..<outputs {
                 let feature = Int(entry.feature)
                 let weight = isByOutput ? output * features + feature : feature * outputs + output
-                parameters[intercepts + output] += parameters[weight] * entry.value
+                parameters[firstIntercept + output] += parameters[weight] * entry.value
                 parameters[weight] = 0
             }
         }

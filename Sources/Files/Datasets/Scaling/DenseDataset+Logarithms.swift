@@ -4,10 +4,12 @@
 internal import Platform
 
 extension DenseDataset {
-    /// The numeric columns, each with its position among the stored numbers of a row.
+    /// The numeric columns, each with its position among the stored numbers of a row. The two differ with `packing`,
+    /// which stores all one-hot indicators of a categorical column as one number.
     private var measurements: [(place: Int, column: Int)] {
         guard let packing else { return columns.indices.filter { columns[$0].kind != .pixel }.map { ($0, $0) } }
-        return packing.fields.enumerated().filter { $1.categories == nil }.map { ($0, $1.first) }
+        let numericFields = packing.fields.enumerated().filter { _, field in field.categories == nil }
+        return numericFields.map { place, field in (place, field.first) }
     }
 
     /// The numeric columns whose values have a heavy tail, as `NumberProfile` defines it.

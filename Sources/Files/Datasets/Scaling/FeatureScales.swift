@@ -28,12 +28,13 @@ package struct FeatureScales: Codable, Sendable, Equatable {
             let isCentred = deviation != nil && 2 * moments.count > rows
             features.append(moments.feature)
             offsets.append(isCentred ? moments.mean(rows: rows) : 0)
-            divisors.append(isCentred || scaling == .all ? deviation ?? moments.size : moments.size)
+            let nonzeroRMS = moments.size
+            let dividesByDeviation = isCentred || scaling == .all
+            divisors.append(dividesByDeviation ? (deviation ?? nonzeroRMS) : nonzeroRMS)
         }
-        if hasIntercept, centresTargets, case let targets = data.labels.statistics,
-            abs(targets.mean) > targets.deviation
-        {
-            targetOffset = targets.mean
+        if hasIntercept && centresTargets {
+            let targets = data.labels.statistics
+            if abs(targets.mean) > targets.deviation { targetOffset = targets.mean }
         }
         if features.isEmpty && targetOffset == 0 { return nil }
     }
@@ -52,7 +53,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         Dictionary(uniqueKeysWithValues: zip(features, zip(offsets, divisors).map(FeatureScale.init)))
     }
 
-    /// Returns wider scales for the features whose values in `data` are out of range. This includes new features.
+    /// Returns wider scales for the features, old or new, whose values in `data` are much larger than in training.
     package func widened(to data: SparseDataset) throws(InputError) -> FeatureScales {
         var scales = byFeature
         var isChanged = false
@@ -129,11 +130,14 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         let starts = Blocks.starts(of: data.rowCount, length: length) { block in
             let nonzeros = unsafe rows.rowOffsets[block.lowerBound]..<rows.rowOffsets[block.upperBound]
             let uncentred = nonzeros.count { k in unsafe place(rows.indices[k]).map { offsets[$0] == 0 } ?? true }
+            // The other nonzeros are replaced by one for each centred feature, not counting the sentinel.
             return uncentred + (centred.count - 1) * block.count
         }
-        try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + data.rowCount, bytes: 8, at: data.name)
+        let nonzeroCount = starts[starts.count - 1]
+        // A nonzero (index and value) takes 8 bytes, and so does the offset of a row.
+        try MemoryEstimate.requireRoomForCopy(of: nonzeroCount + data.rowCount, bytes: 8, at: data.name)
         let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
-        let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
+        let indices = try PageBuffer<UInt32>(count: nonzeroCount, hugePages: true)
         let values = try PageBuffer<Float>(count: indices.count, hugePages: true)
         Blocks.forEach(of: data.rowCount, length: length) { block in
             var next = starts[block.lowerBound / length]
@@ -193,26 +197,26 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     /// Folds the scales into the parameters: the result predicts the same on unscaled rows as `parameters` do on scaled
     /// rows. Each feature has `outputs` consecutive weights, and the intercepts come last.
     package func folded(_ parameters: [Float], outputs: Int) -> [Float] {
-        var plain = weights(parameters, outputs, /)
-        guard hasOffsets else { return plain }
-        for (j, shift) in zip(plain.indices.suffix(outputs), shifts(plain, outputs)) {
-            plain[j] = Float(Double(plain[j]) + shift)
+        var unscaled = rescalingWeights(parameters, outputs, /)
+        guard hasOffsets else { return unscaled }
+        for (j, shift) in zip(unscaled.indices.suffix(outputs), interceptShifts(unscaled, outputs)) {
+            unscaled[j] = Float(Double(unscaled[j]) + shift)
         }
-        return plain
+        return unscaled
     }
 
-    /// The error of rounding each folded intercept in `plain` to a Float; 0 if the intercept is not finite.
-    package func interceptRemainders(of plain: [Float], foldedFrom parameters: [Float], outputs: Int) -> [Double] {
-        zip(plain.indices.suffix(outputs), shifts(plain, outputs)).map { j, shift in
-            plain[j].isFinite ? Double(parameters[j]) + shift - Double(plain[j]) : 0
+    /// The error of rounding each folded intercept in `unscaled` to a Float; 0 if the intercept is not finite.
+    package func interceptRemainders(of unscaled: [Float], foldedFrom parameters: [Float], outputs: Int) -> [Double] {
+        zip(unscaled.indices.suffix(outputs), interceptShifts(unscaled, outputs)).map { j, shift in
+            unscaled[j].isFinite ? Double(parameters[j]) + shift - Double(unscaled[j]) : 0
         }
     }
 
     /// The inverse of `folded`. `remainders` are the `interceptRemainders`, if they were kept.
     package func unfolded(_ parameters: [Float], outputs: Int, remainders: [Double]? = nil) -> [Float] {
-        var scaled = weights(parameters, outputs, *)
+        var scaled = rescalingWeights(parameters, outputs, *)
         guard hasOffsets else { return scaled }
-        for (output, shift) in shifts(parameters, outputs).enumerated() {
+        for (output, shift) in interceptShifts(parameters, outputs).enumerated() {
             let j = scaled.count - outputs + output
             scaled[j] = Float(Double(scaled[j]) + (remainders?[output] ?? 0) - shift)
         }
@@ -220,7 +224,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     }
 
     /// A copy of `parameters` in which each weight w of a scaled feature is `scale(w, divisor)`.
-    private func weights(_ parameters: [Float], _ outputs: Int, _ scale: (Double, Double) -> Double) -> [Float] {
+    private func rescalingWeights(_ parameters: [Float], _ outputs: Int, _ scale: (Double, Double) -> Double) -> [Float]
+    {
         var result = unsafe parameters.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) }
         unsafe result.withUnsafeMutableBufferPointer { buffer in
             let weights = unsafe buffer
@@ -235,11 +240,15 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return result
     }
 
-    /// The amount that folding adds to each intercept. It is computed from the rounded weights in `plain`, because
+    /// The amount that folding adds to each intercept. It is computed from the rounded weights in `unscaled`, because
     /// large offsets would magnify their rounding errors.
-    private func shifts(_ plain: [Float], _ outputs: Int) -> [Double] {
-        (0..<outputs).map { output in
-            zip(features, offsets).reduce(targetOffset) { $0 - $1.1 * Double(plain[Int($1.0) * outputs + output]) }
+    private func interceptShifts(_ unscaled: [Float], _ outputs: Int) -> [Double] {
+        (0..<outputs).map { output -> Double in
+            var shift = targetOffset
+            for (feature, offset) in zip(features, offsets) {
+                shift -= offset * Double(unscaled[Int(feature) * outputs + output])
+            }
+            return shift
         }
     }
 }

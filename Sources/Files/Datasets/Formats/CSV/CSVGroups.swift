@@ -15,7 +15,7 @@ struct CSVGroups {
 
     /// The distinct fields of a chunk.
     private struct Part {
-        let text: Range<Int>
+        let bytes: Range<Int>
         /// The distinct fields; nil stands for a missing value.
         var fields: [Field?] = []
         /// For each row, its index in `fields`.
@@ -24,6 +24,7 @@ struct CSVGroups {
 
     private struct Field {
         let text: String
+        /// Nil if the text is not a number. A `Label` holds even 64-bit integers exactly.
         let number: Label?
     }
 
@@ -31,22 +32,20 @@ struct CSVGroups {
     func read(
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: [CSVChunk], name: String, team: WorkerTeam
     ) throws(InputError) -> RowGroups {
-        var parts = chunks.map { Part(text: $0.text) }
+        var parts = chunks.map { Part(bytes: $0.text) }
         unsafe try team.parse(&parts, of: text, name: name) { base, part throws(CSVFault) in
             unsafe try parse(base, &part)
         }
-        let areNumbers =
-            !layout.named.contains(column)
-            && parts.allSatisfy { $0.fields.allSatisfy { $0 == nil || $0?.number != nil } }
-        return areNumbers
+        let hasOnlyNumbers = parts.allSatisfy { part in part.fields.compactMap(\.self).allSatisfy { $0.number != nil } }
+        return hasOnlyNumbers && !layout.declaredCategorical.contains(column)
             ? try merge(parts, by: { $0.number! }, <)
             : try merge(parts, by: \.text) { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }
 
     private func parse(_ base: UnsafePointer<UInt8>, _ part: inout Part) throws(CSVFault) {
         var cursor = unsafe CSVCursor(
-            base: base, end: base + part.text.upperBound, separator: layout.syntax.separator,
-            p: base + part.text.lowerBound)
+            base: base, end: base + part.bytes.upperBound, separator: layout.syntax.separator,
+            p: base + part.bytes.lowerBound)
         var table = NameTable()
         while unsafe cursor.startRecord() {
             for k in layout.names.indices {
@@ -79,7 +78,7 @@ struct CSVGroups {
         return unsafe Field(text: field.string, number: Label(value, remainder: remainder))
     }
 
-    /// One group for each key, named by its first field in the file.
+    /// Makes one group for each key, named by its first field in the file. Missing values form a last, unnamed group.
     private func merge<Key: Hashable>(
         _ parts: [Part], by key: (Field) -> Key, _ precedes: (Key, Key) -> Bool
     ) throws(InputError) -> RowGroups {

@@ -4,6 +4,8 @@
 internal import Platform
 
 /// The columns of a CSV file and how each is used.
+///
+/// If `options.like` is set, it has the columns of the training data, and this file must yield the same features.
 struct CSVLayout {
     var syntax: CSVSyntax
     /// The names of all columns. A column without a name is called by its number, from 1.
@@ -16,7 +18,7 @@ struct CSVLayout {
     let group: Int?
     /// The columns that become features, in their order.
     private(set) var features: [Int]
-    /// The categories of each feature, if `DenseReader.Options.like` determines them.
+    /// For each feature, its categories in the training data; nil if it was numeric, or if there are no training data.
     private(set) var categories: [[String]?]
     /// For each date column whose order is known, whether the day comes before the month.
     var isDayFirst: [Int: Bool] = [:]
@@ -32,8 +34,8 @@ struct CSVLayout {
     let possibleRowNumbers: Set<Int>
     /// Whether the header leaves the first column unnamed, as pandas and R do for the index of a data frame.
     let hasIndexColumn: Bool
-    /// Columns that the user wants as categories, even if their fields are numbers.
-    let named: Set<Int>
+    /// Columns that the user or the table itself declares as categorical, even if their fields are numbers.
+    let declaredCategorical: Set<Int>
     /// A hint for error messages if the first line was read as data but may be a header; nil otherwise.
     let headerHint: String?
 
@@ -46,16 +48,7 @@ struct CSVLayout {
         var notes = table.notes
         dataStart = head.dataStart
         let fields = head.firstFields
-        let written = Set(head.names ?? [])
-        var names = (head.names ?? fields).enumerated().map { k, name in
-            if head.names != nil && !name.isEmpty { return name }
-            // A column without a name gets its number, unless another column has that name.
-            return written.contains("\(k + 1)") ? "Unnamed: \(k)" : "\(k + 1)"
-        }
-        var seen: Set<String> = []
-        if let duplicate = names.first(where: { !seen.insert($0).inserted }) {
-            throw InputError(at: "\(name):1", found: "two columns \"\(duplicate)\"", expected: "distinct column names")
-        }
+        var names = try Self.distinctNames(in: head, file: name)
         if head.names == nil, let like = options.like,
             let given = Self.names(
                 like: like, in: options.likeColumns, count: names.count, label: options.label,
@@ -66,13 +59,7 @@ struct CSVLayout {
         }
         self.names = names
 
-        // The numeric field that made the first line count as data.
-        let number = options.header == .automatic && head.names == nil ? head.number : nil
-        let headerHint = number.flatMap { number in
-            fields.contains { $0.contains(where: \.isLetter) }
-                ? "; the first line is read as data, since \"\(number)\" is a number (\(Setting.header) yes reads it as column names)"
-                : nil
-        }
+        let headerHint = options.header == .automatic ? Self.hintOnHeader(head) : nil
         self.headerHint = headerHint
         let columnList = names.prefix(100).joined(separator: ", ") + (names.count > 100 ? ", …" : "")
         let places = ColumnNames(names)
@@ -93,23 +80,24 @@ struct CSVLayout {
         let categoryColumns = try options.categories.map { wanted throws(InputError) in
             try index(of: wanted, by: "\(Setting.category)")
         }
-        // If `options.like` is set, the training data already say which features are categorical.
-        let wasCategory = options.usualLabel.flatMap { options.earlier?.isCategory($0) } ?? false
-        let labels = [label].compactMap(\.self).filter { wasCategory || categoryColumns.contains($0) }
-        named = Set(options.like == nil ? categoryColumns + (table.form.declared?.categories ?? []) : labels)
-        let isSpelledAlike = table.form.earlierDecimal != nil && table.form.earlierDecimal == syntax.decimal
-        otherDecimalColumns = Set(isSpelledAlike ? table.usual?.otherDecimalColumns?.compactMap(column) ?? [] : [])
+        // If `options.like` is set, the training data say which features are categorical, and only the label is open.
+        let labelWasCategorical = options.usualLabel.flatMap { options.earlier?.isCategory($0) } ?? false
+        let categoricalLabel = [label].compactMap(\.self).filter { labelWasCategorical || categoryColumns.contains($0) }
+        let declaredByTable = table.form.declared?.categories ?? []
+        declaredCategorical = Set(options.like == nil ? categoryColumns + declaredByTable : categoricalLabel)
+        let hasTrainingDecimal = table.form.earlierDecimal != nil && table.form.earlierDecimal == syntax.decimal
+        otherDecimalColumns = Set(hasTrainingDecimal ? table.usual?.otherDecimalColumns?.compactMap(column) ?? [] : [])
         if let like = options.like {
-            let groups = Self.groups(like)
+            let sources = Self.sourceColumns(of: like)
             let remedy = head.names == nil ? "; add a first line with the names of the columns" : ""
-            features = try groups.map { group throws(InputError) in
-                if let k = column(group.source) { return k }
+            features = try sources.map { source throws(InputError) in
+                if let k = column(source.name) { return k }
                 throw InputError(
                     at: name, found: "the columns \(columnList)",
-                    expected: "a column \"\(group.source)\", as in the training data"
-                        + (fields.contains(group.source) ? headerHint ?? "" : remedy))
+                    expected: "a column \"\(source.name)\", as in the training data"
+                        + (fields.contains(source.name) ? headerHint ?? "" : remedy))
             }
-            categories = groups.map(\.categories)
+            categories = sources.map(\.categories)
             let areCategoriesDistinct = categories.compactMap(\.self).allSatisfy { Set($0).count == $0.count }
             guard Set(features).count == features.count, areCategoriesDistinct else {
                 throw InputError(
@@ -130,9 +118,9 @@ struct CSVLayout {
             let ignored = try options.ignored.map { wanted throws(InputError) in
                 try index(of: wanted, by: "\(Setting.ignore)")
             }
-            let emptyEnd = head.hasEmptyEnd ? [names.count - 1] : []
-            let others = Set([label].compactMap { $0 } + ignored + emptyEnd)
-            features = names.indices.filter { !others.contains($0) }
+            let emptyLastColumn = head.hasEmptyEnd ? [names.count - 1] : []
+            let nonFeatures = Set([label].compactMap { $0 } + ignored + emptyLastColumn)
+            features = names.indices.filter { !nonFeatures.contains($0) }
             categories = features.map { _ in nil }
         }
         if let label, features.contains(label) {
@@ -144,28 +132,53 @@ struct CSVLayout {
             throw InputError(at: name, found: "no column besides the label", expected: "at least one feature")
         }
         self.notes = notes
-        let isUnnamed = { (k: Int) in head.names.map { $0[k].isEmpty } ?? (k == 0) }
-        let rowNumberCandidates = names.indices.filter { k in
-            let name = names[k].lowercased()
-            return isUnnamed(k) || name.hasSuffix("id") || Self.rowNumberNames.contains(name)
-        }
         hasIndexColumn = ["", "Unnamed: 0"].contains(head.names?.first)
-        possibleRowNumbers = options.like == nil ? Set(rowNumberCandidates) : []
-        let joining = options.like.map { like in
-            like.compactMap { trained -> Int? in
-                guard trained.joinsWholeNumbers == true, case .indicator(let source, _) = trained.kind else {
-                    return nil
-                }
-                return column(source)
-            }
+        possibleRowNumbers = options.like == nil ? Self.rowNumberCandidates(among: names, head) : []
+        let joinedInTraining = options.like?.compactMap { trained -> Int? in
+            guard trained.joinsWholeNumbers == true, case .indicator(let source, _) = trained.kind else { return nil }
+            return column(source)
         }
-        joiningWholeNumbers = Set(joining ?? features)
+        joiningWholeNumbers = Set(joinedInTraining ?? features)
+        // Read dates as in training.
         for trained in options.like ?? [] where trained.kind == .numeric {
             guard let k = column(trained.name) else { continue }
             isDayFirst[k] = trained.isDayFirst
             years[k] = trained.firstYear.map(YearWindow.init(first:)) ?? .usual
             if trained.hasDates == true { dateColumns.insert(k) }
         }
+    }
+
+    /// The names of the columns according to the first line. Throws if a name occurs twice.
+    private static func distinctNames(in head: TableHead, file: String) throws(InputError) -> [String] {
+        let written = Set(head.names ?? [])
+        let names = (head.names ?? head.firstFields).enumerated().map { k, name -> String in
+            if head.names != nil && !name.isEmpty { return name }
+            // A column without a name gets its number, unless another column has that name.
+            return written.contains("\(k + 1)") ? "Unnamed: \(k)" : "\(k + 1)"
+        }
+        var seen: Set<String> = []
+        if let duplicate = names.first(where: { !seen.insert($0).inserted }) {
+            throw InputError(at: "\(file):1", found: "two columns \"\(duplicate)\"", expected: "distinct column names")
+        }
+        return names
+    }
+
+    /// The hint for a first line that has letters, but counts as data because one of its fields is a number.
+    private static func hintOnHeader(_ head: TableHead) -> String? {
+        let hasLetters = head.firstFields.contains { $0.contains(where: \.isLetter) }
+        guard head.names == nil, let number = head.number, hasLetters else { return nil }
+        return "; the first line is read as data, since \"\(number)\" is a number "
+            + "(\(Setting.header) yes reads it as column names)"
+    }
+
+    /// The columns with an empty name or a name such as `id`. Without a header, the first column counts as unnamed.
+    private static func rowNumberCandidates(among names: [String], _ head: TableHead) -> Set<Int> {
+        let candidates = names.indices.filter { k in
+            let name = names[k].lowercased()
+            let isUnnamed = head.names?[k].isEmpty ?? (k == 0)
+            return isUnnamed || name.hasSuffix("id") || rowNumberNames.contains(name)
+        }
+        return Set(candidates)
     }
 
     /// Throws if an option would change the `features` of a saved model. The options of its training may be repeated.
@@ -212,46 +225,50 @@ struct CSVLayout {
     ///
     /// The file must have the columns of the training data, with or without the label. Returns nil if it does not, if
     /// the training data have no column names, or if the position of the label is unknown.
+    ///
+    /// `all` has the names of all columns of the training file. `label` is the column that the user has chosen for this
+    /// file, and `usualLabel` is that of the training file.
     private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, usualLabel: String?)
         -> [String]?
     {
-        var sources = groups(like).map(\.source)
+        var sources = sourceColumns(of: like).map(\.name)
+        let labelNumber = label.flatMap { Int($0) }
         if let all, all.count == count {
             // The user may say that the label is where the training data have a feature.
-            let labelled = label.flatMap { Int($0) }.flatMap { $0 >= 1 && $0 <= count ? all[$0 - 1] : nil }
-            if labelled.map(sources.contains) != true { return all }
+            let nameAtLabel = labelNumber.flatMap { $0 >= 1 && $0 <= count ? all[$0 - 1] : nil }
+            let isLabelAtFeature = nameAtLabel.map(sources.contains) ?? false
+            if !isLabelAtFeature { return all }
         }
-        if sources.allSatisfy({ Int($0) != nil }) {
-            // This file has no label column, so the columns after it are shifted by one.
+        let areOnlyNumbered = sources.allSatisfy { Int($0) != nil }
+        if areOnlyNumbered {
+            // If this file lacks the label column, the columns after it are shifted by one.
             let unlabelled = all?.filter { $0 != usualLabel }
             return label == nil && unlabelled?.count == count ? unlabelled : nil
         }
         if count == sources.count { return sources }
-        guard count == sources.count + 1, let place = label.flatMap({ Int($0) }), (1...count).contains(place) else {
-            return nil
-        }
+        guard count == sources.count + 1, let place = labelNumber, (1...count).contains(place) else { return nil }
         sources.insert("\(place)", at: place - 1)
         return sources
     }
 
     /// Maps `columns` back to the file's columns and their categories. The one-hot indicators of a column are adjacent.
-    private static func groups(_ columns: [DenseColumn]) -> [(source: String, categories: [String]?)] {
-        var groups: [(source: String, categories: [String]?)] = []
+    private static func sourceColumns(of columns: [DenseColumn]) -> [(name: String, categories: [String]?)] {
+        var sources: [(name: String, categories: [String]?)] = []
         for column in columns {
             guard case .indicator(let source, let category) = column.kind else {
-                groups.append((column.name, nil))
+                sources.append((column.name, nil))
                 continue
             }
-            if groups.last?.categories != nil && groups.last?.source == source {
-                groups[groups.count - 1].categories?.append(category)
+            if sources.last?.categories != nil && sources.last?.name == source {
+                sources[sources.count - 1].categories?.append(category)
             } else {
-                groups.append((source, [category]))
+                sources.append((source, [category]))
             }
         }
-        return groups
+        return sources
     }
 
-    /// The destination of each column, for `CSVTarget.slots`.
+    /// For each column, its index among the features, or one of the constants `CSVTarget.ignored` and `.label`.
     var slots: [Int32] {
         var slots = names.map { _ in unsafe CSVTarget.ignored }
         for (place, column) in features.enumerated() { slots[column] = Int32(place) }

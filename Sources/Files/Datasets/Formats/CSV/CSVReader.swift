@@ -10,6 +10,9 @@ internal import Platform
 /// as errors (`FieldTally`). Any other column is categorical.
 ///
 /// The whole text stays in memory for further passes, because the type of a column is known only at its end.
+///
+/// For a file other than the training file, `options.like` has the columns of the training data, and `options.earlier`
+/// has the rules by which these were read.
 struct CSVReader {
     let name: String
     let options: DenseReader.Options
@@ -24,6 +27,7 @@ struct CSVReader {
         unsafe try read(file, decimal: options.decimal, make)
     }
 
+    /// Reads with the given `decimal` mark; nil detects it. It calls itself to start again with another text or mark.
     private func read<Rows>(
         _ file: UnsafeBufferPointer<UInt8>, decimal: DecimalMark?, _ make: (TableFields) throws(InputError) -> Rows
     ) throws(InputError) -> (rows: Rows, notes: [String]) {
@@ -34,8 +38,8 @@ struct CSVReader {
         let table = unsafe try Table(file, name: name, options: tableOptions)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)
-        let literal = literalColumns(of: table, layout)
-        layout.syntax.literalColumns = literal ?? []
+        let literalColumns = columnsKeepingMissingWords(of: table, layout)
+        layout.syntax.literalColumns = literalColumns ?? []
         var notes = table.form.notes + layout.notes
         var (chunks, rowCapacity) = try table.chunks(ofBytes: chunkBytes, team: team)
         let width = layout.features.count
@@ -46,10 +50,10 @@ struct CSVReader {
         unsafe try parse(table.text, &chunks, layout, target)
         // A repeated header line would make every named column look non-numeric. So search for repeated headers only if
         // all named columns do look non-numeric.
-        let named = layout.features.filter { Double(layout.names[$0]) == nil }
-        if named.allSatisfy({ column in chunks.contains { $0.textColumns[column] } }),
-            case let repeatedHeaders = table.repeatedHeaders(in: chunks), !repeatedHeaders.isEmpty
-        {
+        let namedColumns = layout.features.filter { Double(layout.names[$0]) == nil }
+        let mayRepeatHeader = namedColumns.allSatisfy { column in chunks.contains { $0.textColumns[column] } }
+        let repeatedHeaders = mayRepeatHeader ? table.repeatedHeaders(in: chunks) : []
+        if !repeatedHeaders.isEmpty {
             let edited = unsafe try EditedText(table.text, blanking: repeatedHeaders)
             defer { withExtendedLifetime(edited) {} }
             return unsafe try read(edited.text, decimal: decimal, make)
@@ -57,7 +61,7 @@ struct CSVReader {
         notes += try table.checkStrayQuotes(in: chunks)
         let unlabelled = chunks.flatMap(\.unlabelled)
         let hadLabel = layout.label != nil
-        let labelledText = unsafe try handle(
+        let labelledText = unsafe try dropUnlabelled(
             unlabelled, in: table.text, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
         defer { withExtendedLifetime(labelledText) {} }
         let text = unsafe labelledText?.text ?? table.text
@@ -78,13 +82,7 @@ struct CSVReader {
         // stored only once per worker.
         chunks = CSVChunk.joined(chunks, count: team.count)
         var texts: [Int: TextColumn] = [:]
-        var spelling = table.spelling(
-            columns: layout.names, hasNames: table.head.names != nil, decimal: layout.syntax.decimal)
-        if let label = layout.label, table.form.declared?.categories.contains(label) == true {
-            spelling.categoricalLabel = layout.names[label]
-        }
-        spelling.labels = table.form.declared?.labels
-        spelling.fillsGapsWithZeros = options.earlier?.table == nil ? true : options.earlier?.table?.fillsGapsWithZeros
+        var spelling = initialSpelling(of: table, layout)
         for column in table.form.declared?.strings ?? [] where options.like == nil {
             guard layout.features.contains(column) || layout.label == column, !textColumns[column] else { continue }
             notes.append(
@@ -102,11 +100,12 @@ struct CSVReader {
             }
             if marks.contains(where: { $0 != nil }) { unsafe try convert(text, &chunks, layout, target, marks) }
             texts = texts.filter { marks[$0.key] == nil }
-            let others = marks.indices.filter { marks[$0] == spelling.decimal.other }.map { layout.names[$0] }
-            if !others.isEmpty { spelling.otherDecimalColumns = others }
+            let withOtherMark = marks.indices.filter { marks[$0] == spelling.decimal.other }.map { layout.names[$0] }
+            if !withOtherMark.isEmpty { spelling.otherDecimalColumns = withOtherMark }
         }
-        if let literal {
-            let used = literal.filter { unsafe texts[$0]?.table.contains { unsafe $0.isMissing } == true }
+        if let literalColumns {
+            // Record the columns that do have a category such as `NA`.
+            let used = literalColumns.filter { unsafe texts[$0]?.table.contains { unsafe $0.isMissing } == true }
             let earlier = options.earlier?.table?.literalColumns ?? []
             spelling.literalColumns = Set(earlier + used.map { layout.names[$0] }).sorted()
         }
@@ -125,10 +124,23 @@ struct CSVReader {
         return (try make(fields), notes + fields.notes)
     }
 
+    /// How the table is written, as far as its first lines tell. A model saves this to read later files alike.
+    private func initialSpelling(of table: Table, _ layout: CSVLayout) -> TableSpelling {
+        var spelling = table.spelling(
+            columns: layout.names, hasNames: table.head.names != nil, decimal: layout.syntax.decimal)
+        if let label = layout.label, table.form.declared?.categories.contains(label) == true {
+            spelling.categoricalLabel = layout.names[label]
+        }
+        spelling.labels = table.form.declared?.labels
+        let trained = options.earlier?.table
+        spelling.fillsGapsWithZeros = trained == nil ? true : trained?.fillsGapsWithZeros
+        return spelling
+    }
+
     /// Drops the records without a label, and returns the remaining text; nil if nothing is dropped.
     ///
     /// With `options.needsEveryRow`, the records are kept, and the label column is removed from `layout` instead.
-    private func handle(
+    private func dropUnlabelled(
         _ unlabelled: [Range<Int>], in text: UnsafeBufferPointer<UInt8>, rowCount: Int, _ layout: inout CSVLayout,
         _ notes: inout [String]
     ) throws(InputError) -> EditedText? {
@@ -153,12 +165,13 @@ struct CSVReader {
 
     /// The categorical columns in which words such as `NA` are categories: those that the table declares, and those
     /// that had such a category in training. Nil if neither the table nor the model's rules list such columns.
-    private func literalColumns(of table: Table, _ layout: CSVLayout) -> Set<Int>? {
+    private func columnsKeepingMissingWords(of table: Table, _ layout: CSVLayout) -> Set<Int>? {
         let declared = table.form.declared?.categories
         guard let earlier = options.earlier else { return declared.map { Set($0) } }
         guard let names = earlier.table?.literalColumns else { return nil }
         let remembered = layout.names.indices.filter { names.contains(layout.names[$0]) }
-        return layout.named.union(givenCategories(layout).keys).intersection(remembered + (declared ?? []))
+        return layout.declaredCategorical.union(givenCategories(layout).keys).intersection(
+            remembered + (declared ?? []))
     }
 
     /// The categories that the training data (`options.like`) prescribe, by column number.
@@ -175,7 +188,7 @@ struct CSVReader {
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [CSVChunk], _ layout: CSVLayout, _ target: CSVTarget
     ) throws(InputError) {
         var textColumns = [Bool](repeating: false, count: layout.names.count)
-        for column in layout.named.union(givenCategories(layout).keys) { textColumns[column] = true }
+        for column in layout.declaredCategorical.union(givenCategories(layout).keys) { textColumns[column] = true }
         let given = textColumns
         let syntax = layout.syntax
         // The slots are only read, and each chunk writes to its own rows.
@@ -238,32 +251,14 @@ struct CSVReader {
         _ texts: [Int: TextColumn]
     ) throws(InputError) -> [DecimalMark?] {
         var marks = [DecimalMark?](repeating: nil, count: layout.names.count)
-        var faults: [CSVFault] = []
+        let followsTraining = options.like != nil
         // Any text is allowed in a column with known categories, and in labels that are matched to a model's classes.
-        let given = Set(givenCategories(layout).keys).union(layout.named)
-        // Reject dates whose order of day and month is ambiguous, because a guess could differ from the order in the
-        // training rows.
-        if options.like != nil,
-            let column = layout.features.first(where: {
-                !given.contains($0) && layout.isDayFirst[$0] == nil && texts[$0]?.dates?.isAmbiguous == true
-            })
-        {
-            throw InputError(
-                at: name,
-                found: "dates in column \"\(layout.names[column])\" of which the day or the month may come first",
-                expected: "dates such as 2024-12-31")
-        }
-        for column in layout.features where !given.contains(column) {
-            guard let strings = texts[column], strings.dates != nil, let trained = layout.isDayFirst[column] else {
-                continue
-            }
-            if let fault = unsafe strings.table.strayDate(dayFirst: trained, base: text.baseAddress!) {
-                faults.append(fault)
-            }
-        }
+        let categorical = Set(givenCategories(layout).keys).union(layout.declaredCategorical)
+        var faults = unsafe try dateFaults(in: text, layout, texts, except: categorical)
         let undecidedColumns = (layout.features + [layout.label].compactMap(\.self)).filter { column in
-            guard let strings = texts[column], !given.contains(column), strings.dates == nil else { return false }
-            return !strings.areHexCodes || options.like != nil && column != layout.label
+            guard let strings = texts[column], !categorical.contains(column), strings.dates == nil else { return false }
+            let wasNumeric = followsTraining && column != layout.label
+            return wasNumeric || !strings.areHexCodes
         }
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             chunk.tallies = undecidedColumns.map { [tables = chunk.tables] in
@@ -272,13 +267,14 @@ struct CSVReader {
         }
         for (place, column) in undecidedColumns.enumerated() {
             let tally = chunks.reduce(into: FieldTally()) { $0 += $1.tallies[place] }
-            let usual = layout.syntax.decimal.map { layout.otherDecimalColumns.contains(column) ? $0.other : $0 }
-            let verdict = tally.verdict(column: layout.names[column], usual: usual)
-            func amongDates() -> CSVFault? {
+            let expectedMark = layout.syntax.decimal.map { layout.otherDecimalColumns.contains(column) ? $0.other : $0 }
+            let verdict = tally.verdict(column: layout.names[column], usual: expectedMark)
+            let isFeature = column != layout.label
+            func faultAmongDates() -> CSVFault? {
                 unsafe texts[column]?.table.faultAmongDates(
-                    column: layout.names[column], isNumeric: options.like != nil, base: text.baseAddress!)
+                    column: layout.names[column], isNumeric: followsTraining, base: text.baseAddress!)
             }
-            if options.like != nil, let usual, let odd = tally.stray(from: usual) {
+            if followsTraining, let expectedMark, let odd = tally.stray(from: expectedMark) {
                 let remedy = "\(Setting.decimal) names another mark for the whole file"
                 faults.append(
                     CSVFault(
@@ -286,23 +282,55 @@ struct CSVReader {
                         expected: "a number with the decimal mark of the other rows (\(remedy))"))
             } else if case .numbers(let mark) = verdict {
                 marks[column] = mark
-            } else if options.like != nil {
-                if column != layout.label, let odd = tally.odd(usual: usual) {
+            } else if followsTraining {
+                // The feature was numeric in training, so even one other field is an error.
+                if isFeature, let odd = tally.odd(usual: expectedMark) {
                     faults.append(
-                        amongDates()
+                        faultAmongDates()
                             ?? CSVFault(
                                 position: odd.position, found: quoted(odd.text),
                                 expected: "a number, as in the training data"))
-                } else if column != layout.label, case .mistake(let fault) = verdict {
+                } else if isFeature, case .mistake(let fault) = verdict {
                     faults.append(fault)
                 }
             } else if case .mistake(let fault) = verdict {
                 faults.append(fault)
-            } else if column != layout.label, let fault = amongDates() {
+            } else if isFeature, let fault = faultAmongDates() {
                 faults.append(fault)
             }
         }
-        guard let fault = faults.min(by: { $0.position < $1.position }) else { return marks }
+        unsafe try refuse(faults, in: text, layout)
+        return marks
+    }
+
+    /// The first date of each column that is invalid in the training order of day and month.
+    ///
+    /// Throws if neither the dates nor the training data tell the order, because a guess could differ from training.
+    private func dateFaults(
+        in text: UnsafeBufferPointer<UInt8>, _ layout: CSVLayout, _ texts: [Int: TextColumn],
+        except categorical: Set<Int>
+    ) throws(InputError) -> [CSVFault] {
+        let columns = layout.features.filter { !categorical.contains($0) }
+        let ambiguous = columns.first { layout.isDayFirst[$0] == nil && texts[$0]?.dates?.isAmbiguous == true }
+        if options.like != nil, let column = ambiguous {
+            throw InputError(
+                at: name,
+                found: "dates in column \"\(layout.names[column])\" of which the day or the month may come first",
+                expected: "dates such as 2024-12-31")
+        }
+        return columns.compactMap { column -> CSVFault? in
+            guard let strings = texts[column], strings.dates != nil, let isDayFirst = layout.isDayFirst[column] else {
+                return nil
+            }
+            return unsafe strings.table.strayDate(dayFirst: isDayFirst, base: text.baseAddress!)
+        }
+    }
+
+    /// Throws an error for the earliest of the faults, if there are any. Its message also lists up to 20 others.
+    private func refuse(_ faults: [CSVFault], in text: UnsafeBufferPointer<UInt8>, _ layout: CSVLayout)
+        throws(InputError)
+    {
+        guard let fault = faults.min(by: { $0.position < $1.position }) else { return }
         let first = unsafe InputError(fault, in: text, of: name)
         let isInFirstLine = unsafe fault.position < endOfLine(in: text, from: layout.dataStart)
         let others = faults.filter { $0.position > fault.position }.prefix(20).map {
@@ -316,7 +344,7 @@ struct CSVReader {
 
     // MARK: After the passes
 
-    /// Closes the gaps between the rows of the chunks; returns the number of rows.
+    /// Closes the gaps that chunks leave if they have fewer rows than lines. Returns the number of rows.
     private static func closeGaps(_ chunks: inout [CSVChunk], _ target: CSVTarget) -> Int {
         let rows = chunks.map(\.rows)
         let width = unsafe target.width

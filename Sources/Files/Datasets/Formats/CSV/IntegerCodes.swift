@@ -12,23 +12,21 @@ extension TableFields {
 
     /// Adds a note on the integer columns that may really be categories.
     ///
-    /// `isLog` means that the table looks like a click log: it becomes sparse rows, or has hexadecimal IDs. Every
-    /// integer column is then reported, unless it looks like a count. Other tables often have integer quantities, such
-    /// as years. In these tables, a column is reported only if it is named like an ID, or if the whole table consists
-    /// of integers, dates and the categories that the user has named.
-    func noteIntegerCodes(isLog: Bool, profiles: [NumberProfile]? = nil) {
-        guard isLog || rowCount >= Self.leastRowsForCodes else { return }
+    /// A table counts as a click log if it becomes sparse rows, or has hexadecimal IDs. Every integer column is then
+    /// reported, unless it looks like a count. Other tables often have integer quantities, such as years. In these
+    /// tables, a column is reported only if it is named like an ID, or if the whole table consists of integers, dates
+    /// and declared categories.
+    func noteIntegerCodes(isClickLog: Bool, profiles: [NumberProfile]? = nil) {
+        guard isClickLog || rowCount >= Self.leastRowsForCodes else { return }
         let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !hasDates(feature: $0) }
         let profiles = profiles ?? NumberProfile.sampled(self)
-        let areAllWhole =
-            width <= Self.mostColumnsOfCodes && numeric.allSatisfy { profiles[$0].areWhole }
-            && layout.features.indices.allSatisfy {
-                texts(ofFeature: $0) == nil || layout.named.contains(layout.features[$0])
-            }
+        let hasOnlyDeclaredTexts = (0..<width).allSatisfy { texts(ofFeature: $0) == nil || isDeclaredCategorical($0) }
+        let hasOnlyIntegers = numeric.allSatisfy { profiles[$0].areWhole }
+        let mayBeTableOfIDs = width <= Self.mostColumnsOfCodes && hasOnlyIntegers && hasOnlyDeclaredTexts
         let names = numeric.filter { k in
             let profile = profiles[k]
-            if isLog && profile.mayBeCodes { return true }
-            if areAllWhole && profile.mayBeIdentifiers { return true }
+            if isClickLog && profile.mayBeCodes { return true }
+            if mayBeTableOfIDs && profile.mayBeIdentifiers { return true }
             return profile.hasSeveralWholeNumbers && Self.isCalledCode(name(ofFeature: k))
         }.map(name(ofFeature:))
         if names.isEmpty { return }

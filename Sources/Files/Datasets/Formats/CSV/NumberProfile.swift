@@ -7,6 +7,7 @@ internal import Platform
 struct NumberProfile {
     private var count = 0
     private var nonzeros = 0
+    /// The sum of the binary exponents of the nonzero numbers.
     private var exponentSum = 0
     private var least = Double.infinity
     private var greatest = -Double.infinity
@@ -70,7 +71,8 @@ struct NumberProfile {
         let features = (0..<width).filter { fields.texts(ofFeature: $0) == nil }
         var profiles = Array(repeating: NumberProfile(), count: width)
         // Use an odd step, so that the sample sees both kinds of rows if two kinds alternate.
-        for row in stride(from: 0, to: fields.rowCount, by: fields.rowCount / 256 | 1) {
+        let step = (fields.rowCount / 256) | 1
+        for row in stride(from: 0, to: fields.rowCount, by: step) {
             for k in features where unsafe !values[row * width + k].isNaN {
                 unsafe profiles[k].add(values[row * width + k])
             }
@@ -80,8 +82,8 @@ struct NumberProfile {
 
     /// The scales that give each column's stored values a mean square of 1. A column is also centred, unless most of
     /// its values are 0.
-    static func scales(_ profiles: [NumberProfile], of fields: TableFields, _ scaling: ColumnScaling) -> [TableEncoding
-        .Scale]
+    static func scales(_ profiles: [NumberProfile], of fields: TableFields, _ scaling: ColumnScaling)
+        -> [TableEncoding.Scale]
     {
         // Subtract the minimum before summing, so that large values such as time stamps lose no precision.
         let shifts = profiles.map { profile in
@@ -98,12 +100,16 @@ struct NumberProfile {
         return profiles.indices.map { k in
             var scale = shifts[k]
             let profile = profiles[k]
-            let moments = sums[k] / Double(max(1, profile.isCentred ? profile.count : profile.nonzeros))
+            // Sparse rows do not store the zeros of a column that is not centred.
+            let storedCount = profile.isCentred ? profile.count : profile.nonzeros
+            let moments = sums[k] / Double(max(1, storedCount))
             let mean = profile.isCentred ? moments[0] : 0
+            let meanSquare = moments[1]
             if scaling == .unscaled {
+                // The values stay as they are, but a missing one becomes the mean.
                 return TableEncoding.Scale(isLogarithmic: false, fill: profile.isCentred ? scale.offset + mean : nil)
             }
-            let variance = moments[1] - mean * mean
+            let variance = meanSquare - mean * mean
             scale.offset += mean
             scale.divisor = variance > 0 ? variance.squareRoot() : 1
             return scale
@@ -123,16 +129,16 @@ extension TableFields {
     ) -> [Result] {
         let width = width
         let rows = rowCount
-        let length = 4_096
+        let blockRows = 4_096
         let isHeldOut = isHeldOut
         let features = (0..<width).filter { texts(ofFeature: $0) == nil }
         var total = Array(repeating: empty, count: width)
-        var blocks = Array(repeating: total, count: (rows + length - 1) / length)
+        var blocks = Array(repeating: total, count: (rows + blockRows - 1) / blockRows)
         // The values are only read.
         nonisolated(unsafe) let values = unsafe values.pointer
         team.share(&blocks) { block, results in
             var partial = results
-            for row in block * length..<min(rows, (block + 1) * length) where isHeldOut?[row] != true {
+            for row in block * blockRows..<min(rows, (block + 1) * blockRows) where isHeldOut?[row] != true {
                 for k in features {
                     let x = unsafe values[row * width + k]
                     if !x.isNaN { add(&partial[k], k, x) }

@@ -6,11 +6,14 @@ extension TableFields {
     /// The minimum number of rows for detecting a row-number column. Fewer values may be consecutive by chance.
     private static let leastRowsToCount = 10
 
+    /// From this value on, a Double cannot hold every integer, so different IDs may round to the same number.
+    private static let exactIntegerLimit = 0x1p53
+
     /// Drops a feature that is just the row number, because it would reveal the class in a file sorted by class.
     /// `leftOut` is the number of rows that were dropped earlier and have left gaps in the numbering.
     func removeRowNumbers(leftOut: Int) throws(InputError) {
-        for k in possibleRowNumbers where try numbersRows(k, most: Double(rowCount + leftOut)) {
-            let verb = column(k).range.greatest >= 0x1p53 ? "identifies" : "counts"
+        for k in possibleRowNumbers where try isRowNumber(k, fileRows: Double(rowCount + leftOut)) {
+            let verb = column(k).range.greatest >= Self.exactIntegerLimit ? "identifies" : "counts"
             return remove(
                 feature: k, because: "only \(verb) the rows and is left out; rename it to use it as a feature")
         }
@@ -19,11 +22,8 @@ extension TableFields {
     /// Drops each column of strings in which no string repeats, provided that most rows have a value.
     func removeUniqueTexts() {
         for k in (0..<width).reversed() where width > 1 && rowCount >= Self.leastRowsToCount {
-            guard let counts = texts(ofFeature: k)?.table.counts, 2 * counts.count > rowCount, counts.max() == 1,
-                !layout.named.contains(layout.features[k])
-            else {
-                continue
-            }
+            guard let counts = texts(ofFeature: k)?.table.counts, !isDeclaredCategorical(k) else { continue }
+            guard 2 * counts.count > rowCount, counts.max() == 1 else { continue }
             remove(
                 feature: k, because: "has a different text in each row and is left out; \(Setting.category) keeps it")
         }
@@ -51,21 +51,22 @@ extension TableFields {
         unsafe NumberColumn(first: values.pointer + k, width: width, rowCount: rowCount)
     }
 
-    /// Whether feature k only numbers the rows. `most` is the number of rows, including those that were dropped.
-    private func numbersRows(_ k: Int, most: Double) throws(InputError) -> Bool {
+    /// Whether feature k only numbers the rows. `fileRows` is the number of rows, including those that were dropped.
+    private func isRowNumber(_ k: Int, fileRows: Double) throws(InputError) -> Bool {
         let numbers = column(k)
         let (least, greatest) = numbers.range
-        let isCounting = greatest - least < most && numbers.risesInWholeSteps
+        let hasNarrowRange = greatest - least < fileRows
+        let isCounting = hasNarrowRange && numbers.risesInWholeSteps
         // The index of a shuffled or filtered data frame is not consecutive, but its numbers are still distinct.
         if layout.features[k] == 0 && layout.hasIndexColumn {
             return isCounting ? true : try numbers.hasDistinctIntegers()
         }
-        guard isCalledID(k) else { return isCounting && least >= 0 && least == least.rounded() && greatest <= most }
-        // An `id` column may start at any number. IDs beyond 2^53 may round to the same Double, so allow some repeats
-        // among them.
-        if greatest >= 0x1p53 { return try 2 * numbers.repeats() < rowCount }
+        let areRowIndices = least >= 0 && least == least.rounded() && greatest <= fileRows
+        guard isCalledID(k) else { return isCounting && areRowIndices }
+        // An `id` column may start at any number. Very large IDs may round to the same Double, so allow some repeats.
+        if greatest >= Self.exactIntegerLimit { return try 2 * numbers.repeats() < rowCount }
         if isCounting { return true }
-        return greatest - least < most ? try numbers.hasDistinctIntegers() : false
+        return hasNarrowRange ? try numbers.hasDistinctIntegers() : false
     }
 }
 
@@ -97,7 +98,7 @@ extension TableFields {
 
     /// The number of rows whose value also occurs in an earlier row.
     func repeats() throws(InputError) -> Int {
-        // Adding 0 turns -0 into 0.
+        // Adding 0 turns -0 into 0, so that both have the same bit pattern.
         try KeySet(count: rowCount) { self[$0].isNaN ? nil : (self[$0] + 0).bitPattern }.repeats
     }
 

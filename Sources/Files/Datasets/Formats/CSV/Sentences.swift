@@ -10,7 +10,7 @@ extension TableFields {
     private static let remedyForText =
         "text is not split into words here, so turn it into features first, as scikit-learn's TfidfVectorizer does"
 
-    /// Adds a note on each column of sentences. Throws if the rows are for training, and nothing can be learned from them.
+    /// Adds a note on each column of sentences. Throws if training rows have only sentences, most of which occur once.
     func checkSentences(isTraining: Bool) throws(InputError) {
         let columns = (0..<width).filter(hasSentences).map(name(ofFeature:))
         if isTraining, columns.count == width, (0..<width).allSatisfy(hasUniqueRows), let first = columns.first {
@@ -30,7 +30,7 @@ extension TableFields {
 
     /// Whether the strings of feature k have many words, and rarely repeat.
     private func hasSentences(_ k: Int) -> Bool {
-        guard let table = texts(ofFeature: k)?.table, !layout.named.contains(layout.features[k]),
+        guard let table = texts(ofFeature: k)?.table, !isDeclaredCategorical(k),
             table.count >= Self.leastSentences
         else { return false }
         let sample = 0..<min(table.count, 100)

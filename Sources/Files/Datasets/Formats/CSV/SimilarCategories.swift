@@ -7,7 +7,7 @@ extension TableFields {
         var firstSpellings: [String: String] = [:]
         var pairs: [(String, String)] = []
         for category in categories {
-            // Convert full-width letters, which East Asian keyboards produce, to ASCII.
+            // East Asian keyboards produce full-width letters. Their code points are 0xFEE0 above those of ASCII.
             let narrow = String(
                 String.UnicodeScalarView(
                     category.unicodeScalars.map {
@@ -33,6 +33,7 @@ extension TableFields {
     static func note(onQuantities categories: [String], of count: Int? = nil, in column: String) -> String? {
         func unit(_ text: String) -> Substring { text.drop { $0.isNumber || "-.,".contains($0) } }
         let quantities = categories.filter { $0.contains(where: \.isNumber) && !unit($0).contains(where: \.isNumber) }
+        // The example must show what keeps it from being a number: a unit, or a dash at the end as in `5.-`.
         guard quantities.count > 2, 4 * quantities.count >= 3 * categories.count,
             let example = quantities.first(where: { !unit($0).isEmpty || $0.last == "-" })
         else { return nil }

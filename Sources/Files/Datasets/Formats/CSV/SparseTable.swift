@@ -19,51 +19,53 @@ package struct SparseTable: Sendable {
 
 extension TableFields {
     /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
-    /// into that many features.
+    /// into that many features. Otherwise they are hashed only if there are more than `mostCodes` categories ("codes").
+    /// `positive` has the labels to merge into the positive class.
     func encoding(
         hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?
-    )
-        throws(InputError)
-        -> TableEncoding
-    {
+    ) throws(InputError) -> TableEncoding {
         try removeUniqueNumbers()
-        for k in 0..<width where !layout.named.contains(layout.features[k]) { try checkCodes(ofFeature: k) }
+        for k in 0..<width where !isDeclaredCategorical(k) { try checkCategories(ofFeature: k) }
         if let classNames, let labelName, let note = Self.note(onSimilar: classNames, in: labelName) {
             notes.append(note)
         }
-        let codes = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
-        let hashed = hashing ?? (codes > mostCodes ? mostCodes : nil)
-        if let hashed, hashing == nil {
-            notes.append("\(codes) codes are hashed into \(hashed) features; \(Setting.hash) sets their number")
+        let codeCount = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
+        let hashedFeatures = hashing ?? (codeCount > mostCodes ? mostCodes : nil)
+        let isHashed = hashedFeatures != nil
+        if let hashedFeatures, hashing == nil {
+            notes.append(
+                "\(codeCount) codes are hashed into \(hashedFeatures) features; \(Setting.hash) sets their number")
         }
         let profiles = NumberProfile.all(of: self)
-        noteIntegerCodes(isLog: true, profiles: profiles)
+        noteIntegerCodes(isClickLog: true, profiles: profiles)
         let columns = NumberProfile.scales(profiles, of: self, scaling).enumerated().map { k, scale in
             // A column without any value becomes categorical with no categories, so that later files may have anything
             // in it.
             let table = texts(ofFeature: k)?.table ?? CategoryTable()
             let codes = hasNumbers(feature: k) ? nil : TableEncoding.Codes(table.codes())
             // With hashing, later files may have integer categories even if this file has none.
-            let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
+            let mayBeWhole = codes != nil && (isHashed || texts(ofFeature: k)?.hasWholeNumbers == true)
+            // A flag is nil instead of false, so that the saved JSON leaves it out.
             return TableEncoding.Column(
-                name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
+                name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: isHashed ? nil : codes,
                 isDayFirst: isDayFirst(feature: k), hasDates: hasDates(feature: k) ? true : nil,
                 joinsWholeNumbers: mayBeWhole && joinsWholeNumbers(feature: k) ? true : nil,
                 firstYear: firstYear(feature: k), wasEmpty: codes?.table.count == 0 ? true : nil,
-                truthValues: hashed != nil && table.areTruthValues ? table.strings : nil)
+                truthValues: isHashed && table.areTruthValues ? table.strings : nil)
         }
-        var joined: [String]?
-        if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
+        var twoClasses: [String]?
+        if let positive, let classNames, classNames.count > 2 {
+            twoClasses = try classNames.twoClasses(positive: positive)
+        }
         return TableEncoding(
-            columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil ? nil : true,
-            composesAccents: true, fileColumns: layout.names, label: labelName,
-            classNames: joined ?? classNames,
-            positive: joined == nil ? nil : positive)
+            columns: columns, hashedFeatures: hashedFeatures, joinsSpellings: isHashed ? true : nil,
+            composesAccents: true, fileColumns: layout.names, label: labelName, classNames: twoClasses ?? classNames,
+            positive: twoClasses == nil ? nil : positive)
     }
 
     /// Throws if nearly all distinct strings of a feature are numbers. The column is then probably numeric, with an
     /// unrecognised word for missing values. `FieldTally` misses this case if the word fills many rows.
-    private func checkCodes(ofFeature k: Int) throws(InputError) {
+    private func checkCategories(ofFeature k: Int) throws(InputError) {
         guard let column = texts(ofFeature: k), !column.areHexCodes else { return }
         let table = column.table
         let syntax = layout.syntax
@@ -71,7 +73,8 @@ extension TableFields {
         let words = Blocks.indices(of: table.count, length: Blocks.shortLength) {
             unsafe syntax.number(table.fields[$0]) == nil
         }
-        if 20 * words.count < table.count, let word = words.max(by: { table.counts[$0] < table.counts[$1] }) {
+        let areWordsRare = 20 * words.count < table.count
+        if areWordsRare, let word = words.max(by: { table.counts[$0] < table.counts[$1] }) {
             throw InputError(
                 at: name,
                 found:
@@ -106,7 +109,7 @@ extension TableFields {
         }
         if !hasLabels { labels = LabelPages(try PageBuffer<Float>(count: rowCount)) }
         let firstFeatures = encoding.firstFeatures
-        renumber(featuresOfCodes(encoding, firstFeatures))
+        renumber(featuresOfCategories(encoding, firstFeatures))
         let dataset = SparseDataset(
             name: name, featureCount: encoding.featureCount, nonzeros: try nonzeros(encoding, firstFeatures),
             labels: labels)
@@ -114,15 +117,18 @@ extension TableFields {
             dataset: dataset, encoding: encoding, hasLabels: hasLabels, groups: groups, spelling: spelling)
     }
 
-    /// Converts the labels to indices into `known`, the string classes of the training data.
+    /// Converts the labels to indices into `known`, the string classes of the training data. If `known` is nil, the
+    /// training labels were numbers, and only truth values convert: to 0 and 1.
     private func labels(as known: [String]?) throws(InputError) -> LabelPages {
         if known == classNames { return labels }
-        let numbers = Spellings((known ?? []).map { Label(parsing: $0)?.text ?? $0 })
-        // Map each class of this file to its index among the known classes, or to NaN if it is unknown.
-        let indexByClass = classNames.map { names in
-            (known?.places(ofLabels: names) ?? names.map(Spellings.truthValue)).map { $0.map(Float.init) ?? .nan }
+        // If this file's labels are strings, map each class to its known index, or to NaN if it is unknown.
+        let indexByClass = classNames.map { names -> [Float] in
+            let places: [Int?] = known?.places(ofLabels: names) ?? names.map(Spellings.truthValue)
+            return places.map { $0.map(Float.init) ?? .nan }
         }
-        let indices = try labels.mapped { indexByClass?[Int($0.value)] ?? numbers[$0.text].map(Float.init) ?? .nan }
+        // If they are numbers, look up their text.
+        let indexByText = Spellings((known ?? []).map { Label(parsing: $0)?.text ?? $0 })
+        let indices = try labels.mapped { indexByClass?[Int($0.value)] ?? indexByText[$0.text].map(Float.init) ?? .nan }
         let found = unsafe indices.buffer.pointer
         if let row = Blocks.firstIndex(of: rowCount, where: { unsafe found[$0].isNaN }) {
             let text = classNames?[Int(labels[row].value)] ?? labels[row].text
@@ -135,15 +141,16 @@ extension TableFields {
     }
 
     /// Maps each string of each categorical column to its feature index, or to NaN if the string is unknown.
-    /// `firstFeatures` has the index of each column's first feature.
-    private func featuresOfCodes(_ encoding: TableEncoding, _ firstFeatures: [Int]) -> [[Double]?] {
+    /// `firstFeatures` has the index of each column's first feature, and then that of the first hashed feature.
+    private func featuresOfCategories(_ encoding: TableEncoding, _ firstFeatures: [Int]) -> [[Double]?] {
         var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
         team.share(columns: &columns, sizes: columns.map { $0.table?.count ?? 0 }) { k, column in
             let codes = encoding.columns[k].codes?.table
-            let hashed = UInt64(encoding.hashedFeatures ?? 1)
+            let hashedFeatures = UInt64(encoding.hashedFeatures ?? 1)
             guard let table = column.table else { return }
             let composes = encoding.composesAccents == true && table.hasDecomposedAccents
-            // At most two codes may be truth values, which have other spellings.
+            // Compare strings instead of bytes if spellings may differ. One or two codes may be truth values, which
+            // this file may spell as 1 and 0.
             if let codes, composes || codes.count <= 2 || table.hasOtherSpellings {
                 let places = Spellings((0..<codes.count).map { codes[$0] })
                 column.features = (0..<table.count).map {
@@ -155,6 +162,7 @@ extension TableFields {
             column.features = Blocks.elements(of: table.count, length: Blocks.shortLength) { number -> Double in
                 let field = unsafe table.fields[number]
                 guard let codes else {
+                    // The column is hashed. All spellings of a category must get the same hash.
                     var hash = unsafe TableEncoding.hash(field.text, column: k)
                     let mayVary = unsafe composes || truths != nil || Spellings.mayVary(field.text)
                     if encoding.joinsSpellings == true && mayVary {
@@ -163,26 +171,26 @@ extension TableFields {
                         var key = Spellings.key(composes ? Spellings.composed(text) : text)
                         hash = key.withUTF8 { unsafe TableEncoding.hash($0, column: k) }
                     }
-                    return Double(firstFeatures.last! + Int(hash % hashed))
+                    return Double(firstFeatures.last! + Int(hash % hashedFeatures))
                 }
                 return unsafe codes.number(ofPadded: field.text).map { Double(firstFeatures[k] + $0) } ?? .nan
             }
         }
-        noteUnknownCodes(columns.map(\.features), encoding)
+        noteUnknownCategories(columns.map(\.features), encoding)
         return columns.map(\.features)
     }
 
     /// Adds notes on the strings that have no feature, and on the columns that were empty in training.
-    private func noteUnknownCodes(_ features: [[Double]?], _ encoding: TableEncoding) {
+    private func noteUnknownCategories(_ features: [[Double]?], _ encoding: TableEncoding) {
         var fieldCount = 0
         var unknown = 0
         var names: [String] = []
         for case (let k, let features?) in features.enumerated() {
             let counts = texts(ofFeature: k)?.table.counts ?? []
-            let unmatched = Blocks.sum(of: counts.count) {
-                $0.reduce(0) { $0 + (features[$1].isNaN ? counts[$1] : 0) }
+            let unmatched = Blocks.sum(of: counts.count) { block in
+                block.reduce(0) { sum, string in sum + (features[string].isNaN ? counts[string] : 0) }
             }
-            fieldCount += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + counts[$1] } }
+            fieldCount += Blocks.sum(of: counts.count) { block in block.reduce(0) { $0 + counts[$1] } }
             unknown += unmatched
             if unmatched > 0 { names.append(TextLines.shown(name(ofFeature: k))) }
             if encoding.columns[k].wasEmpty == true && !counts.isEmpty {
@@ -211,13 +219,13 @@ extension TableFields {
         var chunks = chunks.map { (rows: $0, nonzeros: 0) }
         team.share(&chunks) { _, chunk in
             var count = 0
-            let most = Double(Float.greatestFiniteMagnitude)
+            let greatestFloat = Double(Float.greatestFiniteMagnitude)
             for row in chunk.rows {
                 let rowFields = unsafe fields + row * width
                 for (k, fill) in fills where unsafe rowFields[k].isNaN { unsafe rowFields[k] = fill }
                 for k in 0..<width where unsafe !rowFields[k].isNaN {
                     if let scale = scales[k] {
-                        let x = unsafe min(max(scale(rowFields[k]), -most), most)
+                        let x = unsafe min(max(scale(rowFields[k]), -greatestFloat), greatestFloat)
                         unsafe rowFields[k] = Float(x) == 0 ? .nan : x
                     }
                     if unsafe !rowFields[k].isNaN { count += 1 }
@@ -237,6 +245,7 @@ extension TableFields {
                 for k in 0..<width {
                     let x = unsafe fields[row * width + k]
                     if x.isNaN { continue }
+                    // A categorical field holds the index of its feature, whose value is 1.
                     unsafe (indices[next], values[next]) =
                         scales[k] == nil ? (UInt32(x), 1) : (UInt32(firstFeatures[k]), Float(x))
                     next += 1
@@ -247,6 +256,7 @@ extension TableFields {
         if encoding.hashedFeatures == nil {
             return NonzeroPages(rowOffsets: rowOffsets, indices: indexPages, values: valuePages)
         }
+        // Hashed features come in any order, and may collide within a row.
         return try .sorting(rowOffsets: rowOffsets, indices: indexPages, values: valuePages, team: team)
     }
 }

@@ -3,11 +3,12 @@
 internal import Glibc
 
 extension TableEncoding {
-    /// Returns the encoding with wider scales for the numeric columns whose `fields` are out of range. An encoding that
-    /// scales nothing stays as it is.
+    /// Returns the encoding with wider scales for the numeric columns whose values in `fields` are much larger than in
+    /// training (see `FeatureScale.widened`). An encoding that scales nothing stays as it is.
     func widened(to fields: TableFields, hasIntercept: Bool) -> TableEncoding {
         let scales = columns.map { $0.scale ?? Scale(isLogarithmic: false) }
         if scales.allSatisfy({ $0.linear == FeatureScale() }) { return self }
+        // For each column: the count, the sum and the sum of squares of the scaled values.
         let sums = fields.reduceNumbers(SIMD3<Double>()) { sums, k, x in
             let scaled = scales[k](x)
             sums += SIMD3(1, scaled, scaled * scaled)
@@ -22,7 +23,7 @@ extension TableEncoding {
             guard let wider = old.linear.widened(count: Int(count), mean: mean, meanSquare: sums[k][2] / count) else {
                 continue
             }
-            // A missing value has stood for the old centre, and must continue to do so.
+            // A missing value has stood for the old centre, and must continue to do so. `expm1` undoes the logarithm.
             let centre =
                 old.isLogarithmic ? Double(signOf: old.offset, magnitudeOf: expm1(abs(old.offset))) : old.offset
             widened.columns[k].scale = Scale(

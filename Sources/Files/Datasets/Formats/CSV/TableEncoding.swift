@@ -42,6 +42,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         package let name: String
         var scale: Scale?
         fileprivate(set) var codes: Codes?
+        /// Whether the day comes before the month in dates; nil if the order is unknown.
         let isDayFirst: Bool?
         /// True if the numbers stand for dates or times.
         var hasDates: Bool?
@@ -60,9 +61,11 @@ package struct TableEncoding: Codable, Sendable, Equatable {
 
     /// If all columns together have more categories than this, they are hashed into this many features.
     static let mostCodes = 1 << 22
+    /// The valid values of `hashedFeatures`.
     package static let hashableFeatures = 1...1 << 30
 
     package var columns: [Column]
+    /// The number of features that all categories share; nil if each category has its own.
     package let hashedFeatures: Int?
     /// True if all spellings of a category get the same hash. If a saved model lacks this key, the raw bytes of each
     /// field are hashed.
@@ -115,7 +118,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     /// it.
     static func hash(_ code: UnsafeBufferPointer<UInt8>, column k: Int) -> UInt64 {
         let prime: UInt64 = 0x0000_0100_0000_01B3
-        let hash = unsafe code.reduce((0xCBF2_9CE4_8422_2325 ^ UInt64(k)) &* prime) { ($0 ^ UInt64($1)) &* prime }
+        let offsetBasis: UInt64 = 0xCBF2_9CE4_8422_2325
+        let hash = unsafe code.reduce((offsetBasis ^ UInt64(k)) &* prime) { ($0 ^ UInt64($1)) &* prime }
         return hash ^ hash &>> 32
     }
 }
@@ -129,7 +133,8 @@ extension TableEncoding {
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         var outline = self
         for k in columns.indices where columns[k].codes != nil { outline.columns[k].codes = Codes(NameTable()) }
-        // No string can contain this text, because its quotes would be escaped.
+        // Encode the outline with empty lists, and insert the codes after each opening. No string can contain this
+        // text, because its quotes would be escaped.
         let opening = Array(#"{"codes":["#.utf8)
         let between = Array(try encoder.encode(outline)).split(separator: opening, omittingEmptySubsequences: false)
         var pieces = [Array(between[0])]
@@ -161,6 +166,7 @@ extension TableEncoding {
         }
     }
 
+    /// Parses the result of `json()`. `place` names the file in errors.
     package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
         try MemoryEstimate(ofNamesIn: json).requireFit(at: place, "a list of categories")
         guard String(validating: json, as: UTF8.self) != nil,
@@ -172,14 +178,13 @@ extension TableEncoding {
     }
 
     private var isValid: Bool {
-        let classes = classNames ?? [""]
-        guard Self.hashableFeatures.contains(hashedFeatures ?? 1) else { return false }
-        guard !classes.isEmpty, Set(classes).count == classes.count else { return false }
-        guard positive == nil || classes.count == 2 else { return false }
+        if let hashedFeatures, !Self.hashableFeatures.contains(hashedFeatures) { return false }
+        if let classNames, classNames.isEmpty || Set(classNames).count != classNames.count { return false }
+        guard positive == nil || classNames?.count == 2 else { return false }
         guard Set(columns.map(\.name)).count == columns.count else { return false }
         return columns.allSatisfy { column in
             if let scale = column.scale { return scale.divisor > 0 && column.codes == nil }
-            return (column.codes == nil) != (hashedFeatures == nil)
+            return hashedFeatures == nil ? column.codes != nil : column.codes == nil
         }
     }
 }

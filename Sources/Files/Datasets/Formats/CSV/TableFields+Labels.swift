@@ -12,7 +12,7 @@ extension TableFields {
 
     /// The error for training rows without labels. It lists the columns, and suggests a command that trains on the
     /// file.
-    func lacksLabels(path: String) -> InputError {
+    func missingLabelsError(path: String) -> InputError {
         let profiles = NumberProfile.all(of: self)
         let names = layout.names
         let hasNames = !names.allSatisfy { Int($0) != nil }
@@ -24,9 +24,9 @@ extension TableFields {
             return count > 1 && count <= min(CategoryTable.limit, rowCount - 1)
         }
         // A file without column names may be a click log, whose first column is the label.
-        let likely = usable.first {
-            hasNames
-                ? Self.labelNames.contains(name(ofFeature: $0).lowercased()) : $0 == 0 && profiles[0].range == 0...1
+        let likely = usable.first { k in
+            if hasNames { return Self.labelNames.contains(name(ofFeature: k).lowercased()) }
+            return k == 0 && profiles[0].range == 0...1
         }
         var expected = "\(Setting.label) with one of the columns "
         expected += names.prefix(40).joined(separator: ", ") + (names.count > 40 ? ", …" : "")
@@ -47,8 +47,9 @@ extension TableFields {
 
     /// Whether the columns look like a user, an item, a rating and perhaps a time stamp.
     private func mayBeRatings(_ profiles: [NumberProfile]) -> Bool {
-        guard width == 3 || width == 4, let grades = profiles[2].range else { return false }
-        return profiles[0].areWhole && profiles[1].areWhole && profiles[0].range != 0...1 && grades.lowerBound >= -10
-            && (2...10).contains(grades.upperBound)
+        guard width == 3 || width == 4, let ratings = profiles[2].range else { return false }
+        let startsWithClickLabel = profiles[0].range == 0...1
+        let isRatingScale = ratings.lowerBound >= -10 && (2...10).contains(ratings.upperBound)
+        return profiles[0].areWhole && profiles[1].areWhole && !startsWithClickLabel && isRatingScale
     }
 }

@@ -20,14 +20,18 @@ final class TableFields {
     var isHeldOut: [Bool]?
     /// `width` numbers for each row.
     private(set) var values: PageBuffer<Double>
+    /// The distinct strings of each non-numeric column, by column number.
     private var texts: [Int: TextColumn]
 
     var rowCount: Int { labels.count }
+    /// The number of features. Feature k is the column `layout.features[k]` of the file.
     var width: Int { layout.features.count }
     var labelName: String? { layout.label.map { layout.names[$0] } }
     func name(ofFeature k: Int) -> String { layout.names[layout.features[k]] }
     func hasDates(feature k: Int) -> Bool { layout.dateColumns.contains(layout.features[k]) }
     func isDayFirst(feature k: Int) -> Bool? { layout.isDayFirst[layout.features[k]] }
+    func isDeclaredCategorical(_ feature: Int) -> Bool { layout.declaredCategorical.contains(layout.features[feature]) }
+    /// The first of the years for which two digits stand; nil for the default.
     func firstYear(feature k: Int) -> Int? {
         layout.years[layout.features[k]].flatMap { $0 == .usual ? nil : $0.first }
     }
@@ -44,6 +48,7 @@ final class TableFields {
             let places = column.places(in: names)
             let labels = unsafe labels.pointer
             let rows = chunks.map(\.rows)
+            // Translate each label from its chunk's string number to the column's, and then to the index of its class.
             Blocks.forEach(in: rows) { chunk in
                 let numbers = column.numbers[chunk]
                 for row in rows[chunk] { unsafe labels[row] = places[Int(numbers[Int(labels[row])])] }
@@ -67,6 +72,7 @@ final class TableFields {
         notes.append("column \"\(name(ofFeature: k))\" \(reason)")
         let values = unsafe values.pointer
         let width = width
+        // Each block packs its rows at its own start. The gaps between the blocks are closed afterwards.
         let kept = Blocks.map(of: rowCount, length: Blocks.length(forRowsOf: width)) { rows in
             let start = rows.lowerBound * width
             for (place, row) in rows.enumerated() {
@@ -84,10 +90,10 @@ final class TableFields {
     /// Converts dates and times to numbers, unless the user or the training data define the column as categorical.
     func convertDates() {
         noteNumbersForDates()
-        let dates = (0..<width).map {
-            layout.categories[$0] == nil && !layout.named.contains(layout.features[$0])
-                ? texts(ofFeature: $0)?.dates?.read(
-                    dayFirst: isDayFirst(feature: $0), years: layout.years[layout.features[$0]]) : nil
+        let dates = (0..<width).map { k in
+            let isCategorical = layout.categories[k] != nil || isDeclaredCategorical(k)
+            let column = isCategorical ? nil : texts(ofFeature: k)?.dates
+            return column?.read(dayFirst: isDayFirst(feature: k), years: layout.years[layout.features[k]])
         }
         renumber(dates.map { $0?.days })
         for case (let k, let parsed?) in dates.enumerated() {
@@ -142,6 +148,7 @@ final class TableFields {
         nonisolated(unsafe) let values = unsafe values.pointer
         var chunks = chunks
         team.share(&chunks) { chunk, rows in
+            // The new values of this chunk's strings, feature after feature. `starts` has the offset of each feature.
             var replacements = [Double]()
             var starts = [Int]()
             for (k, numbers) in zip(features, numbers) {
@@ -160,8 +167,8 @@ final class TableFields {
         }
     }
 
-    /// Adds the strings that the training data lacked to the categories of their columns. If dense rows have no room for
-    /// all of them, the most frequent ones are added.
+    /// Adds the strings that the training data lacked to the categories of their columns. If dense rows have no room
+    /// for all of them, the most frequent ones are added.
     func addNewCategories() {
         for k in 0..<width {
             guard let known = layout.categories[k], let column = texts(ofFeature: k) else { continue }
@@ -174,24 +181,16 @@ final class TableFields {
     }
 
     /// Builds dense rows with a one-hot indicator for each category. If a category is missing, all its indicators are
-    /// missing. The result takes ownership of the values.
-    func denseRows(isLikeOthers: Bool) throws(InputError) -> DenseDataset {
+    /// missing. The result takes ownership of the values. `followsTraining` means that training data set the columns.
+    func denseRows(followsTraining: Bool) throws(InputError) -> DenseDataset {
         let categories = try (0..<width).map { k throws(InputError) -> [String]? in
             if let given = layout.categories[k] { return given }
             return try texts(ofFeature: k)?.categories(of: name(ofFeature: k), in: name)
         }
-        if !isLikeOthers { noteOdd(categories) }
+        if !followsTraining { noteSuspicious(categories) }
         let places = (0..<width).map { texts(ofFeature: $0)?.places(in: categories[$0] ?? []) }
         renumber(places)
-        for case (let k, let places?) in places.enumerated() {
-            guard let first = places.firstIndex(of: -1), let table = texts(ofFeature: k)?.table else { continue }
-            let count = zip(places, table.counts).reduce(0) { $0 + ($1.0 < 0 ? $1.1 : 0) }
-            notes.append(
-                "column \"\(name(ofFeature: k))\": \(count) row\(count == 1 ? " has" : "s have") texts that "
-                    + "the model does not know, such as \(TextLines.shown(table.strings[first])); "
-                    + "they are left out, so their indicators are all 0"
-            )
-        }
+        for case (let k, let places?) in places.enumerated() { noteUnknownStrings(ofFeature: k, places: places) }
         let columns = (0..<width).flatMap { k -> [DenseColumn] in
             let name = name(ofFeature: k)
             guard let columnCategories = categories[k] else {
@@ -217,15 +216,28 @@ final class TableFields {
             fileColumns: layout.names, groups: groups)
     }
 
+    /// Adds a note if feature k has strings that match no category. These have -1 in `places`.
+    private func noteUnknownStrings(ofFeature k: Int, places: [Double]) {
+        guard let first = places.firstIndex(of: -1), let table = texts(ofFeature: k)?.table else { return }
+        var count = 0
+        for (place, rows) in zip(places, table.counts) where place < 0 { count += rows }
+        notes.append(
+            "column \"\(name(ofFeature: k))\": \(count) row\(count == 1 ? " has" : "s have") texts that "
+                + "the model does not know, such as \(TextLines.shown(table.strings[first])); "
+                + "they are left out, so their indicators are all 0"
+        )
+    }
+
     /// Adds notes on categories that the user may not have intended.
-    private func noteOdd(_ categories: [[String]?]) {
+    private func noteSuspicious(_ categories: [[String]?]) {
         let all = Array(zip(layout.features, categories)) + (layout.label.map { [($0, classNames)] } ?? [])
         for case (let column, let columnCategories?) in all.sorted(by: { $0.0 < $1.0 })
         where texts[column]?.areHexCodes != true {
             let name = layout.names[column]
-            let quantities = layout.named.contains(column) ? nil : Self.note(onQuantities: columnCategories, in: name)
+            let isDeclared = layout.declaredCategorical.contains(column)
+            let quantities = isDeclared ? nil : Self.note(onQuantities: columnCategories, in: name)
             notes += [Self.note(onSimilar: columnCategories, in: name), quantities].compactMap(\.self)
         }
-        noteIntegerCodes(isLog: texts.values.contains(where: \.areHexCodes))
+        noteIntegerCodes(isClickLog: texts.values.contains(where: \.areHexCodes))
     }
 }

@@ -7,7 +7,9 @@ struct TextColumn {
     private(set) var table = CategoryTable()
     /// For each chunk, maps the chunk's own string numbers to those of `table`.
     private(set) var numbers: [[UInt32]] = []
+    /// Whether all strings are hexadecimal IDs of one length.
     private(set) var areHexCodes = false
+    /// Nil unless the strings are dates or times.
     private(set) var dates: DateColumn?
     /// Owns the strings of `table` that do not point into the file.
     private var storage: DigitStorage?

@@ -12,7 +12,8 @@ struct DatasetCache {
     let path: String
     /// The file whose rows the cache holds. The cache is no more readable than that file.
     let source: String
-    /// The fields of libffm that the reader is to keep apart; nil if the rows decide.
+    /// For rows in libffm's format `FIELD:INDEX:VALUE`: the number of fields that get features of their own. Nil if it
+    /// is to be derived from the rows.
     let fieldCount: Int?
 
     /// Replaces the cache. Other processes read either the old one or the new one, never a part.
@@ -48,9 +49,11 @@ struct DatasetCache {
         guard status.st_mode & S_IFMT == S_IFREG else { throw refusal("a directory, pipe or device") }
         var words = [UInt64](repeating: 0, count: CacheHeader.wordCount)
         let headerBytes = unsafe pread(descriptor, &words, CacheHeader.byteCount, 0)
+        // The first two words are the magic number and the version.
         guard headerBytes >= 16, words[0] == CacheHeader.magic else { throw refusal("another kind of file") }
         if !CacheHeader.versions.contains(words[1]) { return nil }
         let header = CacheHeader(words: words)
+        // `header.words` computes the header's checksum anew, so the comparison verifies it.
         guard headerBytes == CacheHeader.byteCount, words == header.words, header.fileBytes == Int(status.st_size)
         else {
             throw refusal("a truncated or damaged cache")
@@ -181,7 +184,7 @@ private struct CacheHeader {
     /// The number of labels stored as 8-byte floats, and of their remainders. Each is either 0 or the number of rows.
     let doubleCount: Int
     let remainderCount: Int
-    /// See `ParsedRows`.
+    /// The number of libffm fields with which the rows were read; nil if they have no fields.
     let fieldCount: Int?
     /// Whether the rows have decided `fieldCount`, rather than a model or a training file.
     let rowsChoseFields: Bool
@@ -223,7 +226,7 @@ private struct CacheHeader {
 
     /// Whether the text would give these rows if it were read with the fields `wanted`.
     func suits(fieldCount wanted: Int?) -> Bool {
-        fieldCount == nil || fieldCount == wanted || wanted == nil && rowsChoseFields
+        fieldCount == nil || fieldCount == wanted || (wanted == nil && rowsChoseFields)
     }
 
     /// The header as stored in the file. Its own checksum is the last word.

@@ -25,7 +25,7 @@ public struct DatasetFile: Sendable {
         package let isFromCache: Bool
         /// Why the cache next to the source could not be written; nil if it was written or is not used.
         package let cacheFailure: String?
-        /// The F of `FieldNumbering` with which the rows were read; nil if they have no fields.
+        /// The number of libffm fields with which the rows were read; nil if they have no fields.
         package var fieldCount: Int?
     }
 
@@ -37,7 +37,8 @@ public struct DatasetFile: Sendable {
     let countsFromZero: Bool
     /// The label file for a SciPy sparse matrix, which stores no labels.
     let labels: String?
-    /// The fields of libffm to keep apart, as in `FieldNumbering`. If it is nil, the rows decide.
+    /// For rows in libffm's format `FIELD:INDEX:VALUE`: the number of fields that get features of their own. By
+    /// default, it is derived from the rows.
     package var fieldCount: Int?
 
     /// Names a file without reading it. `labels` is the label file of a SciPy sparse matrix, which stores no labels.
@@ -68,7 +69,7 @@ public struct DatasetFile: Sendable {
                 seconds: seconds ?? Double(monotonicNanoseconds() - start) / 1e9, isFromCache: isFromCache,
                 cacheFailure: cacheFailure, fieldCount: rows.fieldCount)
         }
-        let cacheFile = try cacheFile()
+        let cacheFile = try chosenCache()
         func read() throws(InputError) -> ParsedRows {
             var reader = LIBSVMReader(team: team)
             reader.countsFromZero = countsFromZero
@@ -76,24 +77,25 @@ public struct DatasetFile: Sendable {
             if let input { return try reader.read(input, fieldCount: fieldCount) }
             return try reader.read(DataInput(path, format: .libsvm), fieldCount: fieldCount)
         }
-        guard let cache = cacheFile else { return loaded(try read()) }
+        guard let cacheFile else { return loaded(try read()) }
         let stamp = try TextFile(path).stamp
-        if let result = try cache.load(stamp: stamp, team: team) {
+        if let result = try cacheFile.load(stamp: stamp, team: team) {
             return loaded(result, isFromCache: true)
         }
         // Checks a cache path from the user now, because reading the source may take a long time.
-        if self.cache != .besideSource { try AtomicFile.check(cache.path, option: "\(Setting.cache)") }
+        if cache != .besideSource { try AtomicFile.check(cacheFile.path, option: "\(Setting.cache)") }
         let result = try read()
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
         do {
-            try cache.write(result, stamp: stamp)
-        } catch  where self.cache == .besideSource {
+            try cacheFile.write(result, stamp: stamp)
+        } catch  where cache == .besideSource {
             return loaded(result, seconds: seconds, cacheFailure: "\(error)")
         }
         return loaded(result, seconds: seconds)
     }
 
-    private func cacheFile() throws(InputError) -> DatasetCache? {
+    /// The cache to use; nil if there is none, or if the rows depend on more than the file. Throws for a pipe.
+    private func chosenCache() throws(InputError) -> DatasetCache? {
         if cache == .none || countsFromZero || labels != nil || LentArrays.at(path) != nil { return nil }
         if !isRegularFile {
             throw InputError(

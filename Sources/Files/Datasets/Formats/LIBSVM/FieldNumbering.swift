@@ -11,14 +11,14 @@ internal import Synchronization
 /// The arrays must outlive this value.
 @safe struct FieldNumbering {
     let fields: UnsafeMutablePointer<UInt32>
-    /// Each index minus 1, as `RowParser` stores it.
+    /// Each index minus 1, as `RowParser` stores it. Index 0 wraps around, so `&+ 1` restores any index.
     let indices: UnsafeMutablePointer<UInt32>
     let values: UnsafeMutablePointer<Float>
     let count: Int
     let greatestIndex: Int
 
     /// A model of this many features is small enough for any file.
-    private static let fewFeatures = 1 << 22
+    private static let smallModelFeatures = 1 << 22
 
     /// The F that keeps different features apart: 1 unless several fields use one index.
     ///
@@ -30,11 +30,12 @@ internal import Synchronization
         }
         let fieldCount = (greatestFields.max() ?? 0) + 1
         guard let features = featureCount(fieldCount: fieldCount) else { return 1 }
-        if features > Self.fewFeatures {
+        if features > Self.smallModelFeatures {
             let fieldsWithLowIndex = Blocks.map(of: count) { block in
                 Set(block.filter { unsafe indices[$0] &+ 1 <= 1 }.map { unsafe fields[$0] })
             }
-            if 2 * Set(fieldsWithLowIndex.joined()).count <= fieldCount { return 1 }
+            let mostHaveLowIndex = 2 * Set(fieldsWithLowIndex.joined()).count > fieldCount
+            if !mostHaveLowIndex { return 1 }
         }
         return try sharesIndex() ? fieldCount : 1
     }
@@ -67,9 +68,9 @@ internal import Synchronization
     /// Whether two fields use one index. Independently numbered fields share the small indices, so only those are
     /// checked.
     private func sharesIndex() throws(InputError) -> Bool {
-        let limit = min(greatestIndex + 1, Self.fewFeatures)
+        let limit = min(greatestIndex + 1, Self.smallModelFeatures)
         let pages = try PageBuffer<UInt32>(count: limit)
-        // For each index, 1 more than the first field that was seen with it.
+        // For each index, 1 more than the first field that was seen with it; 0 until then.
         let owners = unsafe pages.pointer
         let shared = Blocks.firstIndex(of: count) { k in
             let index = unsafe Int(indices[k] &+ 1)

@@ -21,6 +21,7 @@ package struct LIBSVMReader: Sendable {
 
     package init(team: WorkerTeam) {
         self.team = team
+        // Eight chunks per worker in a round of the default size, but from 16 to 64 KiB each.
         chunkBytes = min(64 << 10, max(16 << 10, (16 << 20) / (8 * team.count)))
     }
 
@@ -40,9 +41,10 @@ package struct LIBSVMReader: Sendable {
         return (rows.dataset, rows.textBytes)
     }
 
-    /// Reads rows, and keeps `fieldCount` fields of libffm apart. If it is nil, the rows decide.
+    /// Reads rows. In libffm's format `FIELD:INDEX:VALUE`, `fieldCount` fields get features of their own. With 1, the
+    /// fields are ignored, and with nil, the number is derived from the rows.
     func read(_ input: DataInput, fieldCount: Int?) throws(InputError) -> ParsedRows {
-        try input.unchanged { () throws(InputError) in
+        try input.checkingForChanges { () throws(InputError) in
             if let rows = try SparseMatrix(input)?.dataset(labels: labels, fromZero: countsFromZero, team: team) {
                 return ParsedRows(dataset: rows, textBytes: rows.byteCount)
             }

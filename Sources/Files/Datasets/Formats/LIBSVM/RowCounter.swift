@@ -41,6 +41,7 @@ struct RowCounts: Equatable {
                 let text = unsafe UnsafeRawPointer(p).loadUnaligned(as: Lanes.self)
                 let following = unsafe UnsafeRawPointer(p + 1).loadUnaligned(as: Lanes.self)
                 let isNewline = text .== Lanes(repeating: UInt8(ascii: "\n"))
+                // The test of `beginsNumber`, on 32 bytes at once.
                 let isNumberNext =
                     (Self.and(following, 0xF0) .== Lanes(repeating: 0x30))
                     .| (Self.and(following, 0xF8) .== Lanes(repeating: 0x28))
@@ -75,6 +76,7 @@ struct RowCounts: Equatable {
         unsafe lanes &- unsafeBitCast(mask, to: Lanes.self)
     }
 
+    /// The bitwise AND of each lane with `byte`, computed on 64-bit words.
     @inline(__always) private static func and(_ lanes: Lanes, _ byte: UInt8) -> Lanes {
         let bytes = SIMD4<UInt64>(repeating: UInt64(byte) &* 0x0101_0101_0101_0101)
         return unsafe unsafeBitCast(unsafeBitCast(lanes, to: SIMD4<UInt64>.self) & bytes, to: Lanes.self)
@@ -99,6 +101,7 @@ struct RowCounts: Equatable {
                 if !isComment {
                     if byte == UInt8(ascii: ":") { counts.colons += 1 }
                     if unsafe byte == UInt8(ascii: "q") && end - p >= 4 && RowParser.beginsQuery(p) {
+                        // Cancels the colon of `qid:`, which is counted three bytes later.
                         counts.colons -= 1
                     }
                     if !isSpace(byte) { isBlank = false }

@@ -34,6 +34,10 @@ private let greatestIndex: UInt64 = 4_294_967_294
 /// The hot loop reads 8 bytes at a time and computes the length of a run of digits from the bits, since a branch on it
 /// would be mispredicted. Rare cases (signs, exponents, long numbers, bad input) are left to `Decimal.parse` and the
 /// cold part.
+///
+/// `Decimal.load` gives 8 bytes as digit values, the first in the lowest byte. Shifting them left by the unused bytes
+/// drops the text after the number, and leaves leading zeros for `Decimal.eightDigits`. For a single byte,
+/// `byte &- 48` is below 10 only for a digit.
 @unsafe struct RowParser {
     let begin: UnsafePointer<UInt8>
     /// The end of the chunk: the position after a newline, or the end of the text. The parser reads ahead, so 32 bytes
@@ -43,7 +47,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
     var hasFields = false
 
     /// Whether the text's first feature has libffm's form `FIELD:INDEX:VALUE`; nil if there is no feature.
-    func findsFields() -> Bool? {
+    func detectFields() -> Bool? {
         var p = unsafe begin
         while unsafe startOfRow(&p) {
             if let first = unsafe longIndex(p) { return unsafe longIndex(p + first.length) != nil }
@@ -72,15 +76,16 @@ private let greatestIndex: UInt64 = 4_294_967_294
         let values = unsafe target.values
         let nonzeroEnd = nonzeros.upperBound
         var row = rows.lowerBound
-        var n = nonzeros.lowerBound
+        var nonzero = nonzeros.lowerBound
         var greatest: UInt32 = 0
         var hasZero = false
         var p = unsafe begin
         while unsafe startOfRow(&p) {
-            if row == rows.upperBound { throw unsafe changed(at: p) }
+            if row == rows.upperBound { throw unsafe textChangedFault(at: p) }
             let start = unsafe p
             let label = unsafe Decimal.parseDouble(&p, powers: powers)
             if unsafe !Float(label).isFinite || !isTokenEnd(p) { throw unsafe labelFault(at: start) }
+            // From 2^53 on, a Double cannot hold every integer.
             if label.magnitude >= 0x1p53 {
                 let text = unsafe UnsafeBufferPointer(start: start, count: p - start)
                 guard let remainder = unsafe Decimal.remainder(of: text, from: label) else {
@@ -89,8 +94,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
                 if remainder != 0 { remainders.append(LabelRemainder(row: row, remainder: remainder)) }
             }
             unsafe target.labels[row] = label
-            var previous: UInt32 = 0
-            let first = n
+            var previousIndex: UInt32 = 0
+            let rowStart = nonzero
             while true {
                 if unsafe p[0] == UInt8(ascii: " ") { unsafe p += 1 }
                 if hasFields {
@@ -99,10 +104,11 @@ private let greatestIndex: UInt64 = 4_294_967_294
                         throw unsafe fault(
                             at: p, found: quoted(token(at: p)), expected: "FIELD:INDEX:VALUE, as in the first row")
                     }
-                    if n < nonzeroEnd { unsafe target.fields[n] = field.index }
+                    if nonzero < nonzeroEnd { unsafe target.fields[nonzero] = field.index }
                     unsafe p += field.length
-                    greatest = max(greatest, previous)
-                    previous = 0
+                    // With fields, the indices need not ascend, so forget the previous one.
+                    greatest = max(greatest, previousIndex)
+                    previousIndex = 0
                 }
                 // The fast path: an index of 1 to 8 digits, followed by a colon.
                 let text = unsafe Decimal.load(p)
@@ -110,35 +116,36 @@ private let greatestIndex: UInt64 = 4_294_967_294
                 var index = UInt32(
                     truncatingIfNeeded: Decimal.eightDigits(text &<< UInt64(truncatingIfNeeded: 64 &- 8 &* length)))
                 var q = unsafe p + (length &+ 1)
+                // The slow path: no digit (`length &- 1` wraps around), no colon after them, or the end of the row.
                 if unsafe UInt(bitPattern: length &- 1) > 7 || p[length] != UInt8(ascii: ":") {
                     if unsafe !startOfToken(&p) { break }
                     guard let long = unsafe longIndex(p) else {
-                        if n == first, unsafe skipQuery(&p) { continue }
-                        throw unsafe pairFault(at: p, previous)
+                        if nonzero == rowStart, unsafe skipQuery(&p) { continue }
+                        throw unsafe pairFault(at: p, previousIndex)
                     }
                     index = long.index
                     unsafe q = unsafe p + long.length
                 }
-                if index <= previous {
+                if index <= previousIndex {
                     // Index 0 is allowed at the start of a row, or anywhere with fields. Other indices must ascend.
-                    if index > 0 || n > first && !hasFields { throw unsafe pairFault(at: p, previous) }
+                    if index > 0 || nonzero > rowStart && !hasFields { throw unsafe pairFault(at: p, previousIndex) }
                     hasZero = true
                 }
-                if n == nonzeroEnd { throw unsafe changed(at: p) }
+                if nonzero == nonzeroEnd { throw unsafe textChangedFault(at: p) }
                 guard let value = unsafe shortValue(&q, powers) ?? longValue(&q, powers) else {
-                    throw unsafe pairFault(at: p, previous)
+                    throw unsafe pairFault(at: p, previousIndex)
                 }
-                unsafe indices[n] = index &- 1
-                unsafe values[n] = value
-                n &+= 1
-                previous = index
+                unsafe indices[nonzero] = index &- 1
+                unsafe values[nonzero] = value
+                nonzero &+= 1
+                previousIndex = index
                 unsafe p = unsafe q
             }
-            greatest = max(greatest, previous)
+            greatest = max(greatest, previousIndex)
             row &+= 1
-            unsafe target.rowOffsets[row] = n
+            unsafe target.rowOffsets[row] = nonzero
         }
-        if row != rows.upperBound || n != nonzeroEnd { throw unsafe changed(at: p) }
+        if row != rows.upperBound || nonzero != nonzeroEnd { throw unsafe textChangedFault(at: p) }
         return (greatest, hasZero)
     }
 
@@ -160,6 +167,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
         var length = Decimal.nonDigits(text).trailingZeroBitCount &>> 3
         var mantissa: UInt64
         if length < 8 {
+            // Put the integer digit in front of the fraction, and convert both at once.
             let digits = text &<< 8 | UInt64(integer)
             mantissa = Decimal.eightDigits(digits &<< UInt64(truncatingIfNeeded: 56 &- 8 &* length))
         } else {
@@ -174,6 +182,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
         }
         let value = unsafe Double(Int64(bitPattern: mantissa)) / powers[length]
         let last = unsafe q + (2 &+ length)
+        // The slow path handles exponents, and values so close between two Floats that rounding twice may err.
         if unsafe last[0] > UInt8(ascii: " ") || Decimal.isDoubtful(value) { return nil }
         unsafe q = unsafe last
         return Float(value)
@@ -267,7 +276,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
         return RowFault(line: line, found: found, expected: expected)
     }
 
-    private func changed(at p: UnsafePointer<UInt8>) -> RowFault {
+    /// The error for text that does not have the rows and nonzeros that pass 1 has counted.
+    private func textChangedFault(at p: UnsafePointer<UInt8>) -> RowFault {
         unsafe fault(
             at: p, found: "text that changed while it was read", expected: "a file that no program is writing to")
     }
@@ -276,7 +286,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
         unsafe fault(at: p, found: quoted(token(at: p)), expected: "a label that is a finite number")
     }
 
-    private func pairFault(at p: UnsafePointer<UInt8>, _ previous: UInt32) -> RowFault {
+    private func pairFault(at p: UnsafePointer<UInt8>, _ previousIndex: UInt32) -> RowFault {
         let token = unsafe token(at: p)
         let digits = token.prefix { $0 &- 48 < 10 }
         let index = digits.reduce(UInt64(0)) { min($0 * 10 + UInt64($1 &- 48), greatestIndex + 1) }
@@ -285,8 +295,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
             expected = "INDEX:VALUE"
         } else if index > greatestIndex {
             expected = "an index from 0 to \(greatestIndex)"
-        } else if unsafe index <= previous && !hasFields {
-            expected = "an index above the previous index \(previous)"
+        } else if unsafe index <= previousIndex && !hasFields {
+            expected = "an index above the previous index \(previousIndex)"
         } else {
             expected = "a value that is a finite 32-bit float"
         }

@@ -8,7 +8,7 @@ internal import Platform
 struct ParsedRows {
     let dataset: SparseDataset
     let textBytes: Int
-    /// The F of `FieldNumbering` with which the rows were read; nil if they have no fields.
+    /// For libffm's format `FIELD:INDEX:VALUE`: the number of fields that have features of their own; otherwise nil.
     var fieldCount: Int?
 }
 
@@ -23,8 +23,10 @@ struct RowRounds: ~Copyable {
     private var labels: PageBuffer<Double>
     /// Empty unless the text is in libffm's format.
     private var fields: PageBuffer<UInt32>
+    /// The rounding errors of integer labels that a Double cannot hold exactly.
     private var remainders: [LabelRemainder] = []
     private var greatestIndex = 0
+    /// Whether any row has the index 0.
     private var hasZero = false
     /// Whether the text is in libffm's format; nil until the first feature has been seen.
     private var hasFields: Bool?
@@ -50,12 +52,12 @@ struct RowRounds: ~Copyable {
 
     /// Appends the rows of a round. Meanwhile, one worker prepares the next round.
     mutating func append(_ text: UnsafeBufferPointer<UInt8>, from source: any TextSource) throws(InputError) {
-        let mark = unsafe textBytes > 0 ? 0 : try ByteOrderMark.length(in: text, name: name)
-        let text = unsafe UnsafeBufferPointer(rebasing: text[mark...])
-        textBytes += mark
+        let markBytes = unsafe textBytes > 0 ? 0 : try ByteOrderMark.length(in: text, name: name)
+        let text = unsafe UnsafeBufferPointer(rebasing: text[markBytes...])
+        textBytes += markBytes
         var chunks = [Chunk](repeating: Chunk(), count: (text.count + chunkBytes - 1) / chunkBytes)
         if hasFields == nil, let begin = text.baseAddress {
-            hasFields = unsafe RowParser(begin: begin, end: begin + text.count).findsFields()
+            hasFields = unsafe RowParser(begin: begin, end: begin + text.count).detectFields()
         }
         unsafe count(text, &chunks)
         try makeRoom(&chunks)
@@ -63,7 +65,8 @@ struct RowRounds: ~Copyable {
             rowOffsets: rowOffsets.pointer, indices: indices.pointer, values: values.pointer, labels: labels.pointer,
             fields: fields.pointer)
         if let (k, fault) = unsafe parse(text, &chunks, target, meanwhile: source) {
-            let line = chunks[..<k].reduce(lines + fault.line + 1) { $0 + $1.counts.newlines }
+            let linesBeforeChunk = chunks[..<k].reduce(lines) { $0 + $1.counts.newlines }
+            let line = linesBeforeChunk + fault.line + 1
             throw InputError(at: "\(name):\(line)", found: fault.found, expected: fault.expected)
         }
         remainders += chunks.flatMap(\.remainders)
@@ -130,9 +133,10 @@ struct RowRounds: ~Copyable {
     private mutating func makeRoom(_ chunks: inout [Chunk]) throws(InputError) {
         var rows = labels.count
         var nonzeros = indices.count
+        let colonsPerNonzero = hasFields == true ? 2 : 1
         for k in chunks.indices {
             chunks[k].rows = rows..<rows + chunks[k].counts.rows
-            chunks[k].nonzeros = nonzeros..<nonzeros + chunks[k].counts.colons / (hasFields == true ? 2 : 1)
+            chunks[k].nonzeros = nonzeros..<nonzeros + chunks[k].counts.colons / colonsPerNonzero
             rows = chunks[k].rows.upperBound
             nonzeros = chunks[k].nonzeros.upperBound
         }

@@ -20,9 +20,10 @@ struct MatrixMarketHeader {
     init?(_ text: UnsafeBufferPointer<UInt8>, name: String, needsValues: Bool) throws(InputError) {
         var position = unsafe try ByteOrderMark.length(in: text, name: name)
         guard unsafe text[position...].starts(with: Self.banner) else { return nil }
+        // An example: `matrix coordinate real general`. The type `pattern` has positions without values.
         let kind = unsafe Self.words(in: text, at: &position).dropFirst().map { $0.lowercased() }
-        let fields = ["real", "double", "integer"] + (needsValues ? [] : ["pattern"])
-        guard kind.count == 4, kind[0] == "matrix", kind[1] == "coordinate", fields.contains(kind[2]),
+        let valueTypes = ["real", "double", "integer"] + (needsValues ? [] : ["pattern"])
+        guard kind.count == 4, kind[0] == "matrix", kind[1] == "coordinate", valueTypes.contains(kind[2]),
             ["general", "symmetric", "skew-symmetric"].contains(kind[3])
         else {
             throw InputError(
@@ -32,6 +33,7 @@ struct MatrixMarketHeader {
         }
         var words: [String] = []
         var line = 1
+        // Skip comments and blank lines, up to the size line.
         while position < text.count, words.first?.hasPrefix("%") ?? true {
             words = unsafe Self.words(in: text, at: &position)
             line += 1
@@ -52,7 +54,7 @@ struct MatrixMarketHeader {
     /// For a symmetric matrix, returns the mirrored entries as text to append, and their number.
     ///
     /// Throws if the file has entries on both sides of the diagonal, because they would count twice.
-    func otherHalf(of text: UnsafeBufferPointer<UInt8>) throws(InputError) -> (text: [UInt8], count: Int) {
+    func mirroredEntries(of text: UnsafeBufferPointer<UInt8>) throws(InputError) -> (text: [UInt8], count: Int) {
         if symmetry == "general" { return ([], 0) }
         var lines: [UInt8] = []
         var count: Int = 0

@@ -34,8 +34,9 @@ struct RatingsLayout {
     private static func areNames(_ fields: [String], wanted: [String]?) -> Bool? {
         func isNumber(_ text: String) -> Bool { DecimalMark.allCases.contains { WrittenNumber.isOne(text, $0) } }
         if hasAny(of: wanted, fields) { return true }
-        if let place = wanted?.last.flatMap({ Int($0) }), wanted?.count == 3, (1...fields.count).contains(place) {
-            return !isNumber(fields[place - 1])
+        // If the user has chosen the column of the ratings by number, only that field decides.
+        if let wanted, wanted.count == 3, let ratingColumn = Int(wanted[2]), (1...fields.count).contains(ratingColumn) {
+            return !isNumber(fields[ratingColumn - 1])
         }
         if fields.contains(where: isNumber) { return nil }
         if RatingColumns(fields).areKnown { return true }
@@ -51,18 +52,13 @@ struct RatingsLayout {
 
     /// Throws if there is no column for the ratings, unless `needsRatings` is false.
     init(_ table: Table, name: String, options: RatingsReader.Options) throws(InputError) {
-        // A comment in prose, such as `# MovieLens user ratings`, is not a header.
-        let names = table.head.names.flatMap { names in
-            let isProse =
-                table.head.areNamesInComment && !RatingColumns.areNamed(by: names)
-                && table.usual?.areNames(names) != true
-            return isProse && !Self.hasAny(of: options.columns, names) ? nil : names
-        }
+        let names = Self.header(of: table, wanted: options.columns)
         let fields = names ?? table.head.firstFields
-        let usual = options.columns == nil ? table.usual : nil
-        let columnsByName = names.flatMap { usual?.ratingColumns(namedIn: $0) }
-        let areKnown = columnsByName != nil || names.map { RatingColumns($0).areKnown } == true
-        let columnsByPosition = areKnown ? nil : try usual?.ratingColumns(among: fields.count, in: name)
+        // Unless the user chooses the columns, follow the training file: by its names, or else by its positions.
+        let trained = options.columns == nil ? table.usual : nil
+        let columnsByName = names.flatMap { trained?.ratingColumns(namedIn: $0) }
+        let hasUsefulNames = columnsByName != nil || names.map { RatingColumns($0).areKnown } == true
+        let columnsByPosition = hasUsefulNames ? nil : try trained?.ratingColumns(among: fields.count, in: name)
         let columns =
             if let earlier = columnsByName ?? columnsByPosition { earlier } else {
                 try Self.columns(fields, areNames: names != nil, name: name, options: options)
@@ -74,6 +70,7 @@ struct RatingsLayout {
         guard Set(columns).count == columns.count else {
             throw InputError(at: .columns, found: "one column twice", expected: "distinct columns")
         }
+        // The parser splits at each colon, so with `::` every second field is empty and the step is 2.
         let step = table.form.fieldsPerColumn
         var roles = [Role](repeating: .ignored, count: step * columns.max()! + 1)
         for (column, role) in zip(columns, [Role.user, .item, .rating]) { roles[step * column] = role }
@@ -101,6 +98,14 @@ struct RatingsLayout {
                 "commas in ratings are read as \(decimal == .comma ? "decimal marks" : "thousands separators"); "
                     + "\(Setting.decimal) \(decimal.other.rawValue) changes that")
         }
+    }
+
+    /// The column names; nil if there are none. A comment in prose, such as `# MovieLens user ratings`, is no header.
+    private static func header(of table: Table, wanted: [String]?) -> [String]? {
+        guard let names = table.head.names else { return nil }
+        guard table.head.areNamesInComment else { return names }
+        let areAsInTraining = table.usual?.areNames(names) == true
+        return RatingColumns.areNamed(by: names) || areAsInTraining || hasAny(of: wanted, names) ? names : nil
     }
 
     var hasRatings: Bool { columnNames.count == 3 }
@@ -159,6 +164,7 @@ extension TableSpelling {
                 expected: "\(columns.count), as in the training data, or \(Setting.columns) to name the columns")
         }
         let present = ratingColumns.prefix(count)
+        // Each column moves to its rank: [4, 1, 2] becomes [2, 0, 1].
         return present.map { column in present.count { $0 < column } }
     }
 }

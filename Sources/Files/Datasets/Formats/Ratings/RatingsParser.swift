@@ -7,7 +7,7 @@ import Platform
 @unsafe struct RatingsParser {
     let base: UnsafePointer<UInt8>
     let begin: UnsafePointer<UInt8>
-    /// See `CSVCursor.end`.
+    /// The end of the lines. The parser reads ahead; `CSVCursor.end` says which bytes after it must be readable.
     let end: UnsafePointer<UInt8>
     let layout: RatingsLayout
 
@@ -19,13 +19,13 @@ import Platform
         unrated: inout [Range<Int>]
     ) throws(CSVFault) -> Int {
         let roles = unsafe layout.roles
-        let separators = unsafe Word.all(layout.syntax.separator)
+        let separators = unsafe Word.repeating(layout.syntax.separator)
         let separator = unsafe layout.syntax.separator
         let powers = unsafe Decimal.powers
         let point = unsafe layout.syntax.barePoint
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
         var row = 0
-        var lastKey: UInt64 = 0
+        var lastUserKey: UInt64 = 0
         var lastUser: UInt32 = 0
         let emptyRows = unsafe layout.syntax.emptyRows
         lines: while unsafe cursor.startRecord(keeping: emptyRows) {
@@ -38,6 +38,7 @@ import Platform
                 continue
             }
             var rating = Rating(user: 0, item: 0, value: .nan)
+            // The fast path. `continue` goes on to the next field, and `break` falls to the slow path below.
             for role in roles {
                 switch role {
                 case .rating:
@@ -51,13 +52,14 @@ import Platform
                     let isNew: Bool
                     if role == .item {
                         unsafe (rating.item, isNew) = items.number(key, text)
-                    } else if key == lastKey && length <= 8 {
-                        // Files are often sorted by user, so reuse the previous line's number without a lookup.
+                    } else if key == lastUserKey && length <= 8 {
+                        // Files are often sorted by user, so reuse the previous line's number without a lookup. A name
+                        // of up to 8 bytes is its own key, so equal keys mean equal names.
                         rating.user = lastUser
                         isNew = false
                     } else {
                         unsafe (rating.user, isNew) = users.number(key, text)
-                        lastKey = key
+                        lastUserKey = key
                         lastUser = rating.user
                     }
                     if isNew { unsafe try checkText(CSVField(text: text), at: q) }
@@ -87,7 +89,7 @@ import Platform
     // MARK: Eight bytes at a time
 
     private enum Word {
-        @inline(__always) static func all(_ byte: UInt8) -> UInt64 { UInt64(byte) &* 0x0101_0101_0101_0101 }
+        @inline(__always) static func repeating(_ byte: UInt8) -> UInt64 { UInt64(byte) &* 0x0101_0101_0101_0101 }
 
         @inline(__always) static func load(_ p: UnsafePointer<UInt8>) -> UInt64 {
             unsafe UInt64(littleEndian: UnsafeRawPointer(p).loadUnaligned(as: UInt64.self))
@@ -120,10 +122,11 @@ import Platform
                 length &+= 8
                 continue
             }
-            let bits = UInt64(truncatingIfNeeded: found.trailingZeroBitCount & 0x38)
-            // Mask the bytes after the field.
-            if Word.special(word | (0x8080_8080_8080_8080 &<< bits)) != 0 { return nil }
-            return length &+ Int(bits &>> 3)
+            // The mask rounds down to whole bytes.
+            let fieldBits = UInt64(truncatingIfNeeded: found.trailingZeroBitCount & 0x38)
+            // Set the high bit of the bytes after the field, so that they do not count as special.
+            if Word.special(word | (0x8080_8080_8080_8080 &<< fieldBits)) != 0 { return nil }
+            return length &+ Int(fieldBits &>> 3)
         }
         return nil
     }
@@ -134,9 +137,12 @@ import Platform
     private static func shortRating(
         _ q: inout UnsafePointer<UInt8>, _ powers: UnsafePointer<Double>, _ separator: UInt8, _ point: UInt8
     ) -> Float? {
-        let digit = unsafe q[0] &- 48
+        let zeroDigit: UInt8 = 48
+        let newline: UInt8 = 10
+        let carriageReturn: UInt8 = 13
+        let digit = unsafe q[0] &- zeroDigit
         let value: Float
-        if unsafe digit < 10 && (q[1] == separator || q[1] == 10) {
+        if unsafe digit < 10 && (q[1] == separator || q[1] == newline) {
             value = Float(digit)
             unsafe q += 1
         } else if let number = unsafe CSVParser.shortNumber(&q, powers, point) {
@@ -146,7 +152,7 @@ import Platform
         }
         if unsafe q[0] == separator {
             unsafe q += 1
-        } else if unsafe q[0] != 10 && (q[0] != 13 || q[1] != 10) {
+        } else if unsafe q[0] != newline && (q[0] != carriageReturn || q[1] != newline) {
             return nil
         }
         return value
@@ -157,8 +163,8 @@ import Platform
     {
         while unsafe q < end {
             let word = unsafe Word.load(q)
-            let newline = Word.zeros(word ^ Word.all(10))
-            let quote = Word.zeros(word ^ Word.all(0x22))
+            let newline = Word.zeros(word ^ Word.repeating(10))
+            let quote = Word.zeros(word ^ Word.repeating(0x22))
             if newline | quote != 0 {
                 if quote.trailingZeroBitCount < newline.trailingZeroBitCount { return false }
                 unsafe q += 1 &+ newline.trailingZeroBitCount &>> 3

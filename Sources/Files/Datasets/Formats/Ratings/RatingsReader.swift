@@ -56,7 +56,7 @@ package struct RatingsReader: Sendable {
 
     /// The names and ratings of one chunk.
     private struct Chunk {
-        var text: CSVChunk
+        var lines: CSVChunk
         var users = NameTable()
         var items = NameTable()
     }
@@ -70,7 +70,7 @@ package struct RatingsReader: Sendable {
     /// finite number. Also throws if a Matrix Market file does not match its header.
     package func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
-        let (result, textBytes) = try input.unchanged { () throws(InputError) in
+        let (result, textBytes) = try input.checkingForChanges { () throws(InputError) in
             let whole = try input.wholeText()
             defer { withExtendedLifetime(whole) {} }
             let result = unsafe try read(file: whole.text, name: input.name)
@@ -86,8 +86,8 @@ package struct RatingsReader: Sendable {
         guard let header = unsafe try MatrixMarketHeader(text, name: name, needsValues: options.needsRatings) else {
             return unsafe try read(Table(text, name: name, options: tableOptions), name: name)
         }
-        let half = unsafe try header.otherHalf(of: text)
-        let whole = half.count == 0 ? nil : unsafe try EditedText(text, appending: half.text)
+        let mirrored = unsafe try header.mirroredEntries(of: text)
+        let whole = mirrored.count == 0 ? nil : unsafe try EditedText(text, appending: mirrored.text)
         defer { withExtendedLifetime(whole) {} }
         tableOptions.linesAbove = header.lineCount
         tableOptions.hasNames = false
@@ -95,7 +95,7 @@ package struct RatingsReader: Sendable {
         tableOptions.separator = UInt8(ascii: " ")
         var result = unsafe try read(Table(whole?.text ?? text, name: name, options: tableOptions), name: name)
         result.spelling = nil
-        try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
+        try header.check(entries: result.dataset.rowCount + result.leftOut - mirrored.count)
         return result
     }
 
@@ -103,17 +103,18 @@ package struct RatingsReader: Sendable {
         defer { withExtendedLifetime(table) {} }
         let text = unsafe table.text
         var layout = try RatingsLayout(table, name: name, options: options)
-        let chunkBytes = chunkBytes ?? max(1 << 16, text.count / (team.count == 1 ? 1 : 4 * team.count) + 1)
+        let chunkCount = team.count == 1 ? 1 : 4 * team.count
+        let chunkBytes = chunkBytes ?? max(64 << 10, text.count / chunkCount + 1)
         let (parts, rowCapacity) = try table.chunks(ofBytes: chunkBytes, team: team)
-        var chunks = parts.map { Chunk(text: $0) }
+        var chunks = parts.map { Chunk(lines: $0) }
         if rowCapacity == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
         var ratings = try PageBuffer<Rating>(count: rowCapacity, hugePages: true)
         unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
-        let unrated = chunks.flatMap(\.text.unlabelled)
-        var notes = try table.notes + layout.notes + table.checkStrayQuotes(in: chunks.map(\.text))
+        let unrated = chunks.flatMap(\.lines.unlabelled)
+        var notes = try table.notes + layout.notes + table.checkStrayQuotes(in: chunks.map(\.lines))
         if !unrated.isEmpty && options.needsEveryRow {
             layout.removeRatings()
-            chunks = chunks.map { Chunk(text: $0.text) }
+            chunks = chunks.map { Chunk(lines: $0.lines) }
             unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
         } else if let first = unrated.first {
             guard options.needsRatings else {
@@ -126,12 +127,12 @@ package struct RatingsReader: Sendable {
             // Parse again without these lines, which also drops the users and items that occur only in them.
             let ratedText = unsafe try EditedText(text, blanking: unrated)
             defer { withExtendedLifetime(ratedText) {} }
-            chunks = chunks.map { Chunk(text: $0.text) }
+            chunks = chunks.map { Chunk(lines: $0.lines) }
             unsafe try parse(ratedText.text, &chunks, layout, into: ratings.pointer, name)
         }
-        let names = number(&chunks, in: ratings)
+        let names = renumber(&chunks, in: ratings)
         let rowCount =
-            unsafe Blocks.closeGaps(between: chunks.map(\.text.rows), in: ratings.pointer).last?.upperBound ?? 0
+            unsafe Blocks.closeGaps(between: chunks.map(\.lines.rows), in: ratings.pointer).last?.upperBound ?? 0
         if rowCount == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
         try ratings.resize(to: rowCount)
         let dataset = RatingsDataset(
@@ -148,21 +149,22 @@ package struct RatingsReader: Sendable {
         nonisolated(unsafe) let ratings = unsafe ratings
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             let parser = unsafe RatingsParser(
-                base: base, begin: base + chunk.text.text.lowerBound, end: base + chunk.text.text.upperBound,
+                base: base, begin: base + chunk.lines.text.lowerBound, end: base + chunk.lines.text.upperBound,
                 layout: layout)
-            let first = chunk.text.rows.lowerBound
+            let first = chunk.lines.rows.lowerBound
             let count = unsafe try parser.parse(
-                into: ratings + first, users: &chunk.users, items: &chunk.items, unrated: &chunk.text.unlabelled)
-            chunk.text.rows = first..<first + count
+                into: ratings + first, users: &chunk.users, items: &chunk.items, unrated: &chunk.lines.unlabelled)
+            chunk.lines.rows = first..<first + count
         }
     }
 
     /// Renumbers users and items so that all chunks agree.
-    private func number(
+    private func renumber(
         _ chunks: inout [Chunk], in ratings: borrowing PageBuffer<Rating>
     ) -> (users: NameTable, items: NameTable, unknown: RatingsDataset.Unknown) {
         let users = numbering(chunks.map(\.users), like: options.like?.users)
         let items = numbering(chunks.map(\.items), like: options.like?.items)
+        // The numbers of a single chunk are final, unless training data prescribe others or spellings were merged.
         let keepsNames = users.names.count == chunks[0].users.count && items.names.count == chunks[0].items.count
         if options.like == nil && chunks.count == 1 && keepsNames {
             return (users.names, items.names, RatingsDataset.Unknown())
@@ -174,7 +176,7 @@ package struct RatingsReader: Sendable {
             let userNumbers = users.numbers[index]
             let itemNumbers = items.numbers[index]
             var count = 0
-            for row in chunk.text.rows {
+            for row in chunk.lines.rows {
                 let rating = unsafe rows[row]
                 let user = userNumbers[Int(rating.user)]
                 let item = itemNumbers[Int(rating.item)]

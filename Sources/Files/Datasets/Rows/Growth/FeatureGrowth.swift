@@ -8,13 +8,13 @@ package struct FeatureGrowth: Sendable {
     /// The number of features afterwards.
     package let count: Int
 
-    /// Takes the number of features of each column, before and after. Nil unless the same columns have grown.
+    /// Takes each column's number of features, before and after. Nil if none grows, one shrinks, or the columns differ.
     package init?(from old: [Int], to new: [Int]) {
         guard old != new, old.count == new.count, zip(old, new).allSatisfy(<=) else { return nil }
         var first = 0
-        columns = zip(old, new).map { old, new in
-            defer { first += old }
-            return (first..<first + old, new - old)
+        columns = zip(old, new).map { before, after in
+            defer { first += before }
+            return (first..<first + before, after - before)
         }
         count = new.reduce(0, +)
     }

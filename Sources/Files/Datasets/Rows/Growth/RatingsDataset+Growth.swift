@@ -15,6 +15,7 @@ extension RatingsDataset {
     ) {
         let rest: RatingsDataset
         let held: RatingsDataset?
+        // The indices of the held-out rows. They are needed only with `known`.
         var heldRows: [Int] = []
         switch holdOut {
         case nil:
@@ -48,18 +49,21 @@ extension RatingsDataset {
         let itemNumbers = names.items.numbers(ofAnySpelling: items)
         let ratings = try PageBuffer<Rating>(count: chosen.count, hugePages: true)
         let target = unsafe ratings.pointer
-        func old(_ place: Int) -> Rating { self[chosen[chosen.index(chosen.startIndex, offsetBy: place)]] }
+        func original(_ place: Int) -> Rating { self[chosen[chosen.index(chosen.startIndex, offsetBy: place)]] }
         Blocks.forEach(of: chosen.count) { block in
             for place in block {
-                let rating = old(place)
+                let rating = original(place)
                 unsafe target[place] = Rating(
                     user: userNumbers[Int(rating.user)], item: itemNumbers[Int(rating.item)], value: rating.value)
             }
         }
         let unknownRows = Blocks.indices(of: chosen.count) { unsafe target[$0].pair == nil }
-        func unknownNameCount(_ numbers: [UInt32], _ number: (Rating) -> UInt32) -> Int {
-            let occurs = Self.marks(below: numbers.count, in: unknownRows.count) { Int(number(old(unknownRows[$0]))) }
-            return Blocks.matches(of: numbers.count) { occurs[$0] != 0 && numbers[$0] == Rating.unknown }
+        /// The number of distinct users, or items, that occur in the chosen rows but have no new number.
+        func unknownNameCount(_ newNumbers: [UInt32], _ oldNumber: (Rating) -> UInt32) -> Int {
+            let occurs = Self.occurrences(below: newNumbers.count, in: unknownRows.count) { k in
+                Int(oldNumber(original(unknownRows[k])))
+            }
+            return Blocks.matches(of: newNumbers.count) { occurs[$0] != 0 && newNumbers[$0] == Rating.unknown }
         }
         var unknown = Unknown()
         unknown.ratings = unknownRows.count
@@ -71,7 +75,7 @@ extension RatingsDataset {
     }
 
     /// Returns a flag for each number below `limit`: 1 if it occurs in any of the `count` rows, otherwise 0.
-    private static func marks(below limit: Int, in count: Int, number: (_ row: Int) -> Int?) -> [UInt8] {
+    private static func occurrences(below limit: Int, in count: Int, number: (_ row: Int) -> Int?) -> [UInt8] {
         var marks = [UInt8](repeating: 0, count: limit)
         unsafe marks.withUnsafeMutableBufferPointer { buffer in
             guard let marks = buffer.baseAddress else { return }
@@ -104,16 +108,17 @@ extension RatingsDataset {
 
     /// Compares the ratings with a model that has the first `users` users and the first `items` items.
     package func growth(users oldUsers: Int, items oldItems: Int) -> Growth {
-        let linkedUsers = Self.marks(below: users.count, in: rowCount) {
+        let linkedUsers = Self.occurrences(below: users.count, in: rowCount) {
             self[$0].item < oldItems ? Int(self[$0].user) : nil
         }
-        let linkedItems = Self.marks(below: items.count, in: rowCount) {
+        let linkedItems = Self.occurrences(below: items.count, in: rowCount) {
             self[$0].user < oldUsers ? Int(self[$0].item) : nil
         }
         let counts = counts
-        let new = counts.users[oldUsers...].reduce(0, +) + counts.items[oldItems...].reduce(0, +)
+        // Each rating has two occurrences: its user and its item.
+        let newOccurrences = counts.users[oldUsers...].reduce(0, +) + counts.items[oldItems...].reduce(0, +)
         return Growth(
-            newShare: Double(new) / Double(2 * max(1, rowCount)),
+            newShare: Double(newOccurrences) / Double(2 * max(1, rowCount)),
             absent: (counts.users[..<oldUsers].count { $0 == 0 }, counts.items[..<oldItems].count { $0 == 0 }),
             linked: (
                 (oldUsers..<users.count).filter { linkedUsers[$0] != 0 },

@@ -14,8 +14,9 @@ struct FeatureScale: Equatable {
     ///   - mean: The mean of the new values after scaling. Pass 0 to keep the offset.
     ///   - meanSquare: Their mean square after scaling.
     func widened(count: Int, mean: Double, meanSquare: Double) -> FeatureScale? {
-        // The second term lets a few values be five standard deviations away by chance.
+        // Tolerate twice the earlier root mean square. The second term allows for one outlier at five deviations.
         guard count > 0, meanSquare > 4 + 25 / Double(count) else { return nil }
+        // The mixture has the mean square (1 + meanSquare) / 2, and the mean (0 + mean) / 2.
         let variance = (1 + meanSquare) / 2 - mean * mean / 4
         let wider = FeatureScale(offset: offset + divisor * mean / 2, divisor: divisor * variance.squareRoot())
         return wider.offset.isFinite && wider.divisor.isFinite ? wider : nil

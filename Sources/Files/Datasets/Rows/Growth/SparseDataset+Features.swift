@@ -3,7 +3,7 @@
 internal import Platform
 
 extension SparseDataset {
-    /// Whether a row has the first feature.
+    /// Whether any row has feature 0. The features of a row ascend, so only its first nonzero is checked.
     package var usesFirstFeature: Bool {
         let rows = unsafe rows
         return (0..<rowCount).contains {

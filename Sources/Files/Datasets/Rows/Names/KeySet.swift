@@ -6,7 +6,7 @@ internal import Synchronization
 
 /// A hash set of the 64-bit keys of some rows. It takes 12 bytes for each row.
 package struct KeySet: ~Copyable {
-    /// Each slot holds the bitwise complement of a key, or 0 if it is free.
+    /// Each slot holds the bitwise complement of a key, or 0 if it is free. So new, zeroed pages are an empty set.
     private let slots: PageBuffer<UInt64>
     /// The number of rows whose key also occurs in an earlier row.
     package let repeats: Int
@@ -51,6 +51,8 @@ package struct KeySet: ~Copyable {
         }
     }
 
+    /// The slot at which linear probing begins. Two multiplications scramble the key. The high word of
+    /// hash * capacity is then below `capacity`, without a division.
     private static func place(of key: UInt64, among capacity: Int) -> Int {
         let product = key.multipliedFullWidth(by: Checksum.factor)
         let hash = (product.high ^ product.low) &* Checksum.factor

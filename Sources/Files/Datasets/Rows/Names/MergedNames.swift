@@ -9,10 +9,12 @@ package struct MergedNames {
     let numbers: [UInt32]
     /// For each name in `table`, the index of its first occurrence in the concatenated lists.
     package let firsts: [Int]
-    private let places: [Range<Int>]
+    /// The range of each list within `numbers`.
+    private let listRanges: [Range<Int>]
 
     package init(_ lists: [NameList]) {
         let all = NameList(joining: lists)
+        // For each entry, the index of the first entry with the same name.
         let earliest = NameTable.earliestPlaces(in: all)
         let firsts = Blocks.indices(of: all.count) { earliest[$0] == $0 }
         // Only the entries of first occurrences are written and read.
@@ -24,12 +26,12 @@ package struct MergedNames {
         numbers = Blocks.elements(of: all.count) { unsafe numberOfFirst[Int(earliest[$0])] }
         table = NameTable(distinct: all.selecting(firsts))
         self.firsts = firsts
-        places = consecutiveRanges(lists.map(\.count))
+        listRanges = consecutiveRanges(lists.map(\.count))
     }
 
     /// `numbers`, split into one array per input list.
     package var numbersByList: [[UInt32]] {
-        let length = Blocks.length(forRowsOf: numbers.count / max(1, places.count))
-        return Blocks.elements(of: places.count, length: length) { Array(numbers[places[$0]]) }
+        let length = Blocks.length(forRowsOf: numbers.count / max(1, listRanges.count))
+        return Blocks.elements(of: listRanges.count, length: length) { Array(numbers[listRanges[$0]]) }
     }
 }

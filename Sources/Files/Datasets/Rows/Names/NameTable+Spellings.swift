@@ -4,8 +4,8 @@
 internal import Platform
 
 extension NameTable {
-    /// The names as `Spellings.joined` writes them; nil if that changes none, as in most files.
-    private var joinedSpellings: NameList? {
+    /// The names in their normal spelling, such as `1005` for `1005.0`; nil if that changes none, as in most files.
+    private var normalisedNames: NameList? {
         unsafe list.withTexts { texts in
             let changed = Blocks.firstIndex(of: count, length: Blocks.shortLength) {
                 unsafe Spellings.joined(texts[$0]) != nil
@@ -17,7 +17,7 @@ extension NameTable {
 
     /// The table with only the first spelling of each name, and the new number of each name. Nil if nothing changes.
     func joiningSpellings() -> (table: NameTable, numbers: [UInt32])? {
-        guard let merged = joinedSpellings.map({ MergedNames([$0]) }), merged.table.count < count else { return nil }
+        guard let merged = normalisedNames.map({ MergedNames([$0]) }), merged.table.count < count else { return nil }
         return (NameTable(distinct: list.selecting(merged.firsts)), merged.numbers)
     }
 
@@ -28,13 +28,13 @@ extension NameTable {
         return NameTable(distinct: NameList(joining: [list, other.list.selecting(new)]))
     }
 
-    /// Like `numbers(of:)`, but a name may have any spelling. An exact match takes priority, so a model that
-    /// distinguishes two spellings keeps doing so.
+    /// The number that each name of `other` has in this table, in any spelling, or `Rating.unknown`. An exact match
+    /// takes priority, so a model that distinguishes two spellings keeps doing so.
     package func numbers(ofAnySpelling other: NameTable) -> [UInt32] {
         let exact = numbers(of: other)
         guard exact.contains(Rating.unknown) else { return exact }
-        let normalised = joinedSpellings
-        let otherNormalised = other.joinedSpellings
+        let normalised = normalisedNames
+        let otherNormalised = other.normalisedNames
         if normalised == nil && otherNormalised == nil { return exact }
         // This table's names come first, so a known name first occurs at its number.
         let merged = MergedNames([normalised ?? list, otherNormalised ?? other.list])

@@ -29,8 +29,9 @@ extension RatingsDataset {
     ) {
         defer { withExtendedLifetime(self) {} }
         let rows = unsafe rows
-        let users = Remaining(users, isHeld: isHeld) { unsafe rows[$0].user }
-        let items = Remaining(items, isHeld: isHeld) { unsafe rows[$0].item }
+        let users = TrainingNumbering(users, isHeld: isHeld) { unsafe rows[$0].user }
+        let items = TrainingNumbering(items, isHeld: isHeld) { unsafe rows[$0].item }
+        // The number of held-out rows before each block, and then their total.
         let heldStarts = Blocks.starts(of: rowCount) { block in block.count { isHeld[$0] } }
         try MemoryEstimate.requireRoomForCopy(of: rowCount, bytes: MemoryLayout<Rating>.stride, at: name)
         let held = try PageBuffer<Rating>(count: heldStarts[heldStarts.count - 1])
@@ -38,8 +39,9 @@ extension RatingsDataset {
         let heldRows = unsafe held.pointer
         let restRows = unsafe rest.pointer
         var unknown = Unknown()
-        unknown.users = self.users.count - users.names.count
-        unknown.items = self.items.count - items.names.count
+        // A name is unknown if it occurs in held-out rows only.
+        unknown.users = self.users.count - users.names.count - users.unusedCount
+        unknown.items = self.items.count - items.names.count - items.unusedCount
         unknown.ratings = Blocks.sum(of: rowCount) { block in
             var heldBefore = heldStarts[block.lowerBound / Blocks.usualLength]
             var unknownCount = 0
@@ -57,8 +59,6 @@ extension RatingsDataset {
             }
             return unknownCount
         }
-        unknown.users -= users.unusedCount
-        unknown.items -= items.unusedCount
         return (
             RatingsDataset(
                 name: name, users: users.names, items: items.names, unknown: Unknown(), ratings: rest,
@@ -71,7 +71,7 @@ extension RatingsDataset {
 }
 
 /// Renumbers the users, or the items, in the order in which they first occur in the rows that are not held out.
-private struct Remaining {
+private struct TrainingNumbering {
     let names: NameTable
     /// The new number for each old one, or `Rating.unknown`.
     let numbers: [UInt32]
@@ -79,7 +79,7 @@ private struct Remaining {
     let unusedCount: Int
 
     init(_ old: NameTable, isHeld: [Bool], number: (_ row: Int) -> UInt32) {
-        // Two markers that are larger than any row index.
+        // `firstRows` gets the first training row of each name, or one of two markers that are larger than any row.
         let unused = Int.max
         let onlyHeld = Int.max - 1
         var firstRows = Blocks.elements(of: old.count) { _ in unused }
@@ -97,17 +97,17 @@ private struct Remaining {
                 }
             }
         }
-        let rows = Blocks.indices(of: isHeld.count) { firstRows[Int(number($0))] == $0 }
-        let kept = Blocks.elements(of: rows.count) { Int(number(rows[$0])) }
+        let rowsWithNewName = Blocks.indices(of: isHeld.count) { firstRows[Int(number($0))] == $0 }
+        let oldNumbers = Blocks.elements(of: rowsWithNewName.count) { Int(number(rowsWithNewName[$0])) }
         var numbers = Blocks.elements(of: old.count) { _ in Rating.unknown }
         unsafe numbers.withUnsafeMutableBufferPointer { buffer in
             let numbers = unsafe buffer
-            Blocks.forEach(of: kept.count) { block in
-                for new in block { unsafe numbers[kept[new]] = UInt32(new) }
+            Blocks.forEach(of: oldNumbers.count) { block in
+                for new in block { unsafe numbers[oldNumbers[new]] = UInt32(new) }
             }
         }
         self.numbers = numbers
-        names = NameTable(distinct: old.list.selecting(kept))
+        names = NameTable(distinct: old.list.selecting(oldNumbers))
         unusedCount = Blocks.matches(of: old.count) { firstRows[$0] == unused }
     }
 }
