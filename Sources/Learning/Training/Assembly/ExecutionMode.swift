@@ -16,17 +16,20 @@ extension RunPlan {
     /// Decides whether the workers share memory or exchange messages.
     ///
     /// If an algorithm supports both modes, its `sharesMemory` decides. If `sharesMemory` is nil, any of these selects
-    /// messages: several workers, `--partition`, dense rows, a modelled clock, or steps that need extra vectors, as
-    /// momentum does.
+    /// messages: several workers, `--partition`, dense rows, a modelled clock, steps that need extra vectors (as
+    /// momentum does), a setting that chooses how gradients are summed, or a setting that is measured in steps.
     func executionMode(of algorithm: any TrainingAlgorithm) -> ExecutionMode {
         let messageAlgorithm = algorithm as? any MessageAlgorithm
-        let inPlace = capabilities.inPlace ?? (messageAlgorithm == nil ? GradientProblem(problem) : nil)
+        let mustShareMemory = messageAlgorithm == nil
+        // `GradientProblem` adapts a problem that offers only whole gradients.
+        let inPlace = capabilities.inPlace ?? (mustShareMemory ? GradientProblem(problem) : nil)
         if let shared = algorithm as? any SharedAlgorithm, let problem = inPlace {
             let dividesRows = workers > 1 || (options.partitioning != nil && options.algorithm.facts.canUse(.partition))
             let needsMessages =
                 dividesRows || !problem.hasSparseSteps || options.clock.sendsMessages || !options.stepRule.isPlain
                 || !reducerSettings.isEmpty || options.settingInSteps != nil
-            if shared.sharesMemory ?? (!needsMessages || messageAlgorithm == nil) { return .inPlace(shared, problem) }
+            let sharesByDefault = mustShareMemory || !needsMessages
+            if shared.sharesMemory ?? sharesByDefault { return .inPlace(shared, problem) }
         }
         guard let messageAlgorithm else {
             preconditionFailure("\(options.algorithm) neither shares memory nor sends messages")
@@ -46,14 +49,15 @@ extension RunPlan {
     /// Creates the algorithm, and returns it with the bytes that it has reserved. Throws if it does not support the
     /// run.
     func makeAlgorithm() throws(InputError) -> (made: any TrainingAlgorithm, bytes: Int) {
-        if !hasRowSteps, let other = (options.algorithm.type as? any SharedAlgorithm.Type)?.withoutRowSteps {
-            return try fitting { () throws(InputError) in try options.algorithm.make(as: other, for: self) }
+        // If the model cannot be changed straight from a row, the algorithm may have a variant with whole gradients.
+        if !hasRowSteps, let fallback = (options.algorithm.type as? any SharedAlgorithm.Type)?.withoutRowSteps {
+            return try fitting { () throws(InputError) in try options.algorithm.make(as: fallback, for: self) }
         }
         if capabilities.isHosted && options.algorithm.worksOnlyInPlace {
-            let serial = options.algorithm.facts.isSerial ? ", or gradient-aggregation with one worker" : ""
+            let serialHint = options.algorithm.facts.isSerial ? ", or gradient-aggregation with one worker" : ""
             throw InputError(
                 at: .algorithm, found: "\(options.algorithm.name), which steps in place on a built-in model",
-                expected: "hogwild, or an algorithm that sends messages, such as asgd:atomic=no" + serial)
+                expected: "hogwild, or an algorithm that sends messages, such as asgd:atomic=no" + serialHint)
         }
         return try fitting { () throws(InputError) in try options.algorithm.make(for: self) }
     }

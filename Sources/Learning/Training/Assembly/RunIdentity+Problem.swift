@@ -6,13 +6,15 @@ package import Measurement
 internal import Platform
 
 extension RunIdentity {
-    /// The identity of `problem`: its objective, its model and its rows. `groups` is the checksum of the rows' groups.
+    /// The identity of `problem`: its objective, its model and its rows. `groups` is the checksum of the groups that
+    /// `--partition by:COLUMN` has read; 0 if there are none.
     ///
     /// The checksum of the rows takes a pass over them. Turn it off if the run will not be compared with runs on other
     /// data.
     package init(of problem: any MinibatchProblem, groups: UInt64 = 0, needsDataChecksum: Bool = true) {
         self.init()
         let summary = problem.summary
+        // Nil leaves a setting out, and an empty text stands for a flag that is set.
         self[.objective] = summary.objective
         self[.l2] = summary.l2 == 0 ? nil : RunIdentity.number(summary.l2)
         self[.noIntercept] = summary.intercept ? nil : ""
@@ -36,6 +38,7 @@ extension RunIdentity {
             self["size"] = "\(problem.rowCount) + \(summary.test?.rows ?? 0) rows, \(problem.parameterCount) parameters"
         }
         guard needsDataChecksum else { return }
+        // With the factor 3, swapping the training rows and the test rows changes the result.
         self[Self.data] = String(problem.dataChecksum &* 3 &+ (testChecksum() ?? 0) &+ groups, radix: 16)
     }
 

@@ -22,11 +22,13 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     /// Remembers which parameters the collected sparse gradients touch, so that the step visits only those.
     private final class Journal: @unchecked Sendable {
         // Sendable: only the thread that holds the server's lock uses it.
+        /// The ranges of consecutive parameters that the gradients touch.
         var runs: [ParameterRun] = []
         /// With an optimizer, the gradients wait in this list instead.
         var listed: (gradients: SparseVector, optimizer: ListOptimizer)?
     }
 
+    /// B, the number of gradients in a step.
     private let batch: Int
     private let journal = Journal()
     let optimizer: ServerOptimizer
@@ -47,7 +49,8 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     package var gradientsPerUpdate: Int { batch }
     /// The size of the server's extra state: the sum of the collected gradients, and their count.
     package var serverStateCount: Int { plan.problem.parameterCount + 1 }
-    /// A batch that covers the model several times is applied faster as a whole vector.
+    /// A batch that covers the model several times is applied faster as a whole vector. So gradients are dense
+    /// if listing the nonzeros of a quarter of a batch takes longer than a pass over the model.
     var store: GradientStore { plan.listedRows(listing: batch / 4) == nil ? .vectors : plan.storeOfCoordinates }
     func stepFacts(workers: Int) -> StepFacts {
         StepFacts(staleness: 0, rowsInMean: batch.multiplied(by: plan.options.batchSize))
@@ -70,7 +73,7 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
 
     func collectedGradients(in sum: Vector) -> Int { Int(sum[sum.count - 1]) }
 
-    /// Adds g to the sum. If it is the last of B, makes the step.
+    /// Adds g to the sum. If it is the last of B, makes the step. `sum[d]` counts the collected gradients.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState sum: Vector, _ stepSize: Float, tau: UInt64) {
         let d = x.count
         sum.add(times: g, in: 0..<d)
@@ -87,7 +90,8 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     /// Adds the sparse gradient in `slot` to the sum. If it is the last of B, makes the step. `sum[d]` counts the
     /// collected gradients.
     func apply(
-        _ rows: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float,
+        _ gradients: SparseGradients, _ slot: Int, of read: Vector, to x: Vector, serverState: Vector,
+        _ stepSize: Float,
         tau: UInt64
     ) {
         let d = x.count
@@ -95,16 +99,17 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         let model = unsafe x.floats.baseAddress!
         unsafe sum[d] += 1
         if let (list, optimizer) = journal.listed {
-            unsafe rows.forEachRun(slot) { unsafe list.append($1, count: $0.count, at: $0.first) }
+            unsafe gradients.forEachRun(slot) { run, g in unsafe list.append(g, count: run.count, at: run.first) }
             if unsafe sum[d] < Float(batch) { return }
             unsafe optimizer.direction(of: list, share: 1 / Float(batch)).entries.add(to: model, scaledBy: -stepSize)
             unsafe sum[d] = 0
             return list.removeAll()
         }
-        unsafe rows.forEachRun(slot) { run, g in
+        // Plain SGD: add the gradient to the dense sum, and remember its ranges until the batch is complete.
+        unsafe gradients.forEachRun(slot) { run, g in
             for k in 0..<run.count { unsafe sum[run.first &+ k] += g[k] }
         }
-        if unsafe sum[d] < Float(batch) { return unsafe journal.runs.append(contentsOf: rows.runs(of: slot)) }
+        if unsafe sum[d] < Float(batch) { return unsafe journal.runs.append(contentsOf: gradients.runs(of: slot)) }
         let factor = -stepSize / Float(batch)
         @inline(__always) func step(_ run: ParameterRun) {
             for k in 0..<run.count {
@@ -113,7 +118,7 @@ package struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
             }
         }
         // A step clears its part of the sum, so a parameter that several gradients touch moves only once.
-        unsafe rows.forEachRun(slot) { run, _ in step(run) }
+        unsafe gradients.forEachRun(slot) { run, _ in step(run) }
         unsafe sum[d] = 0
         if journal.runs.isEmpty { return }
         for run in journal.runs {

@@ -6,8 +6,8 @@ package import Platform
 /// Stale synchronous parallel: ASGD in which no worker gets more than s updates ahead. A worker that has made c updates
 /// may only read the model when every other worker has made at least c - s.
 ///
-/// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, so tau is at most (2 s +
-/// 1)(N - 1), whichever workers are slow. With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read
+/// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, whichever workers are slow.
+/// So tau is at most (2 s + 1)(N - 1). With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read
 /// contains all updates of earlier rounds, and perhaps some of the current one. No worker waits for one that has ended.
 package struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     package static let facts = AlgorithmFacts.server(
@@ -42,14 +42,14 @@ package struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     package func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
     {
         let server = try connect(worker, gradients, over: communicator)
-        var clock: UInt64 = 0  // c
+        var ownUpdates: UInt64 = 0
         server.readCondition = { [bound] state in
-            clock <= bound || state.fewestUpdates(by: 0..<worker.workers) >= clock - bound
+            ownUpdates <= bound || state.fewestUpdates(by: 0..<worker.workers) >= ownUpdates - bound
         }
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()
-            clock += 1  // before the push, which may read for the next gradient
+            ownUpdates += 1  // before the push, which may read for the next gradient
             try server.push()
         }
     }

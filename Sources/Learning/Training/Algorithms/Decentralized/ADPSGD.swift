@@ -8,8 +8,8 @@ package import Messaging
 package import Platform
 
 /// Asynchronous decentralized SGD (AD-PSGD, Lian et al. 2018, Algorithm 1). Each worker repeats three steps without
-/// waiting for others. It computes g = g_n(x_n). It sets both its model x_n and a random neighbour's x_j to (x_n + x_j)
-/// / 2. Then it steps x_n = x_n - gamma g.
+/// waiting for others. It computes g = g_n(x_n). It sets both its model x_n and a random neighbour's x_j to
+/// (x_n + x_j) / 2. Then it steps x_n = x_n - gamma g.
 ///
 /// The neighbour keeps training meanwhile, so no worker waits for a slow one. Averaging is one atomic operation on both
 /// vectors, so workers cannot deadlock on any graph. An update is one worker's step. Its tau is the number of times
@@ -36,7 +36,8 @@ package struct ADPSGD: StatefulAlgorithm {
     /// In each step, a worker and a random neighbour send each other their models. The time that this takes has no
     /// closed form.
     package var exchange: ExchangeShape {
-        var shape = ExchangeShape(name: "pairwise average", bytes: 4 * plan.problem.parameterCount)
+        var shape = ExchangeShape(
+            name: "pairwise average", bytes: MemoryLayout<Float>.stride * plan.problem.parameterCount)
         shape.isAsynchronous = true
         return shape
     }
@@ -64,6 +65,7 @@ package struct ADPSGD: StatefulAlgorithm {
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let rank = communicator.rank
+        // A window is a vector that other ranks can read and change. Its version counts these changes.
         let own = communicator.window(.parameters, on: rank)
         // The graph may change from step to step, and repeats after `period` steps.
         let neighboursByRound = (0..<graph.period).map { graph.targets(of: rank, round: $0) }

@@ -34,35 +34,37 @@ package struct ChocoSGD: StatefulAlgorithm {
     package var exchange: ExchangeShape { compressed.exchange }
 
     package struct State {
+        /// The estimates x^ of this worker's model and of its neighbours' models.
         let copies: [Vector]
+        /// The correction y_n - x^_n. The monitor also uses it as scratch space.
         let change: Vector
         /// How far steps and mixing have moved the model, up to the last completed step.
-        var watch = MixingMonitor()
+        var monitor = MixingMonitor()
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), change: try worker.makeVector())
     }
 
-    package func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
+    package func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.monitor.distances }
 
     package func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
         consensusStep.figures + MixingMonitor.figures(from: reports)
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let replicas = NeighbourReplicas(worker, compressed, in: state.copies)
-        var watch = MixingMonitor()
+        let estimates = NeighbourReplicas(worker, compressed, in: state.copies)
+        var monitor = MixingMonitor()
         let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            watch.step(step.t, worker.x, scratch: change) { worker.descend(step.size) }
+            monitor.step(step.t, worker.x, scratch: change) { worker.descend(step.size) }
             change.copy(from: worker.x)
-            change.add(-1, times: replicas.own)
+            change.add(-1, times: estimates.own)
             if consensusStep.scale != 1 { change.scale(by: consensusStep.scale) }
-            try replicas.exchange(change, step: step.t, over: communicator)
-            watch.mixing(step.t, worker.x, scratch: change) { replicas.mix(into: worker.x, consensusStep.size) }
-            state.watch = watch
+            try estimates.exchange(change, step: step.t, over: communicator)
+            monitor.mixing(step.t, worker.x, scratch: change) { estimates.mix(into: worker.x, consensusStep.size) }
+            state.monitor = monitor
         }
     }
 }

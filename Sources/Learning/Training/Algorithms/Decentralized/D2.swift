@@ -5,7 +5,8 @@ package import Graphs
 package import Messaging
 package import Platform
 
-/// D2 is decentralized SGD that corrects for differences between the workers' data.
+/// D2 is decentralized SGD that corrects for differences between the workers' data. X holds the workers' models, G
+/// their gradients, and W is the mixing matrix.
 ///
 /// X_(t+1) = (2 X_t - X_(t-1) - gamma_t G_t + gamma_(t-1) G_(t-1)) W; the first step is a dsgd step (Tang et al. 2018b,
 /// Algorithm 1). The model that d2 converges to does not depend on varsigma, which measures how much the workers' data
@@ -29,21 +30,21 @@ package struct D2: StatefulAlgorithm {
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let place = settings.place
-        let asked = try GraphSettings(&settings, for: run)
-        try asked.requireSymmetric(for: Self.facts.name, at: place)
+        let requested = try GraphSettings(&settings, for: run)
+        try requested.requireSymmetric(for: Self.facts.name, at: place)
         plan = run
-        let least = try asked.mixing.matrix().symmetricEigen(withVectors: false).values.min() ?? 1
-        if least > Self.eigenvalueLimit {
-            graph = asked
+        let lambdaMin = try requested.mixing.matrix().symmetricEigen(withVectors: false).values.min() ?? 1
+        if lambdaMin > Self.eigenvalueLimit {
+            graph = requested
             note = nil
-        } else if asked.mixing.rule == .standard {
-            graph = try asked.with(.lazy, at: place)
-            let found = abs(least + 1.0 / 3) < 1e-6 ? "-1/3" : "\((least * 1e3).rounded() / 1e3)"
+        } else if requested.mixing.rule == .standard {
+            graph = try requested.with(.lazy, at: place)
+            let lambdaText = abs(lambdaMin + 1.0 / 3) < 1e-6 ? "-1/3" : "\((lambdaMin * 1e3).rounded() / 1e3)"
             note =
-                "lazy weights, (W + I)/2: d2 needs lambda_min above -1/3, and \(asked.graph.name)'s own weights have \(found)"
+                "lazy weights, (W + I)/2: d2 needs lambda_min above -1/3, and \(requested.graph.name)'s own weights have \(lambdaText)"
         } else {
             throw InputError(
-                at: place, found: "weights=\(asked.mixing.rule.rawValue), whose lambda_min is \(least)",
+                at: place, found: "weights=\(requested.mixing.rule.rawValue), whose lambda_min is \(lambdaMin)",
                 expected: "weights with lambda_min above -1/3, such as lazy")
         }
     }

@@ -23,22 +23,24 @@ package struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
 
     private let compressed: CompressedNeighbours
     /// The fraction of the way to its neighbours that a worker moves when it mixes: see `Distortion.shrink`.
-    private let shrink: Float
+    private let mixingShare: Float
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(
             &settings, for: run, codec: "quantize:bits=8", needsUnbiased: Self.facts.name)
-        shrink = try compressed.codec.shrink(count: compressed.elements)
+        mixingShare = try compressed.codec.shrink(count: compressed.elements)
     }
 
     package var stopLatency: UInt64? { compressed.stopLatency }
     package var exchange: ExchangeShape { compressed.exchange }
 
     package struct State {
+        /// Copies of this worker's model and of its neighbours' models, as the messages so far determine them.
         let copies: [Vector]
         let change: Vector
     }
 
+    /// The step size `auto` needs a safety factor, because the messages repeat a step that overshoots.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -50,11 +52,12 @@ package struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
         let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            replicas.mix(into: worker.x, shrink)
+            replicas.mix(into: worker.x, mixingShare)
             worker.descend(step.size)
             change.copy(from: worker.x)
             change.add(-1, times: replicas.own)
             try replicas.exchange(change, step: step.t, over: communicator)
+            // The exchange has added Q(z) to the worker's own copy, which is therefore the new model.
             worker.x.copy(from: replicas.own)
         }
     }

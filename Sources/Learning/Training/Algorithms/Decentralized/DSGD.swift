@@ -52,14 +52,15 @@ package struct DSGD: StatefulAlgorithm, PlainWhenAlone {
                 at: settings.place, found: "exchange=gradients with \(period > 1 ? "a period" : "order=mix-step")",
                 expected: "exchange=models, because gradients are averaged before every step")
         }
-        _ = try run.startSpread()
+        _ = try run.startSpread()  // only to report an invalid setting
     }
 
     /// A stop request travels one link of the graph per exchange, and there is an exchange every `period` steps.
     package var stopLatency: UInt64? { UInt64(graph.diameter * period) }
     package var mixing: Mixing? { sent == .models ? graph.mixing : nil }
 
-    /// The steps until the workers' models have mixed: H / (1 - rho) if they average every H steps. Nil if H is 1.
+    /// The steps until the workers' models have mixed: H / (1 - rho) if they average every H steps. An average shrinks
+    /// their differences by the factor rho. Nil if H is 1, or if rho is unknown or 1 up to rounding.
     package var stepsUntilMixed: Int? {
         guard period > 1, let rho = try? Spectrum(graph.mixing).rho, rho < 1 - 1e-9 else { return nil }
         return Int((Double(period) / (1 - rho)).rounded())
@@ -83,7 +84,8 @@ package struct DSGD: StatefulAlgorithm, PlainWhenAlone {
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
         let mixed = state.mixed
-        let (vector, stepsFirst) = sent == .models ? (worker.x, order == .stepMix) : (worker.gradient, false)
+        let sentVector = sent == .models ? worker.x : worker.gradient
+        let stepsFirst = sent == .models && order == .stepMix
         var round: UInt64 = 0
         var stepsSinceMixing = 0
         while let step = try worker.nextStep() {
@@ -91,8 +93,8 @@ package struct DSGD: StatefulAlgorithm, PlainWhenAlone {
             if stepsFirst { worker.descend(step.size) }
             stepsSinceMixing += 1
             if stepsSinceMixing == period {
-                try neighbours.mix(vector, into: mixed, round: round, step: step.t, over: communicator)
-                vector.swap(with: mixed)
+                try neighbours.mix(sentVector, into: mixed, round: round, step: step.t, over: communicator)
+                sentVector.swap(with: mixed)
                 if worker.sparse != nil { worker.countPass() }
                 round += 1
                 stepsSinceMixing = 0
@@ -103,7 +105,8 @@ package struct DSGD: StatefulAlgorithm, PlainWhenAlone {
 }
 
 extension DSGD: StepsSparsely {
-    /// A sparse step would take the penalty at the mixed model, but `mix-step` takes it at the worker's old one.
+    /// The problem, if steps can be sparse. With a penalty and `mix-step`, they cannot: a sparse step would take the
+    /// penalty at the mixed model, but `mix-step` takes it at the worker's old one.
     var listedRows: (any ListsGradients)? {
         guard sent == .models, let rows = plan.listedRows() else { return nil }
         return order == .stepMix || rows.listShape.penalty == 0 ? rows : nil

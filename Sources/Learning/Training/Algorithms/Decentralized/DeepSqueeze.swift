@@ -36,7 +36,7 @@ package struct DeepSqueeze: StatefulAlgorithm {
     package struct State {
         let scratch: Vector
         /// How far steps and mixing have moved the model, up to the last completed step.
-        var watch = MixingMonitor()
+        var monitor = MixingMonitor()
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -44,7 +44,7 @@ package struct DeepSqueeze: StatefulAlgorithm {
         return State(scratch: try worker.makeVector())
     }
 
-    package func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
+    package func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.monitor.distances }
 
     package func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
         consensusStep.figures + MixingMonitor.figures(from: reports)
@@ -54,17 +54,18 @@ package struct DeepSqueeze: StatefulAlgorithm {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let scratch = state.scratch
-        var watch = MixingMonitor()
+        var monitor = MixingMonitor()
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            watch.step(step.t, worker.x, scratch: scratch) { worker.descend(step.size) }
-            try watch.mixing(step.t, worker.x, scratch: scratch) {
+            monitor.step(step.t, worker.x, scratch: scratch) { worker.descend(step.size) }
+            try monitor.mixing(step.t, worker.x, scratch: scratch) {
                 try neighbours.exchange(worker.x, through: messages, step: step.t, over: communicator) {
                     _, weight, message throws(CodecError) in
+                    // This worker's own message comes here, too, with minus the sum of the neighbours' weights.
                     try message.add(consensusStep.size * weight, to: worker.x)
                 }
             }
-            state.watch = watch
+            state.monitor = monitor
         }
     }
 }

@@ -28,7 +28,8 @@ package struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(
             &settings, for: run, codec: "quantize:bits=8", needsUnbiased: Self.facts.name)
-        // No step size helps, and shrinking z would pull the models to 0.
+        // Refuse a codec whose error is as large as its input. No step size helps, and scaling z down, as other
+        // algorithms do, would pull the models to 0.
         if try compressed.codec.shrink(count: compressed.elements) < 1 {
             throw InputError(
                 at: .codec, found: "\(compressed.codec), whose error is as large as the model, for \(Self.facts.name)",
@@ -44,6 +45,7 @@ package struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
         let z: Vector
     }
 
+    /// The step size `auto` needs a safety factor, because the messages repeat a step that overshoots.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -56,6 +58,7 @@ package struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             let t = Double(step.t + 1)
+            // Save x_n in z, compute x_n' in `worker.x`, and then extrapolate from the two.
             z.copy(from: worker.x)
             worker.x.copy(from: estimates.own)
             estimates.mix(into: worker.x)

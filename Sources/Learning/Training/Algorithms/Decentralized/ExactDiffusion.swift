@@ -45,6 +45,7 @@ package struct ExactDiffusion: StatefulAlgorithm {
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let mixing = graph.mixing
         let rank = communicator.rank
+        // This rank's weights in A' = (W + I)/2. `$0` is the round, because the graph may change.
         let neighbours = Neighbourhood(
             mixing.graph, rank: rank, own: { (mixing.own(rank, round: $0) + 1) / 2 },
             weights: { mixing.incoming(of: rank, round: $0).map { $0 / 2 } })

@@ -42,14 +42,14 @@ package struct GradientTracking: StatefulAlgorithm {
         /// The result of mixing the messages: the new x, followed by sum_j W_nj y_j. The second half is 0 before the
         /// first step.
         let mixed: Vector
-        /// The previous gradient.
-        let last: Vector
+        let previousGradient: Vector
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
-        let both = 2 * worker.x.count
+        let messageLength = 2 * worker.x.count
         return try State(
-            sent: worker.makeVector(count: both), mixed: worker.makeVector(count: both), last: worker.makeVector())
+            sent: worker.makeVector(count: messageLength), mixed: worker.makeVector(count: messageLength),
+            previousGradient: worker.makeVector())
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
@@ -57,8 +57,8 @@ package struct GradientTracking: StatefulAlgorithm {
         let d = worker.x.count
         let sent = state.sent
         let mixed = state.mixed
-        // `y` and `previousGradient` are one buffer. It holds y only while a step computes y.
-        let previousGradient = state.last
+        // To save a vector, y is computed in the buffer of the previous gradient, and then copied to `sent`.
+        let previousGradient = state.previousGradient
         let y = previousGradient
         while let step = try worker.nextStep() {
             try worker.computeGradient()

@@ -46,22 +46,24 @@ package struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
 
     package struct State {
         /// Buffers for x / B mod 1, for a neighbour's decoded message, and for the change of x.
-        let phases, heard, change: Vector
+        let phases, received, change: Vector
     }
 
+    /// The step size `auto` needs a safety factor, because the messages repeat a step that overshoots.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         try compressed.prepare(worker)
-        return try State(phases: worker.makeVector(), heard: worker.makeVector(), change: worker.makeVector())
+        return try State(phases: worker.makeVector(), received: worker.makeVector(), change: worker.makeVector())
     }
 
     /// Warns if the final models of two neighbours differ by more than theta. Workers cannot detect this during the
     /// run, because they only receive models modulo B.
     package func warning(about models: [[Float]]) -> String? {
+        let topology = compressed.graph.graph
         var largest: Float = 0
         for (rank, model) in models.enumerated() {
-            for neighbour in compressed.graph.graph.sources(of: rank, round: 0) where neighbour > rank {
+            for neighbour in topology.sources(of: rank, round: 0) where neighbour > rank {
                 for (a, b) in zip(model, models[neighbour]) { largest = max(largest, abs(a - b)) }
             }
         }
@@ -75,7 +77,7 @@ package struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
         let messages = compressed.messages(of: worker)
         let x = worker.x
         let phases = state.phases
-        let heard = state.heard
+        let received = state.received
         let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
@@ -83,8 +85,9 @@ package struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
             change.fill(with: 0)
             try neighbours.exchange(phases, through: messages, step: step.t, over: communicator) {
                 _, weight, message throws(CodecError) in
-                try message.copy(into: heard)
-                change.addRemainders(weight, of: heard, from: x, period: period)
+                // Called with each neighbour's message, and with this worker's own, whose weight is negative.
+                try message.copy(into: received)
+                change.addRemainders(weight, of: received, from: x, period: period)
             }
             x.add(times: change)
             worker.descend(step.size)

@@ -62,9 +62,10 @@ package struct QuasiGlobalMomentum: StatefulAlgorithm {
             worker.descend(step.size)
             try neighbours.mix(worker.x, into: mixed, step: step.t, over: communicator)
             worker.x.swap(with: mixed)
-            before.add(-1, times: worker.x)
+            let displacement = before  // the same buffer
+            displacement.add(-1, times: worker.x)
             velocity.decay(by: Float(mu))
-            velocity.add(Float((1 - mu) / Double(step.size)), times: before)
+            velocity.add(Float((1 - mu) / Double(step.size)), times: displacement)
         }
     }
 }

@@ -18,13 +18,13 @@ package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
 
     private let rounds: Rounds
     /// The faster rounds for a large sparse model; nil if the run cannot use them.
-    private let lists: ListRounds?
-    var listedRows: (any ListsGradients)? { lists?.rows }
+    private let sparseRounds: ListRounds?
+    var listedRows: (any ListsGradients)? { sparseRounds?.rows }
     package var federation: Federation { rounds.federation }
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         rounds = try Rounds(&settings, for: run, takesProx: true)
-        lists = try ListRounds(rounds, for: run)
+        sparseRounds = try ListRounds(rounds, for: run)
     }
 
     package func ranks(workers: Int) -> Int { workers + 1 }
@@ -42,9 +42,9 @@ package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        if let lists {
+        if let sparseRounds {
             return try worker.isServer
-                ? lists.serve(worker, over: communicator) : lists.answer(worker, over: communicator)
+                ? sparseRounds.serve(worker, over: communicator) : sparseRounds.answer(worker, over: communicator)
         }
         if worker.isServer { return try rounds.serve(worker, over: communicator) }
         try rounds.answer(worker, over: communicator) { turn in

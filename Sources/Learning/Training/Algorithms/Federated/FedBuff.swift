@@ -17,12 +17,13 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         section: "Nguyen et al. 2022",
         settings: [SettingFacts("buffer", default: nil, "K, changes in a step of the server. Default: 10, at most N")]
             + LocalTraining.settings + [LocalTraining.proxSetting]
-            + Federation.settings.map {
-                $0.key != "outer-step"
-                    ? $0
-                    : SettingFacts($0.key, default: nil, "eta. Default: sqrt(K / N); less with `momentum` and `adam`")
-            }, isAsynchronous: true
+            + Federation.settings.map { $0.key == outerStepSetting.key ? outerStepSetting : $0 },
+        isAsynchronous: true
     ).with(rule: "x += eta (mean of the next K changes y_n - x_read, each / sqrt(1 + tau))")
+
+    /// Replaces the usual description of this setting, because the default differs here.
+    private static let outerStepSetting = SettingFacts(
+        "outer-step", default: nil, "eta. Default: sqrt(K / N); less with `momentum` and `adam`")
 
     package let federation: Federation
     package var plan: RunPlan { federation.plan }
@@ -47,6 +48,7 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
     }
 
     package struct State {
+        /// The client's model, and after its local steps the change y - x. Empty on the server.
         let y: Vector
         /// For error feedback: the compression error that the client adds to its next upload.
         let residual: Vector?
@@ -63,8 +65,8 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
     package func report(of state: State) -> UInt64? { state.y.count > 0 ? state.uploads : nil }
 
     package func figures(from uploads: [UInt64]) -> [AlgorithmFigure] {
-        let size = Double(federation.outer.size)
-        let mean = Double(uploads.reduce(0, +)) / Double(plan.workers)
+        let outerStepSize = Double(federation.outer.size)
+        let meanUploads = Double(uploads.reduce(0, +)) / Double(plan.workers)
         let silent = uploads.count { $0 == 0 }
         var remarks: [String] = []
         if silent > 0 {
@@ -73,15 +75,15 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         }
         // Every client starts from x_0, so its first upload is less stale than later ones. With few uploads, this
         // biases tau.
-        if silent == 0 && mean < 5 {
+        if silent == 0 && meanUploads < 5 {
             remarks.append("clients have uploaded too rarely for tau to settle; raise \(Setting("rounds"))")
         }
         if plan.options.pausesDelayClients {
             remarks.append("each evaluation has waited for the slowest client; \(Setting.clock) virtual avoids that")
         }
         let remark = remarks.isEmpty ? nil : FigureText(stringLiteral: remarks.joined(separator: "; "))
-        return federation.outer.figures(text: "the server's step size is \(.number(size, digits: 3))") + [
-            AlgorithmFigure("uploadsPerClient", mean, text: remark, isRemark: true),
+        return federation.outer.figures(text: "the server's step size is \(.number(outerStepSize, digits: 3))") + [
+            AlgorithmFigure("uploadsPerClient", meanUploads, text: remark, isRemark: true),
             AlgorithmFigure("silentClients", silent),
         ]
     }
@@ -89,12 +91,12 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let server = communicator.window(.parameters, on: worker.server)
         let y = state.y
-        let seat = worker.rank
-        let buffered = server.serverState
+        let seat = worker.rank  // the index of this client's buffers
+        let bufferCount = server.serverState
         // The version of the model that the client downloaded during its last upload. In shared memory, a client does
         // both under one lock.
         var downloadedVersion: UInt64?
-        let readsAhead = plan.hasLockedWindows
+        let downloadsWithUpload = plan.hasLockedWindows
         while try worker.nextStep() != nil {
             let readVersion = try downloadedVersion.take() ?? server.pull(into: y)
             worker.beginRound(readVersion)
@@ -102,17 +104,20 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             if worker.schedule.stop.isRequested { continue }
             let bytes = try federation.uplink.encode(
                 y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
+            // The server's step that uses this change, and the change's index among the K of that step.
             var t = UInt64(0)
             var part = 0
             if communicator.spansProcesses {
+                // The server's process applies the change, in `handler(on:_:)`.
                 (t, part, _) = try unsafe server.submit(
                     federation.uplink.message(for: y, seat: seat), byteCount: bytes, read: readVersion)
             } else {
+                // This thread applies the change itself, in the closure, which is atomic on the server's model.
                 try federation.uplink.decodeOwn(y, seat: seat, over: communicator)
                 t = try server.post(byteCount: bytes) { x, t in
                     y.withSpan { add($0, of: seat, rows: worker.rowCount, tau: t - readVersion) }
-                    let outcome = stepIfFull(x, buffered, round: t, by: worker)
-                    if readsAhead {
+                    let outcome = stepIfFull(x, bufferCount, round: t, by: worker)
+                    if downloadsWithUpload {
                         y.copy(from: x)
                         downloadedVersion = outcome.isUpdate ? t + 1 : t
                     }
@@ -129,13 +134,14 @@ package struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         federation.add(change, of: client, rows: rows, weight: 1, factor: 1 / Float(1 + tau).squareRoot())
     }
 
-    /// Counts one more change in `buffered`, and makes the server's step if that is the K-th.
-    private func stepIfFull(_ x: Vector, _ buffered: Vector, round: UInt64, by worker: RankWorker) -> Submission.Outcome
+    /// Counts one more change in `bufferCount[0]`, and makes the server's step if that is the K-th.
+    private func stepIfFull(_ x: Vector, _ bufferCount: Vector, round: UInt64, by worker: RankWorker)
+        -> Submission.Outcome
     {
         var outcome = Submission.Outcome()
-        outcome.part = Int(buffered[0])
-        buffered[0] = Float((outcome.part + 1) % gradientsPerUpdate)
-        outcome.isUpdate = buffered[0] == 0
+        outcome.part = Int(bufferCount[0])
+        bufferCount[0] = Float((outcome.part + 1) % gradientsPerUpdate)
+        outcome.isUpdate = bufferCount[0] == 0
         if outcome.isUpdate { federation.step(x, round: round, by: worker) }
         return outcome
     }

@@ -22,12 +22,12 @@ package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomatic
 
     private let rounds: Rounds
     /// For each client that takes part in a round: the sum of its gradients in that round.
-    private let sums: [Vector]
+    private let gradientSums: [Vector]
     package var federation: Federation { rounds.federation }
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         rounds = try Rounds(&settings, for: run, parts: 2)
-        sums = try (0..<rounds.federation.clientsPerRound).map { _ throws(InputError) in
+        gradientSums = try (0..<rounds.federation.clientsPerRound).map { _ throws(InputError) in
             try Vector(count: run.problem.parameterCount)
         }
     }
@@ -45,18 +45,19 @@ package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomatic
         /// Every client's c_n, and the rule that computes c from them. Only a server with a robust aggregation rule or
         /// with Byzantine clients keeps these. If the rule were applied to the changes of c_n instead, its errors would
         /// accumulate in c permanently.
-        let inspected: (controls: [Vector], mean: any ClientMean)?
+        let robust: (controls: [Vector], mean: any ClientMean)?
     }
 
+    /// The step size `auto` needs a safety factor, because the control variates repeat a step that overshoots.
     func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         let plan = federation.plan
         let d = federation.plan.problem.parameterCount
-        let inspects = worker.isServer && plan.options.exchange.robustSetting != nil
+        let keepsAllControls = worker.isServer && plan.options.exchange.robustSetting != nil
         return try State(
             control: worker.makeVector(count: d), residual: rounds.join(worker),
-            inspected: inspects ? (worker.makeVectors(plan.workers), plan.clientMean(of: plan.workers)) : nil)
+            robust: keepsAllControls ? (worker.makeVectors(plan.workers), plan.clientMean(of: plan.workers)) : nil)
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
@@ -64,35 +65,37 @@ package struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomatic
         let ownControl = state.control
         let uplink = federation.uplink
         try rounds.answer(worker, over: communicator) { turn in
-            let c = turn.vectors[1]
+            let c = turn.vectors[1]  // vector 0 is the model
             let seat = turn.seat
-            let sum = sums[seat]
+            let sum = gradientSums[seat]
             sum.fill(with: 0)
             try rounds.train(worker, turn) { g in
                 sum.add(times: g)
                 g.add(1, times: c, minus: ownControl)
             }
-            // Overwrite c with the change of c_n, which the client uploads.
-            c.copy(from: sum)
-            c.scale(by: 1 / Float(federation.local.steps(of: worker.rowCount)))
-            c.add(-1, times: ownControl)
-            if uplink.shrink != 1 { c.scale(by: uplink.shrink) }
+            // The client uploads the change of c_n in the buffer that held c.
+            let controlChange = c
+            controlChange.copy(from: sum)
+            controlChange.scale(by: 1 / Float(federation.local.steps(of: worker.rowCount)))
+            controlChange.add(-1, times: ownControl)
+            if uplink.shrink != 1 { controlChange.scale(by: uplink.shrink) }
             try rounds.encode(turn, residual: state.residual, over: communicator)
             try rounds.encode(turn, part: 1, residual: nil, over: communicator)
-            try uplink.decodeOwn(c, seat: seat, part: 1, over: communicator)
-            ownControl.add(times: c)
+            try uplink.decodeOwn(controlChange, seat: seat, part: 1, over: communicator)
+            ownControl.add(times: controlChange)
         }
     }
 
+    /// The server's loop. It adds each change of a c_n to c, or with `robust` recomputes c after each round.
     private func serve(_ server: RankWorker, _ state: State, over communicator: Communicator) throws {
         let c = state.control
         let rows = server.schedule.workerRows
         let totalRows = Float(federation.plan.rowCount)
         try rounds.serve(server, sending: [c], over: communicator) { client, change in
-            guard let inspected = state.inspected else { return c.add(Float(rows[client]) / totalRows, times: change) }
-            inspected.controls[client].add(times: change)
+            guard let robust = state.robust else { return c.add(Float(rows[client]) / totalRows, times: change) }
+            robust.controls[client].add(times: change)
         } finish: { round in
-            guard let (controls, mean) = state.inspected else { return }
+            guard let (controls, mean) = state.robust else { return }
             for (client, control) in controls.enumerated() {
                 control.withSpan { mean.add($0, of: client, weight: Float(rows[client]), factor: 1) }
             }

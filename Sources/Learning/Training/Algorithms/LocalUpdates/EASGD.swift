@@ -7,7 +7,7 @@ internal import SwitchModel
 
 /// Every worker trains its own model x_n. In every tau-th step, x_n and a centre variable c on the server move towards
 /// each other: e = alpha (x_n - c); x_n = x_n - e - gamma g_n(x_n); c = c + e (asynchronous EASGD, Zhang et al. 2015,
-/// Algorithm 1).
+/// Algorithm 1). As in the paper, tau is the period here, and not the staleness.
 ///
 /// alpha is beta / N. The run evaluates the centre, and an update of it takes tau gradients. A worker reads c after
 /// computing its gradient. Over a network c may have changed when e arrives, as in the paper. In shared memory a worker
@@ -61,7 +61,8 @@ package struct EASGD: ServerAlgorithm, StatefulAlgorithm {
             stepsSinceExchange += 1
             if stepsSinceExchange == period {
                 stepsSinceExchange = 0
-                let (read, t) = try centre.readAndPush(elastic, inOneHold: plan.hasLockedWindows) {
+                let (read, t) = try centre.readAndPush(elastic, underOneLock: plan.hasLockedWindows) {
+                    // Turn c into e = alpha (x_n - c).
                     elastic.scale(by: -alpha)
                     elastic.add(alpha, times: worker.x)
                 }
@@ -75,14 +76,15 @@ package struct EASGD: ServerAlgorithm, StatefulAlgorithm {
 
 extension Window {
     /// Reads the window into `vector`, lets `change` turn that into a difference, and adds it to the window. Returns
-    /// the versions of the read and of the update. With `inOneHold`, all of this happens under one lock.
+    /// the versions of the read and of the update. With `underOneLock`, no other update can come between the two, so
+    /// the versions are equal.
     fileprivate func readAndPush(
-        _ vector: Vector, inOneHold: Bool, _ change: () -> Void
+        _ vector: Vector, underOneLock: Bool, _ change: () -> Void
     ) throws(FabricError) -> (read: UInt64, t: UInt64) {
-        let read = inOneHold ? nil : try pull(into: vector)
-        if !inOneHold { change() }
+        let read = underOneLock ? nil : try pull(into: vector)
+        if !underOneLock { change() }
         let t = try push(vector) { x, vector in
-            if inOneHold {
+            if underOneLock {
                 vector.copy(from: x)
                 change()
             }

@@ -28,7 +28,8 @@ package struct SlowMomentum: StatefulAlgorithm {
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         average = try PeriodicAverage(&settings, for: run)
-        let defaults = OuterStep.Defaults(optimizer: "momentum", momentum: "0.7", names: (nil, "alpha", "beta"))
+        let defaults = OuterStep.Defaults(
+            optimizer: "momentum", momentum: "0.7", names: (optimizer: nil, size: "alpha", momentum: "beta"))
         outer = SharedOuterAverage.Maker(
             try OuterStep(&settings, defaults, for: run), dividesByStepSize: true, for: run)
     }

@@ -16,40 +16,41 @@ package struct GradientDescent: SharedAlgorithm {
     ).with(rule: "x -= gamma f'(x), the gradient over all rows").using(.allRows)
 
     /// Whether to halve each step until the loss decreases enough.
-    private let searches: Bool
+    private let searchesLine: Bool
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts, stepsAlongRows: false)
-        searches = run.options.searchesLine
+        searchesLine = run.options.searchesLine
     }
 
     static var usesRowOrder: Bool { false }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
-        try Descent(run, searches: searches)
+        try Descent(run, searchesLine: searchesLine)
     }
 }
 
 /// The state of gradient descent between steps. An epoch is one step.
 private final class Descent: SharedTrainer {
     /// The relative rounding error of a loss that is computed in 32-bit floats.
-    private static let rounding = 1e-6
+    private static let lossRoundingError = 1e-6
 
     private let run: InPlaceSetup
-    private let searches: Bool
+    private let searchesLine: Bool
     private var gradient: [Double] = []
     /// The rounding error of each parameter, which is added in the next step. Otherwise, small steps would be rounded
     /// away each time.
     private var roundingErrors: [Float] = []
     private(set) var updates: UInt64 = 0
 
-    init(_ run: InPlaceSetup, searches: Bool) throws(InputError) {
+    init(_ run: InPlaceSetup, searchesLine: Bool) throws(InputError) {
         self.run = run
-        self.searches = searches
+        self.searchesLine = searchesLine
         try run.evaluator.layOutGradient()
         try MemoryCount.add(MemoryLayout<Double>.stride + MemoryLayout<Float>.stride, times: run.model.count)
     }
 
+    /// Allocates the buffers, once the run is known to fit into memory.
     func fill() {
         gradient = [Double](repeating: 0, count: run.model.count)
         roundingErrors = [Float](repeating: 0, count: run.model.count)
@@ -82,10 +83,10 @@ private final class Descent: SharedTrainer {
         }
         guard gradient.allSatisfy(\.isFinite) else { return false }
         // A line search returns to this state after each step that it rejects.
-        let savedModel = searches ? model.values : []
-        let savedErrors = searches ? roundingErrors : []
-        let value = searches ? try objective : 0
-        guard value.isFinite else { return false }
+        let savedModel = searchesLine ? model.values : []
+        let savedErrors = searchesLine ? roundingErrors : []
+        let lossBefore = searchesLine ? try objective : 0
+        guard lossBefore.isFinite else { return false }
         let normSquared = gradient.reduce(0) { $0 + $1 * $1 }
         var gamma = Double(stepSize)
         while true {
@@ -94,11 +95,11 @@ private final class Descent: SharedTrainer {
                 model[j] = Float(exact)
                 roundingErrors[j] = Float(exact - Double(model[j]))
             }
-            // The line search always ends: once gamma is at most 1 / L, the loss decreases enough (see the lemma for
-            // theorem 1.1.1 of the book).
-            if !searches { return true }
-            let decrease = value - (try objective)
-            if decrease >= gamma / 2 * normSquared - Self.rounding * abs(value) { return true }
+            if !searchesLine { return true }
+            // Require a decrease of (gamma / 2) norm(g)^2, up to rounding. The search always ends, because any gamma of
+            // at most 1 / L achieves that (see the lemma for theorem 1.1.1 of the book).
+            let decrease = lossBefore - (try objective)
+            if decrease >= gamma / 2 * normSquared - Self.lossRoundingError * abs(lossBefore) { return true }
             for j in 0..<model.count { model[j] = savedModel[j] }
             roundingErrors = savedErrors
             gamma /= 2

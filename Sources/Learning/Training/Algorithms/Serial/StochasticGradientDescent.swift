@@ -31,14 +31,14 @@ package struct StochasticGradientDescent: InPlaceAlgorithm {
         var cursor = worker.cursor(blocks)
         let derivatives = unsafe worker.batchDerivatives.pointer
         var t = worker.updates
-        var isFinite = true
+        var areAllFinite = true
         while let row = cursor.next(step) {
-            let isUsable = unsafe step.read(row, into: derivatives)
+            let isRowFinite = unsafe step.read(row, into: derivatives)
             unsafe step.apply(row, derivatives, stepSize: stepSize.value(t))
-            isFinite = isFinite && isUsable
+            areAllFinite = areAllFinite && isRowFinite
             t &+= 1
         }
         worker.updates = t
-        if !isFinite { worker.sawNonFinite = true }
+        if !areAllFinite { worker.sawNonFinite = true }
     }
 }

@@ -45,6 +45,7 @@ package struct BackupWorkers: StatefulAlgorithm, StepsSparsely {
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         var received = 0
+        // On the server, the first closure takes each fresh gradient, and returns whether m have arrived.
         try unsafe fastest.run(worker, state.traffic, over: communicator) { _, gradient in
             unsafe state.traffic.add(gradient, isFirst: received == 0, to: worker)
             received += 1

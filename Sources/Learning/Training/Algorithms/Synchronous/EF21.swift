@@ -10,7 +10,8 @@ package import Platform
 /// workers step along the mean of the estimates.
 ///
 /// The changes vanish at the optimum, however much the workers' data differ, and so does the error of a biased codec.
-/// The noise of minibatches does not vanish, so g_n is a moving average of them (Fatkhullin et al. 2023).
+/// The noise of minibatches does not vanish, so m_n, a moving average of the gradients, takes the place of g_n
+/// (Fatkhullin et al. 2023).
 package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
     package static let facts = AlgorithmFacts(
         name: "ef21", summary: "workers send compressed changes of their gradients",
@@ -44,7 +45,7 @@ package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
         compressed = try CompressedMean(codec, by: .coded(.natural), hasFeedback: false, for: run)
     }
 
-    /// Each message corrects the error of the earlier ones, so the codec must suit error feedback.
+    /// Each message corrects the error of the earlier ones, so the exchange is described as one with error feedback.
     package var exchange: ExchangeShape {
         var shape = compressed.exchange
         shape.coding?.hasFeedback = true
@@ -78,6 +79,7 @@ package struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
             g.copy(from: momentum)
             g.add(-1, times: estimate)
             if shrink != 1 { g.scale(by: shrink) }
+            // Replace g by the mean of all workers' compressed changes, and add this worker's own one to e_n.
             try unsafe average.average(g.floats, step: step.t, over: communicator)
             try unsafe average.addOwnMessage(to: estimate.floats)
             mean.add(times: g)

@@ -29,14 +29,15 @@ package struct GlobalReplica: StatefulAlgorithm {
 
     package func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
 
+    /// Whether one extra rank is the server. Otherwise each worker also serves one chunk of the model.
     private var hasOneServer: Bool { ranks(workers: plan.workers) > plan.workers }
     /// The share of the model that one server has.
     private var serverShare: Double { hasOneServer ? 1 : 1 / Double(plan.workers) }
 
     package var exchange: ExchangeShape {
+        let chunks = VectorChunks(elements: plan.problem.parameterCount, count: hasOneServer ? 1 : plan.workers)
         let pull = PatternPrograms(
-            hasOneServer ? .parameterServer : .multiServer, workers: plan.workers,
-            chunks: VectorChunks(elements: plan.problem.parameterCount, count: hasOneServer ? 1 : plan.workers)
+            hasOneServer ? .parameterServer : .multiServer, workers: plan.workers, chunks: chunks
         ).pull
         var shape = IterationStages.addTimes(of: plan, to: reducer.exchange(toServersThen: pull), share: serverShare)
         // The predicted time assumes that the workers make the update. With one server and slow workers, that

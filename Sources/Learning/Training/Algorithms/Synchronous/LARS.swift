@@ -63,21 +63,21 @@ package struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
                 state.velocity.decay(by: Float(rule.momentum))
                 // The gradient is a sum of `terms` gradients, not their mean, so scale the weight decay by the same
                 // factor.
-                addSteps(of: worker, size: step.size, decay: rule.weightDecay * Double(terms), to: state.velocity)
+                addSteps(of: worker, size: step.size, weightDecay: rule.weightDecay * Double(terms), to: state.velocity)
                 worker.x.add(-1, times: state.velocity)
             }
         }
     }
 
     /// Adds the step of each layer to `velocity`.
-    private func addSteps(of worker: RankWorker, size stepSize: Float, decay: Double, to velocity: Vector) {
+    private func addSteps(of worker: RankWorker, size stepSize: Float, weightDecay: Double, to velocity: Vector) {
         let x = worker.x
         let g = worker.gradient
         for layer in layers {
             let layerNorm = norm(of: x, in: layer)
-            let gradientNorm = norm(of: g, in: layer) + decay * layerNorm
-            if gradientNorm < 1e-20 { continue }
-            if decay > 0 { g.add(Float(decay), times: x, in: layer) }
+            let gradientNorm = norm(of: g, in: layer) + weightDecay * layerNorm
+            if gradientNorm < 1e-20 { continue }  // no direction to follow
+            if weightDecay > 0 { g.add(Float(weightDecay), times: x, in: layer) }
             // A layer that starts at zero would never move without a lower bound on its norm.
             let length = Double(stepSize) * trust * max(layerNorm, 1)
             velocity.add(Float(length / gradientNorm), times: g, in: layer)

@@ -23,7 +23,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
     /// A lower limit for the frozen values of sqrt(v), as a share of their mean. Sign compression gives momentum even
     /// to parameters that had no gradient during the warm-up. Without the limit, that momentum would be divided by
     /// epsilon alone, and these parameters would diverge.
-    private static let floor = 0.1
+    private static let minDivisorShare = 0.1
 
     private let warmUpShare: Double
     private let settings: AdamMoments.Settings
@@ -70,24 +70,25 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
         let warmUpCollective: AllReduceAlgorithm =
             compressed.collective == .multiServer ? .multiServer : .parameterServer
         let stepCount = Double(worker.schedule.stepCount)
-        let warmUp = UInt64(max(1, (warmUpShare * stepCount).rounded()))
+        let warmUpSteps = UInt64(max(1, (warmUpShare * stepCount).rounded()))
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            let before = communicator.sent.bytes
-            if step.t < warmUp {
+            let bytesBefore = communicator.sent.bytes
+            if step.t < warmUpSteps {
                 try communicator.allReduce(g, by: warmUpCollective)
                 adam.descend(x, along: g, step.size, share: 1 / Float(worker.workers), in: 0..<x.count)
                 state.sent.steps.warmUp += 1
-                state.sent.bytes.warmUp += communicator.sent.bytes - before
+                state.sent.bytes.warmUp += communicator.sent.bytes - bytesBefore
             } else {
-                if step.t == warmUp { freeze(adam.meanSquare, after: Int(warmUp)) }
+                if step.t == warmUpSteps { freeze(adam.meanSquare, after: Int(warmUpSteps)) }
                 if weightDecay > 0 { g.add(Float(weightDecay), times: x) }
+                // `adam.mean` is the momentum m. `adam.meanSquare` now holds the frozen divisors.
                 adam.mean.decay(by: settings.beta1)
                 adam.mean.add(1 - settings.beta1, times: g)
                 try unsafe state.average.average(adam.mean.floats, step: step.t, over: communicator)
                 descend(x, along: adam.mean, over: adam.meanSquare, step.size)
                 state.sent.steps.rest += 1
-                state.sent.bytes.rest += communicator.sent.bytes - before
+                state.sent.bytes.rest += communicator.sent.bytes - bytesBefore
             }
         }
     }
@@ -101,7 +102,7 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
             v[j] = (v[j] / biasCorrection).squareRoot()
             sum += Double(v[j])
         }
-        let least = Float(Self.floor * sum / Double(v.count))
+        let least = Float(Self.minDivisorShare * sum / Double(v.count))
         for j in 0..<v.count { v[j] = max(v[j], least) + settings.epsilon }
     }
 
@@ -116,10 +117,10 @@ package struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
 
     package func figures(from reports: [Report]) -> [AlgorithmFigure] {
         guard let steps = reports.first?.steps, steps.rest > 0, reports.count > 1 else { return [] }
-        let during = Double(reports.reduce(0) { $0 + $1.bytes.warmUp }) / Double(steps.warmUp)
-        let after = Double(reports.reduce(0) { $0 + $1.bytes.rest }) / Double(steps.rest)
+        let warmUpStepBytes = Double(reports.reduce(0) { $0 + $1.bytes.warmUp }) / Double(steps.warmUp)
+        let laterStepBytes = Double(reports.reduce(0) { $0 + $1.bytes.rest }) / Double(steps.rest)
         var text: FigureText = "the warm-up ended after step \(.count(steps.warmUp)); "
-        text += "a later step sends \(.share(after / during)) of the bytes of a warm-up step"
-        return [AlgorithmFigure("bytesRatioAfterWarmUp", during / after, text: text, isRemark: true)]
+        text += "a later step sends \(.share(laterStepBytes / warmUpStepBytes)) of the bytes of a warm-up step"
+        return [AlgorithmFigure("bytesRatioAfterWarmUp", warmUpStepBytes / laterStepBytes, text: text, isRemark: true)]
     }
 }

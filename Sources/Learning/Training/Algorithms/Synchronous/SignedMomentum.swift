@@ -25,7 +25,7 @@ package struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
 
     private let beta: Float
     private let reducer: any Reducer
-    /// See `Reducer.terms`.
+    /// The number of terms in the reducer's result: N for a sum, 1 for a mean.
     private let terms: Int
     private let plan: RunPlan
 
@@ -41,16 +41,16 @@ package struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
         let m = unsafe momentum.floats
         let g = unsafe sum.floats
         let beta = self.beta
-        let share = (1 - self.beta) / Float(terms)
+        let gradientFactor = (1 - self.beta) / Float(terms)
         for j in 0..<momentum.count {
-            let next: Float = unsafe beta * m[j] + share * g[j]
+            let next: Float = unsafe beta * m[j] + gradientFactor * g[j]
             // Flush a subnormal momentum to 0. Rounding would stop its decay, and its parameter would then move
             // indefinitely.
-            let kept: Float = abs(next) < Float.leastNormalMagnitude ? 0 : next
-            let sign: Float = kept > 0 ? 1 : (kept < 0 ? -1 : 0)
+            let flushed: Float = abs(next) < Float.leastNormalMagnitude ? 0 : next
+            let sign: Float = flushed > 0 ? 1 : (flushed < 0 ? -1 : 0)
             // Taking the sign would hide an overflow. Write NaN instead, so that the run ends as diverged.
-            let change: Float = kept.isFinite ? stepSize * sign : Float.nan
-            unsafe m[j] = kept
+            let change: Float = flushed.isFinite ? stepSize * sign : Float.nan
+            unsafe m[j] = flushed
             unsafe x[j] -= change
         }
     }
@@ -141,6 +141,7 @@ private final class SignedTrainer: SharedTrainer, @unchecked Sendable {
     private func work(_ segment: Segment) {
         // No other thread accesses the model during a segment, so plain floats suffice.
         let x = unsafe UnsafeMutableRawPointer(run.model.pointer).assumingMemoryBound(to: Float.self)
+        // A segment is the training between two possible evaluations. The epoch's steps are divided evenly.
         let first = stepsPerEpoch * segment.index / segment.count
         let end = stepsPerEpoch * (segment.index + 1) / segment.count
         for _ in first..<end {

@@ -93,26 +93,28 @@ package struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     let mergeRows: Int?
     /// Whether each coordinate is changed with one atomic operation.
     let isAtomic: Bool
+    /// How the size of a step depends on its staleness tau.
     let delayed: DelayedStep
     private let gradientProbe: GradientProbe?
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let asked: HogwildLayout = try settings.choice("layout")
+        let requested: HogwildLayout = try settings.choice("layout")
         isAtomic = try Self.isAtomic(&settings)
         delayed = try DelayedStep(&settings, workers: run.workers)
-        let needs = [
+        let oneModelOptions: [(isUsed: Bool, name: String)] = [
             (isAtomic, "atomic=yes"), (!delayed.isConstant, "a step that depends on tau"),
             (run.options.keepsUpdateLog, "\(Setting.updateLog)"),
         ]
-        let needingOneModel = needs.first(where: \.0)?.1
-        if let needingOneModel, asked != .shared && asked != .auto {
+        let needingOneModel = oneModelOptions.first(where: \.isUsed)?.name
+        if let needingOneModel, requested != .shared && requested != .auto {
             throw InputError(
-                at: settings.place, found: "\(needingOneModel) with layout=\(asked.rawValue)", expected: "layout=shared"
-            )
+                at: settings.place, found: "\(needingOneModel) with layout=\(requested.rawValue)",
+                expected: "layout=shared")
         }
-        layout = needingOneModel == nil ? asked : .shared
-        let isGiven = !settings.word("merge", "adaptive")
-        let rows = isGiven ? try settings.integer("merge", default: 0, in: 1...1_000_000_000) : 0
+        layout = needingOneModel == nil ? requested : .shared
+        let saysAdaptive = settings.word("merge", "adaptive")
+        // 0 rows stand for `merge=adaptive`, which is also the default.
+        let rows = saysAdaptive ? 0 : try settings.integer("merge", default: 0, in: 1...1_000_000_000)
         mergeRows = rows > 0 ? rows : nil
         gradientProbe = run.options.attached.gradientProbe
         if rows > 0 && (layout == .shared || layout == .auto) {
@@ -141,9 +143,10 @@ package struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
 
-    /// Trains on `blocks`, with the simplest loop that does what the run needs.
+    /// Trains on these blocks of the worker's rows, with the simplest loop that does what the run needs.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep) {
         var rows = worker.cursor(blocks)
+        // `isSingleRowOnly` is a constant of the step's type. Testing it spares compiling loops that never run.
         if !step.isSingleRowOnly, let copy = worker.copy {
             runOnCopy(worker, copy, step, &rows, stepSize)
         } else if !step.isSingleRowOnly, let gradientProbe {
@@ -160,29 +163,29 @@ package struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
 
 extension Hogwild: GradientComparing, SharingOneModel {
     /// The layouts to suggest if sharing one model is slow. Copying only the frequent features is cheapest. Replicating
-    /// the whole model helps even if no feature is frequent. Copies have neither atomic additions nor a tau.
+    /// the whole model helps even if no feature is frequent. Neither has atomic additions or steps that depend on tau.
     func remedies(for run: RunPlan) -> [SharingRemedy] {
         guard let problem = run.capabilities.inPlace, !isAtomic, delayed.isConstant else { return [] }
         func remedy(_ layout: HogwildLayout, unshared: String?) -> SharingRemedy {
             SharingRemedy(algorithm: Self.algorithm(layout, like: run), unshared: unshared)
         }
-        let unshared = problem.hasReplicas ? "frequent features" : "dense part and frequent features"
-        var remedies = problem.sparseFeatures == nil ? [] : [remedy(.frequent, unshared: unshared)]
+        let copiedPart = problem.hasReplicas ? "frequent features" : "dense part and frequent features"
+        var remedies = problem.sparseFeatures == nil ? [] : [remedy(.frequent, unshared: copiedPart)]
         if run.allowsReplicas && LayoutEstimate.suitsReplicas(problem, workers: run.workers) {
             remedies.append(remedy(.perCore, unshared: nil))
         }
         return remedies
     }
 
-    /// Replicas can be a little faster than copies of the frequent features, but they need more rows.
+    /// Hogwild in the most promising layout with copies; nil if none suits the run. Copies of the frequent features are
+    /// preferred: replicas can be a little faster, but they need more rows.
     func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm? {
         guard let problem = run.capabilities.inPlace else { return nil }
         let estimate = LayoutEstimate(run, problem, CoreDistances(placement))
-        let layouts: [HogwildLayout?] = [
-            estimate?.frequentFeatures(workers: run.workers) == nil ? nil : .frequent,
-            run.allowsReplicas && LayoutEstimate.suitsReplicas(problem, workers: run.workers) ? .perCore : nil,
-        ]
-        return layouts.compactMap(\.self).first.map { Self.algorithm($0, like: run) }
+        let hasFrequentFeatures = estimate?.frequentFeatures(workers: run.workers) != nil
+        let canReplicate = run.allowsReplicas && LayoutEstimate.suitsReplicas(problem, workers: run.workers)
+        if hasFrequentFeatures { return Self.algorithm(.frequent, like: run) }
+        return canReplicate ? Self.algorithm(.perCore, like: run) : nil
     }
 
     /// Hogwild in `layout`, with the optimizer's state kept as in `run`.

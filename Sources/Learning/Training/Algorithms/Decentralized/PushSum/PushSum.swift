@@ -41,7 +41,8 @@ package struct PushSum: StatefulAlgorithm {
 
     package var mixing: Mixing? { try? Mixing(graph) }
     package var exchange: ExchangeShape {
-        GraphSettings.shape(of: graph, elements: (plan.problem.parameterCount + 1) * (faults.isNone ? 1 : 2))
+        let floatsPerValue = faults.isNone ? 1 : 2
+        return GraphSettings.shape(of: graph, elements: (plan.problem.parameterCount + 1) * floatsPerValue)
     }
 
     package struct State {
@@ -62,7 +63,7 @@ package struct PushSum: StatefulAlgorithm {
 
     package func report(of state: State) -> Double? { state.mass }
 
-    /// The sum of the weights of all workers and links, divided by its initial value. Faults must not change it.
+    /// The sum of the weights of all workers and links, divided by its initial value N. Faults must not change it.
     package func figures(from weights: [Double]) -> [AlgorithmFigure] {
         if weights.isEmpty { return [] }
         let mass = weights.reduce(0, +) / Double(weights.count)
@@ -86,26 +87,25 @@ package struct PushSum: StatefulAlgorithm {
         let mixed = state.mixed
         sum.copy(at: 0, from: worker.x)
         sum[d] = 1
-        var running =
-            faults.isNone
-            ? nil
-            : RunningSums(
-                graph, rank: communicator.rank, count: d + 1, under: faults, state.messages)
+        var runningSums: RunningSums?
+        if !faults.isNone {
+            runningSums = RunningSums(graph, rank: communicator.rank, count: d + 1, under: faults, state.messages)
+        }
         while let step = try worker.nextStep() {
             try worker.computeGradient()
-            // Set u to u + (z - gamma g) - z, where z = u / w. Written this way, the step can include momentum and
-            // weight decay.
+            // `worker.x` is z = u / w. Compute u - gamma g as u (1 - 1/w) + (z - gamma g), so that the step on z can
+            // include momentum and weight decay. Scaling also changes w, so restore it.
             let weight = sum[d]
             worker.descend(step.size)
             sum.scale(by: 1 - 1 / weight)
             sum[d] = weight
             sum.add(times: worker.x, at: 0)
-            if running == nil {
+            if runningSums == nil {
                 try neighbours.mix(sum, into: mixed, step: step.t, over: communicator)
                 sum.swap(with: mixed)
             } else {
-                try running?.exchange(sum, step: step.t, of: worker, over: communicator)
-                state.mass = running.map { Double(sum[d]) + $0.underWay(d) }
+                try runningSums?.exchange(sum, step: step.t, of: worker, over: communicator)
+                state.mass = runningSums.map { Double(sum[d]) + $0.netSent(at: d) }
             }
             worker.x.copy(from: sum, at: 0)
             worker.x.scale(by: 1 / sum[d])

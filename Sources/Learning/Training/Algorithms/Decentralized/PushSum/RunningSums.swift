@@ -29,6 +29,7 @@ struct RunningSums {
     private var rounds: [Round]
     private let faults: Faults
     private let messages: [Vector]
+    /// The number of values in a share.
     private let count: Int
 
     /// Allocates a worker's messages, and counts the memory of its sums.
@@ -60,43 +61,46 @@ struct RunningSums {
     /// Sends shares of `sum` to the targets of step `t`, and adds the received shares to it.
     mutating func exchange(_ sum: Vector, step t: UInt64, of worker: RankWorker, over communicator: Communicator) throws
     {
-        let index = Int(t % UInt64(rounds.count))
+        let roundIndex = Int(t % UInt64(rounds.count))
         let count = count
         let period = UInt64(rounds.count)
         let rank = communicator.rank
-        let peers = rounds[index].peers
-        let targets = rounds[index].targets
+        let peers = rounds[roundIndex].peers
+        let targets = rounds[roundIndex].targets
         let reachable = targets.indices.filter { faults.passage(from: rank, to: targets[$0], round: t) != .missing }
         let keptShare = 1 / Float(1 + reachable.count)
-        for place in reachable {
+        for link in reachable {
             // Move the array out of `rounds` for the loop: a nested lookup per element takes ten times as long as the
             // sums.
             var sent: [Double] = []
-            swap(&sent, &rounds[index].sent[place])
+            swap(&sent, &rounds[roundIndex].sent[link])
             sum.withSpan { sum in
-                messages[place].withMutableSpan { message in
+                messages[link].withMutableSpan { message in
                     var sent = sent.mutableSpan
                     for i in 0..<count {
                         // This worker keeps its part, rounded to a float. The targets share the rest equally.
                         let share = (Double(sum[i]) - Double(keptShare * sum[i])) / Double(reachable.count)
                         sent[i] += share
-                        let upper = Float(sent[i])
-                        message[i] = upper
-                        message[count + i] = Float(sent[i] - Double(upper))
+                        // Send the double as two floats: its rounded value, and the remainder.
+                        let rounded = Float(sent[i])
+                        message[i] = rounded
+                        message[count + i] = Float(sent[i] - Double(rounded))
                     }
                 }
             }
-            swap(&sent, &rounds[index].sent[place])
+            swap(&sent, &rounds[roundIndex].sent[link])
         }
         sum.scale(by: keptShare)
-        var round = rounds[index]
-        rounds[index].received = []
-        for place in round.silentSteps.indices { round.silentSteps[place] += period }
+        // Move the received sums into `round`, so that changing them copies no array.
+        var round = rounds[roundIndex]
+        rounds[roundIndex].received = []
+        // This round recurs every `period` steps.
+        for link in round.silentSteps.indices { round.silentSteps[link] += period }
         try communicator.exchange(
             Array(messages.prefix(targets.count)), count: 2 * count, in: peers, at: t, under: faults
-        ) { place, theirs in
+        ) { link, theirs in
             var received: [Double] = []
-            swap(&received, &round.received[place])
+            swap(&received, &round.received[link])
             sum.withMutableSpan { sum in
                 var received = received.mutableSpan
                 for i in 0..<count {
@@ -108,16 +112,16 @@ struct RunningSums {
                     sum[i] = next
                 }
             }
-            swap(&received, &round.received[place])
-            worker.recordStaleness(round.silentSteps[place] - period, of: round.sources[place])
-            round.silentSteps[place] = 0
+            swap(&received, &round.received[link])
+            worker.recordStaleness(round.silentSteps[link] - period, of: round.sources[link])
+            round.silentSteps[link] = 0
         }
-        rounds[index] = round
+        rounds[roundIndex] = round
     }
 
     /// The amount of element `i` that this rank has sent, minus the amount that it has received. Summed over all ranks,
     /// this is the amount in flight.
-    func underWay(_ i: Int) -> Double {
+    func netSent(at i: Int) -> Double {
         rounds.reduce(0) { sum, round in
             sum + round.sent.reduce(0) { $0 + $1[i] } - round.received.reduce(0) { $0 + $1[i] }
         }

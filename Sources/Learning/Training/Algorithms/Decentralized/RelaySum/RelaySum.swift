@@ -51,7 +51,7 @@ package struct RelaySum: StatefulAlgorithm {
 
     package struct State {
         /// The outgoing message for each neighbour, and the message received from it in the previous step. Each
-        /// includes its count of models, and starts as 0.
+        /// is a sum of models, followed by their count in element d. All start as 0.
         let outgoing, incoming: [Vector]
     }
 
@@ -80,12 +80,12 @@ package struct RelaySum: StatefulAlgorithm {
             try communicator.exchange(outgoing, count: d + 1, in: round, at: step.t, under: plan.options.faults) {
                 place, theirs in incoming[place].add(times: theirs)
             }
-            var count: Float = 1
+            var modelCount: Float = 1
             for received in incoming {
                 worker.x.add(1, times: received, from: 0)
-                count += received[d]
+                modelCount += received[d]
             }
-            worker.x.scale(by: 1 / count)
+            worker.x.scale(by: 1 / modelCount)
         }
     }
 }

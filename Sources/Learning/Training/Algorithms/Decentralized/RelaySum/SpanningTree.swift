@@ -6,7 +6,8 @@ internal import SwitchModel
 
 /// Links of a graph that connect all workers without a cycle.
 struct SpanningTree: Sendable {
-    /// For each rank and time slot, the neighbour to which the rank sends in that slot; nil if it sends nothing.
+    /// A round is divided into time slots for one message each. For each rank and slot, this is the neighbour to which
+    /// the rank sends; nil if it sends nothing.
     private let slots: [[Int?]]
     /// The neighbours of each rank, in the order of their time slots.
     let neighbours: [[Int]]
@@ -53,6 +54,7 @@ struct SpanningTree: Sendable {
         return (queue[queue.count - 1], distances[queue[queue.count - 1]]!)
     }
 
+    /// Indices into `neighbours[rank]`, in the order in which `rank` receives.
     private func receivingOrder(of rank: Int) -> [Int] {
         Connections.receivingOrder(of: rank, from: neighbours[rank]) { slots[$0] }
     }
@@ -64,11 +66,12 @@ struct SpanningTree: Sendable {
 
     /// A round in which each rank sends `elements` floats to each neighbour.
     func shape(_ name: String, elements: Int) -> ExchangeShape {
-        var shape = ExchangeShape(name: name, bytes: 4 * elements)
-        shape.pairs = 2 * (neighbours.count - 1)
+        let bytes = MemoryLayout<Float>.stride * elements
+        var shape = ExchangeShape(name: name, bytes: bytes)
+        shape.pairs = 2 * (neighbours.count - 1)  // N - 1 links, in both directions
         let sources = neighbours.indices.map { rank in receivingOrder(of: rank).map { neighbours[rank][$0] } }
         shape.programs = { [slots] _, _ in
-            [NeighbourPrograms(targets: slots, sources: sources, megabytes: Double(4 * elements) / 1e6)]
+            [NeighbourPrograms(targets: slots, sources: sources, megabytes: Double(bytes) / 1e6)]
         }
         return shape
     }

@@ -24,15 +24,16 @@ package struct DiLoCo: StatefulAlgorithm {
     private let average: PeriodicAverage
     private let outer: OuterStep
     /// Creates the average of the whole model, which is used unless there are `fragments`.
-    private let whole: SharedOuterAverage.Maker
+    private let wholeAverageMaker: SharedOuterAverage.Maker
     private let fragments: Fragments?
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let d = run.problem.parameterCount
         average = try PeriodicAverage(&settings, parts: Fragments.count(in: settings, parameters: d), for: run)
-        let defaults = OuterStep.Defaults(optimizer: "nesterov", size: 0.7, names: (nil, "step", "momentum"))
+        let defaults = OuterStep.Defaults(
+            optimizer: "nesterov", size: 0.7, names: (optimizer: nil, size: "step", momentum: "momentum"))
         outer = try OuterStep(&settings, defaults, for: run)
-        whole = SharedOuterAverage.Maker(outer, dividesByStepSize: false, for: run)
+        wholeAverageMaker = SharedOuterAverage.Maker(outer, dividesByStepSize: false, for: run)
         fragments = try Fragments(&settings, average, parameters: d)
     }
 
@@ -41,6 +42,7 @@ package struct DiLoCo: StatefulAlgorithm {
 
     package var exchange: ExchangeShape {
         var shape = average.exchange
+        // Without `programs`, no time is predicted.
         if fragments?.isStreaming == true { shape.programs = nil }
         return shape
     }
@@ -53,10 +55,11 @@ package struct DiLoCo: StatefulAlgorithm {
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         if let fragments { return State(parts: try fragments.makeParts(outer, for: worker)) }
-        return State(whole: try whole.average(average.makeState(for: worker).mean, for: worker))
+        return State(whole: try wholeAverageMaker.average(average.makeState(for: worker).mean, for: worker))
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        // Exactly one of these two loops runs.
         try fragments?.run(worker, state.parts, outer, over: communicator)
         if let whole = state.whole { try average.run(worker, whole, over: communicator) }
     }

@@ -25,7 +25,8 @@ struct Fragments: Sendable {
     private let ranges: [Range<Int>]
     private let reducers: [any Reducer]
     private let period, delay: UInt64
-    private let mix: Float
+    /// The setting `mix`, alpha.
+    private let ownShare: Float
     /// Whether this differs from plain diloco.
     let isStreaming: Bool
 
@@ -54,13 +55,14 @@ struct Fragments: Sendable {
                 at: settings.place, found: "mix=0 with a delay of a whole period",
                 expected: "more, or no step would count")
         }
-        if count == 0 && delay < 0 && mix == nil { return nil }
+        let isAnyGiven = count > 0 || delay >= 0 || mix != nil
+        guard isAnyGiven else { return nil }
         let parts = max(1, count)
-        ranges = (0..<parts).map { d * $0 / parts..<d * ($0 + 1) / parts }
+        ranges = (0..<parts).map { (d * $0 / parts)..<(d * ($0 + 1) / parts) }
         reducers = ranges.map { average.reducer.resized(to: $0.count) }
         period = UInt64(average.period)
         self.delay = UInt64(max(0, delay))
-        self.mix = mix ?? (delay > 0 ? 0.5 : 0)
+        ownShare = mix ?? (delay > 0 ? 0.5 : 0)
         isStreaming = parts > 1 || delay > 0
     }
 
@@ -83,6 +85,7 @@ struct Fragments: Sendable {
         {
             self.range = range
             self.reducer = reducer
+            // `makeReduction` may replace `worker.coded`, so keep the previous part's messages in a list.
             worker.earlierCoded += [worker.coded].compactMap(\.self)
             reduction = try reducer.makeReduction(for: worker)
             optimizer = try outer.makeOptimizer(for: range)
@@ -101,6 +104,7 @@ struct Fragments: Sendable {
     }
 
     func run(_ worker: RankWorker, _ parts: [Part], _ outer: OuterStep, over communicator: Communicator) throws {
+        // With a codec or a robust rule, the last step averages all parts, so that the evaluated model has every step.
         let closingStep = reducers[0].isExact ? nil : worker.schedule.stepCount - 1
         for part in parts { part.start.copy(from: worker.x, at: part.range.lowerBound) }
         // The seconds by which exchanges have advanced the rank's clock beyond the end of its last computation. Later
@@ -108,13 +112,14 @@ struct Fragments: Sendable {
         var lead = 0.0
         func send(_ part: Part, _ step: RankWorker.Step) throws {
             let begin = communicator.dueSeconds
-            try average(part, worker, step, over: communicator)
+            try computeMean(part, worker, step, over: communicator)
             let arrival = communicator.dueSeconds
             lead += arrival - begin
             part.inFlight = (step.t + 1, arrival)
         }
         func merge(_ part: Part) {
             guard let (steps, arrival) = part.inFlight else { return }
+            // A computation that needs this mean cannot have begun before the mean arrived.
             lead = min(lead, communicator.dueSeconds - arrival)
             part.inFlight = nil
             part.mergedSteps = steps
@@ -124,29 +129,34 @@ struct Fragments: Sendable {
             try worker.computeGradient(lead: &lead)
             if !worker.isServer {
                 worker.descend(step.size)
+                // x lacks the other N - 1 workers' steps since the oldest of the merged means.
                 let oldest = parts.reduce(step.t) { min($0, $1.mergedSteps) }
                 worker.recordStaleness(UInt64(worker.workers - 1) * (step.t - oldest))
             }
-            let isLast = step.t == closingStep
+            let isClosing = step.t == closingStep
             for (index, part) in parts.enumerated() {
+                // Part i is sent when (i + 1) / F of the period has passed.
                 let isDue = step.t % period + 1 == period * UInt64(index + 1) / UInt64(parts.count)
-                if isLast || isDue {
+                if isClosing || isDue {
                     // The previous mean may still be in flight: in the last step, or if the delay is a whole period.
                     merge(part)
                     try send(part, step)
                 }
-                if let steps = part.inFlight?.steps, isLast || steps + delay == step.t + 1 { merge(part) }
+                if let sentAfter = part.inFlight?.steps, isClosing || sentAfter + delay == step.t + 1 { merge(part) }
             }
         }
     }
 
     /// Sets `part.mean` to the mean of the workers' x in its range, weighted by their rows.
-    private func average(_ part: Part, _ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator)
+    private func computeMean(
+        _ part: Part, _ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator
+    )
         throws
     {
         let mean = part.mean
         let isExact = part.reducer.isExact
         mean.copy(from: worker.x, at: part.range.lowerBound)
+        // An inexact reducer gets the change since `start`, because its error grows with the vector.
         if !isExact { mean.add(-1, times: part.start) }
         worker.weigh(mean)
         try part.reduction.reduce(mean, of: worker, step: step.t, stepSize: 1, over: communicator)
@@ -157,14 +167,14 @@ struct Fragments: Sendable {
     /// Makes the outer step along the mean that has arrived, and mixes its result into the worker's x.
     private func applyOuterStep(_ part: Part, _ outer: OuterStep, to worker: RankWorker) {
         let mean = part.mean
-        let place = part.range.lowerBound
+        let offset = part.range.lowerBound
         part.optimizer.move(from: part.start, towards: mean, outer.size, unit: 1)
         part.start.copy(from: mean)
-        if worker.pauses.model !== worker.x { worker.pauses.model.copy(at: place, from: mean) }
-        if mix > 0 {
-            mean.scale(by: 1 - mix)
-            mean.add(mix, times: worker.x, from: place)
+        if worker.pauses.model !== worker.x { worker.pauses.model.copy(at: offset, from: mean) }
+        if ownShare > 0 {
+            mean.scale(by: 1 - ownShare)
+            mean.add(ownShare, times: worker.x, from: offset)
         }
-        worker.x.copy(at: place, from: mean)
+        worker.x.copy(at: offset, from: mean)
     }
 }

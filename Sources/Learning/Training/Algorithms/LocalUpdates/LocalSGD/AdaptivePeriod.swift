@@ -15,6 +15,7 @@ struct AdaptivePeriod: Sendable {
     private(set) var steps: Int
     /// The number of averages so far.
     private(set) var averages = 0
+    /// G_0; nil until it is measured.
     private var firstNorm: Double?
     /// The number of steps since G was last measured.
     private var stepsSinceMeasurement = 0
@@ -38,6 +39,7 @@ struct AdaptivePeriod: Sendable {
         averages += 1
         // Over fewer steps, G would be mostly the noise of the minibatches.
         guard stepsSinceMeasurement >= first else { return }
+        // The distance that the model has moved, divided by the sum of the step sizes, is G.
         anchor.add(-1, times: x)
         let norm = anchor.sumOfSquares.squareRoot() / stepSizeSum
         anchor.copy(from: x)

@@ -31,6 +31,7 @@ package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
     /// Averages the models. If the period is adaptive, this holds the initial period, which is the longest.
     private let average: PeriodicAverage
     private let isAdaptive: Bool
+    /// The average through a server; nil if all workers take part and there are no faults.
     private let sampled: SampledAverage?
     let listedRows: (any ListsGradients)?
 
@@ -47,10 +48,14 @@ package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
         let period = try settings.integer(
             isAdaptive ? "first" : "period", default: isAdaptive ? 32 : 8, in: 1...1_000_000)
         sampled = try SampledAverage(&settings, for: run)
-        let reducer: any Reducer =
-            if sampled != nil { PlainSum(.flat(.parameterServer), for: run) } else if isAdaptive {
-                try run.reducer()
-            } else { try run.reducerOfSparseSteps(changesOf: period) }
+        let reducer: any Reducer
+        if sampled != nil {
+            reducer = PlainSum(.flat(.parameterServer), for: run)
+        } else if isAdaptive {
+            reducer = try run.reducer()
+        } else {
+            reducer = try run.reducerOfSparseSteps(changesOf: period)
+        }
         average = PeriodicAverage(period: period, reducer: reducer)
         // The steps can be sparse even if a period changes so much that whole models are averaged.
         listedRows = sampled == nil && !isAdaptive && reducer.isExact ? run.listedRows() : nil
@@ -66,7 +71,7 @@ package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
 
     package var exchange: ExchangeShape {
         var shape = average.exchange
-        if isAdaptive || sampled != nil { shape.programs = nil }
+        if isAdaptive || sampled != nil { shape.programs = nil }  // no predicted time
         return shape
     }
 
@@ -104,6 +109,7 @@ package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
         let mean = state.mean
         guard isAdaptive else { return try average.run(worker, mean, over: communicator) }
         state.anchor.copy(from: worker.x)
+        // The first closure follows each step, and returns the current period. The second follows each average.
         try average.run(worker, mean, over: communicator, serverSitsOut: true) { step in
             state.period.note(step: step.size)
             return state.period.steps

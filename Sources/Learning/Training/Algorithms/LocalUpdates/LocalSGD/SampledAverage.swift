@@ -17,7 +17,7 @@ struct SampledAverage: Sendable {
 
     /// Caches the sample of a round for all ranks. If every rank drew it again, the total time would grow with N^2.
     private final class LatestDraw: Sendable {
-        let drawn = Locked<(round: UInt64, ranks: [Int], members: Set<Int>)>((.max, [], []))
+        let drawn = Locked<(round: UInt64, ranks: [Int], members: Set<Int>)>((.max, [], []))  // no round yet
     }
 
     /// Reads the setting `participants`. Returns nil if no server is needed, because all workers always take part and
@@ -47,15 +47,18 @@ struct SampledAverage: Sendable {
     final class Member: ModelAverage {
         private let rule: SampledAverage
         private var round: UInt64 = 0
+        /// The workers drawn for this round, in order and as a set.
         private var sample: [Int] = []
         private var members: Set<Int> = []
+        /// The workers that missed the last average because a fault had stopped them, and have not returned yet.
         private var stopped: [Int] = []
 
         init(_ rule: SampledAverage) { self.rule = rule }
 
         func beginRound(at x: Vector) {
             (_, sample, members) = rule.latest.drawn.withLock { drawn in
-                if drawn.round != round, case let ranks = rule.draw.clients(inRound: round) {
+                if drawn.round != round {
+                    let ranks = rule.draw.clients(inRound: round)
                     drawn = (round, ranks, Set(ranks))
                 }
                 return drawn
@@ -64,6 +67,7 @@ struct SampledAverage: Sendable {
 
         func closingStep(of worker: RankWorker) -> UInt64? { nil }
 
+        /// Returns the number of workers that compute in this step; nil if this rank is not among them.
         func beginStep(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws -> Int? {
             if !stopped.isEmpty { try rule.readmit(&stopped, worker, step: step.t, over: communicator) }
             if members.contains(worker.rank) { return sample.count }
@@ -87,17 +91,20 @@ struct SampledAverage: Sendable {
         _ worker: RankWorker, of sample: [Int], isDrawn: Bool, step t: UInt64, over communicator: Communicator
     ) throws {
         func exchange(to targets: [Int], from sources: [Int], _ combine: (Int, Span<Float>) -> Void) throws {
-            try communicator.exchange(worker.x, in: Self.round(targets, sources), at: t, under: plan.options.faults) {
+            try communicator.exchange(
+                worker.x, in: Self.peers(to: targets, from: sources), at: t, under: plan.options.faults
+            ) {
                 combine($0, $1)
             }
         }
-        let sum = worker.gradient
+        let sum = worker.gradient  // free between two steps
         let weights = worker.isServer ? worker.modelWeights?.values : nil
         var totalWeight: Float = 0
         sum.fill(with: 0)
         if isDrawn { try exchange(to: [worker.server], from: []) { _, _ in } }
-        try exchange(to: [], from: worker.isServer ? sample : [worker.server]) { place, model in
-            let weight = Float(weights?[sample[place]] ?? 1)
+        // The server receives the sample's models. A worker receives only the mean, which thus replaces its x.
+        try exchange(to: [], from: worker.isServer ? sample : [worker.server]) { index, model in
+            let weight = Float(weights?[sample[index]] ?? 1)
             sum.add(weight, times: model)
             totalWeight += weight
         }
@@ -123,14 +130,14 @@ struct SampledAverage: Sendable {
         let returning = stopped.filter { !plan.options.faults.isStopped($0, round: t) }
         if returning.isEmpty { return }
         stopped.removeAll(where: returning.contains)
-        let round = worker.isServer ? Self.round(returning, []) : Self.round([], [worker.server])
+        let peers = worker.isServer ? Self.peers(to: returning, from: []) : Self.peers(to: [], from: [worker.server])
         let received = worker.gradient
         received.fill(with: 0)
-        try communicator.exchange(worker.x, in: round, at: t, under: .none) { received.add(times: $1) }
+        try communicator.exchange(worker.x, in: peers, at: t, under: .none) { received.add(times: $1) }
         if !worker.isServer { worker.x.copy(from: received) }
     }
 
-    private static func round(_ targets: [Int], _ sources: [Int]) -> NeighbourRound {
+    private static func peers(to targets: [Int], from sources: [Int]) -> NeighbourRound {
         NeighbourRound(targets: targets, sources: sources, receivingOrder: Array(sources.indices))
     }
 }

@@ -32,9 +32,8 @@ struct DelayLaw: Sendable {
     /// Draws from pairs of a tau and its count, in increasing order of tau. Some count must be positive.
     init(histogram: [[UInt64]]) {
         let taus = histogram.map { Int(min($0[0], UInt64(Self.longest))) }
-        kind =
-            taus.count == 1
-            ? .constant(taus[0]) : .table(DelayTable(taus: taus, weights: histogram.map { Double($0[1]) }))
+        let counts = histogram.map { Double($0[1]) }
+        kind = taus.count == 1 ? .constant(taus[0]) : .table(DelayTable(taus: taus, weights: counts))
     }
 
     /// Reads one of `forms`.
@@ -45,21 +44,22 @@ struct DelayLaw: Sendable {
     /// Throws if a delay could be larger than a million.
     init(parsing text: String, run: Int? = nil, at place: String) throws(InputError) {
         let words = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+        let family = words[0]
         let value = words.count > 1 ? words[1] : ""
         func refusal(_ expected: String) -> InputError {
             InputError(at: place, found: "law=\(text)", expected: expected)
         }
-        func delay(_ text: some StringProtocol) -> Int? {
+        func parseDelay(_ text: some StringProtocol) -> Int? {
             Int(text).flatMap { (0...Self.longest).contains($0) ? $0 : nil }
         }
-        if let run, words[0] != "trace" { throw refusal("trace:FILE, because run=\(run) chooses a run in a file") }
-        switch words[0] {
+        if let run, family != "trace" { throw refusal("trace:FILE, because run=\(run) chooses a run in a file") }
+        switch family {
         case "constant":
-            guard let tau = delay(value) else { throw refusal("constant:TAU with TAU from 0 to \(Self.longest)") }
+            guard let tau = parseDelay(value) else { throw refusal("constant:TAU with TAU from 0 to \(Self.longest)") }
             kind = .constant(tau)
         case "uniform":
             let ends = value.split(separator: "-", omittingEmptySubsequences: false)
-            guard ends.count == 2, let least = delay(ends[0]), let most = delay(ends[1]), least <= most else {
+            guard ends.count == 2, let least = parseDelay(ends[0]), let most = parseDelay(ends[1]), least <= most else {
                 throw refusal("uniform:LEAST-MOST, such as uniform:0-16, at most \(Self.longest)")
             }
             kind = .uniform(least...most)
@@ -70,7 +70,7 @@ struct DelayLaw: Sendable {
             }
             kind = .geometric(ratio)
         case "cyclic":
-            guard let period = delay(value), period > 0 else {
+            guard let period = parseDelay(value), period > 0 else {
                 throw refusal("cyclic:PERIOD with PERIOD from 1 to \(Self.longest)")
             }
             kind = .cyclic(period)
@@ -78,7 +78,7 @@ struct DelayLaw: Sendable {
             guard let law = DelayDistribution(parsing: text) else {
                 let shapes = DelayDistribution.shapes
                 let form =
-                    words[0] == "poisson"
+                    family == "poisson"
                     ? "poisson:MEAN with MEAN from 0"
                     : "negative-binomial:MEAN:SHAPE with MEAN from 0, SHAPE from \(shapes.lowerBound) to \(Int(shapes.upperBound))"
                 throw refusal("\(form), and no chance of a delay of \(Self.longest)")
@@ -109,14 +109,15 @@ struct DelayLaw: Sendable {
             }
         default:
             let names = DelayDistribution.Family.allCases.map(\.rawValue) + ["uniform", "cyclic", "trace"]
-            let nearest = names.nearest(to: words[0])
+            let nearest = names.nearest(to: family)
             throw refusal("law to be \(Self.forms)" + (nearest.map { "; did you mean \($0)?" } ?? ""))
         }
     }
 
-    /// The largest geometric delay that can be drawn from a random number with 53 bits.
+    /// The largest geometric delay that can be drawn. A draw is log(u) / log(ratio) for a random u of at least 2^-53.
     private static func longestGeometric(_ ratio: Double) -> Int {
-        ratio == 0 ? 0 : Int(min(1e9, 53 * M_LN2 / -log(ratio)))
+        let capForConversion = 1e9  // far above `longest`
+        return ratio == 0 ? 0 : Int(min(capForConversion, 53 * M_LN2 / -log(ratio)))
     }
 
     /// The largest delay of this distribution.

@@ -6,7 +6,8 @@ internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// Compares norm(f'(x_t) - f'(x_D(t)))^2 with its bound, as means over some evenly spaced steps t.
+/// Compares norm(f'(x_t) - f'(x_D(t)))^2 with its bound, as means over some evenly spaced steps t. D(t) is the version
+/// of the model that step t reads, and tau_t = t - D(t).
 ///
 /// The bound is 2 L^2 sum_s gamma_s^2 (sigma_s^2 + tau_t norm(f'(x_D(s)))^2) over D(t) <= s < t. sigma_s^2 is the
 /// squared error of step s's own gradient, and L is the largest curvature at x_0. The lemma bounds an expectation, so
@@ -20,7 +21,7 @@ final class DelayProbe: @unchecked Sendable {
 
     private let probedSteps: [UInt64]
     /// Returns D(t), the version of the model that step t reads.
-    private let read: (UInt64) -> UInt64
+    private let versionRead: (UInt64) -> UInt64
     private let plan: RunPlan
     private let source: any MinibatchGradients
     private let shiftedModel: Vector
@@ -29,14 +30,15 @@ final class DelayProbe: @unchecked Sendable {
     private var models: [UInt64: Vector] = [:]
     private var stepSizes: [UInt64: Double] = [:]
     /// The number of steps that the run has made so far.
-    private var steps: UInt64 = 0
+    private var stepsMade: UInt64 = 0
 
     /// Prepares to measure at `count` of the run's `steps`. `read` returns D(t), the version that step t reads.
     init(count: Int, steps: Int, read: @escaping (UInt64) -> UInt64, _ plan: RunPlan) throws(InputError) {
         let d = plan.problem.parameterCount
         let count = min(count, steps)
+        // Count back from the last step.
         probedSteps = (0..<count).map { UInt64(steps - 1 - $0 * (steps / count)) }
-        self.read = read
+        versionRead = read
         self.plan = plan
         source = try plan.makeGradients(batchSize: Self.blockRows)
         shiftedModel = try Vector(count: d)
@@ -54,42 +56,43 @@ final class DelayProbe: @unchecked Sendable {
             }
         }
         for s in needed { models[s] = try Vector(count: d) }
-        // Count the memory for the full gradients, which are in double precision.
-        try MemoryCount.add(32, times: d)
+        // Count the memory for four full gradients in double precision.
+        try MemoryCount.add(4 * MemoryLayout<Double>.stride, times: d)
     }
 
     /// Call this with x_s and gamma_s before each step s.
     func note(_ x: Vector, stepSize: Float) {
-        if let model = models[steps] {
+        if let model = models[stepsMade] {
             model.copy(from: x)
-            stepSizes[steps] = Double(stepSize)
+            stepSizes[stepsMade] = Double(stepSize)
         }
-        steps += 1
+        stepsMade += 1
     }
 
     /// Both sides of the lemma; nil if the run ended before the first probe.
     var sides: DelayedSGD.Report? {
-        let reached = probedSteps.filter { $0 < steps }
+        let reached = probedSteps.filter { $0 < stepsMade }
         if reached.isEmpty { return nil }
-        var error = 0.0
-        var sum = 0.0
+        var errorSum = 0.0
+        var boundSum = 0.0
         for t in reached {
-            error += squaredDistance(gradient(at: models[t]!), gradient(at: models[read(t)]!))
-            for s in read(t)..<t {
-                let full = gradient(at: models[read(s)]!)
+            errorSum += squaredDistance(gradient(at: models[t]!), gradient(at: models[versionRead(t)]!))
+            for s in versionRead(t)..<t {
+                let full = gradient(at: models[versionRead(s)]!)
                 let gamma = stepSizes[s]!
                 let before = models[s]!
                 let after = models[s + 1]!
                 for j in full.indices {
+                    // The step with the full gradient, and by how much the actual step differed from it.
                     let exact = gamma * full[j]
                     let noise = Double(before[j]) - Double(after[j]) - exact
-                    sum += noise * noise + Double(t - read(t)) * exact * exact
+                    boundSum += noise * noise + Double(t - versionRead(t)) * exact * exact
                 }
             }
         }
         let lipschitz = curvature(at: models[0]!)
-        let mean = error / Double(reached.count)
-        let bound = 2 * lipschitz * lipschitz * sum / Double(reached.count)
+        let mean = errorSum / Double(reached.count)
+        let bound = 2 * lipschitz * lipschitz * boundSum / Double(reached.count)
         return mean.isFinite && bound.isFinite ? (mean, bound, lipschitz, reached.count) : nil
     }
 
@@ -123,6 +126,7 @@ final class DelayProbe: @unchecked Sendable {
 
     /// The largest eigenvalue modulus of the Hessian at x, by power iteration on differences of gradients.
     private func curvature(at x: Vector) -> Double {
+        // The Hessian times a unit vector v is about (f'(x + length v) - f'(x)) / length.
         // A step of this length changes the prediction of a typical row by 0.02 at most.
         let length = 0.01 * plan.problem.automaticStepSize.squareRoot()
         let base = gradient(at: x)
@@ -131,7 +135,8 @@ final class DelayProbe: @unchecked Sendable {
         var norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()
         var iterations = 0
         var previous = 0.0
-        // The estimate grows towards the eigenvalue and never exceeds it, so this loop ends.
+        // Make at least 30 iterations, and continue while the estimate grows by over 0.1 percent. It never exceeds the
+        // eigenvalue, so this loop ends.
         while norm > 0 && (iterations < 30 || norm > 1.001 * previous) {
             iterations += 1
             previous = norm
@@ -153,18 +158,18 @@ final class DelayProbe: @unchecked Sendable {
 /// Wraps `PendingGradients`, and passes each step to a probe. Loops without a probe use the unwrapped type and pay
 /// nothing for it.
 struct ProbedGradients: PendingGradients {
-    let rows: any PendingGradients
+    let wrapped: any PendingGradients
     let probe: DelayProbe
 
-    func choose(_ sampler: RowSampler, _ slot: Int) -> Int { rows.choose(sampler, slot) }
-    func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool { rows.compute(slot, at: x, zeros) }
+    func choose(_ sampler: RowSampler, _ slot: Int) -> Int { wrapped.choose(sampler, slot) }
+    func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool { wrapped.compute(slot, at: x, zeros) }
 
     func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
-        rows.compareGradients(slot, at: x, probe)
+        wrapped.compareGradients(slot, at: x, probe)
     }
 
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int) {
         probe.note(x, stepSize: stepSize)
-        rows.descend(x, stepSize, slot)
+        wrapped.descend(x, stepSize, slot)
     }
 }

@@ -37,7 +37,9 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
     ).with(rule: "x_(t+1) = x_t - gamma g(x_(t - tau_t))")
 
     private let law: DelayLaw
+    /// How the size of a step depends on its delay.
     let delayed: DelayedStep
+    /// The number of steps at which `DelayProbe` checks Lemma 4.2.1.
     private let probes: Int
     let store: GradientStore
     private let plan: RunPlan
@@ -45,9 +47,10 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let runNumber = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
-        let named = try DelayLaw(
+        let lawOfSettings = try DelayLaw(
             parsing: settings.take("law") ?? "constant:8", run: runNumber > 0 ? runNumber : nil, at: settings.place)
-        law = run.options.attached.delays.map(DelayLaw.init(histogram:)) ?? named
+        // A histogram of delays that is attached to the run overrides the setting `law`.
+        law = run.options.attached.delays.map(DelayLaw.init(histogram:)) ?? lawOfSettings
         // N workers have a mean tau of N - 1.
         delayed = try DelayedStep(&settings, workers: Int(law.mean.rounded()) + 1)
         probes = try settings.integer("probes", default: 0, in: 0...10_000)
@@ -77,7 +80,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: law.mean) }
 
     /// The number of model versions that are kept, including the newest one.
-    private var history: Int {
+    private var versionCount: Int {
         1 + min(law.largest, plan.steps(of: self).total)
     }
 
@@ -85,7 +88,7 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         var probe: DelayProbe?
         /// What is stored to create the delays. With sparse gradients, these are the gradients that are not applied
         /// yet. With dense gradients, the past models are stored instead.
-        var rows: SparseGradients?
+        var gradients: SparseGradients?
         var models: [Vector] = []
     }
 
@@ -97,12 +100,16 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         }
         switch store {
         case .derivatives: break
-        case .coordinates(let problem): state.rows = try makeGradients(problem, worker.sampler, slots: history)
+        case .coordinates(let problem):
+            state.gradients = try makeGradients(problem, worker.sampler, slots: versionCount)
         case .vectors:
             if let steps = worker.sparse {
-                try MemoryCount.add(4 * (steps.own.width + 2) * steps.usualEntries + 128, times: history)
+                // `run` creates the `PendingLists`. Count their estimated size here.
+                let entryBytes = MemoryLayout<Float>.stride * (steps.own.width + 2)
+                let overheadBytes = 128
+                try MemoryCount.add(entryBytes * steps.usualEntries + overheadBytes, times: versionCount)
             } else {
-                state.models = try worker.makeVectors(history)
+                state.models = try worker.makeVectors(versionCount)
             }
         }
         return state
@@ -116,7 +123,8 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         return try SparseGradients(problem, plan, sampler, slots: slots, optimizer: optimizer)
     }
 
-    /// A stored gradient cannot be compared with that of the rows if it is clipped, or has a penalty.
+    /// Whether the gradient error can be measured. A stored sparse gradient cannot be compared with a fresh one of the
+    /// same rows if it is clipped, or has a penalty.
     var comparesGradients: Bool {
         guard case .coordinates(let problem) = store else { return true }
         return problem.hasSparseGradients && plan.options.stepRule.clipNorm == nil
@@ -141,46 +149,47 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let probe = state.probe
-        func runSparse(_ rows: some PendingGradients) throws {
-            guard let probe else { return try run(worker, rows, over: communicator) }
-            try run(worker, ProbedGradients(rows: rows, probe: probe), over: communicator)
+        func runSparse(_ gradients: some PendingGradients) throws {
+            guard let probe else { return try run(worker, gradients, over: communicator) }
+            try run(worker, ProbedGradients(wrapped: gradients, probe: probe), over: communicator)
         }
         if case .derivatives(let problem) = store {
-            return try runSparse(LinearRowGradients(problem, x: worker.x, slots: history))
+            return try runSparse(LinearRowGradients(problem, x: worker.x, slots: versionCount))
         }
-        if let rows = state.rows { return try runSparse(rows) }
+        if let gradients = state.gradients { return try runSparse(gradients) }
         if let steps = worker.sparse {
-            return try runSparse(PendingLists(worker, steps, batch: plan.options.batchSize, slots: history))
+            return try runSparse(PendingLists(worker, steps, batch: plan.options.batchSize, slots: versionCount))
         }
+        // Dense gradients: keep a ring of past models, and put the old model into x while its gradient is computed.
         let models = state.models
-        func place(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
+        func slot(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
         /// The time at which each model was saved.
         var seconds = [Double](repeating: 0, count: models.count)
         while let step = try worker.nextStep() {
             let t = step.t
             let read = t - delay(t)
-            models[place(t)].copy(from: worker.x)
-            seconds[place(t)] = communicator.now
-            if read < t { worker.x.copy(from: models[place(read)]) }
+            models[slot(t)].copy(from: worker.x)
+            seconds[slot(t)] = communicator.now
+            if read < t { worker.x.copy(from: models[slot(read)]) }
             try worker.computeGradient()
-            if read < t { worker.x.copy(from: models[place(t)]) }
+            if read < t { worker.x.copy(from: models[slot(t)]) }
             let size = delayed.size(step.size, tau: t - read)
             probe?.note(worker.x, stepSize: size)
             if let gradientProbe, gradientProbe.isSampled(t) {
                 unsafe worker.sampler.chosen.withUnsafeBufferPointer {
                     unsafe gradientProbe.compare(
-                        $0, read: models[place(read)].floats.baseAddress!, write: worker.x.floats.baseAddress!)
+                        $0, read: models[slot(read)].floats.baseAddress!, write: worker.x.floats.baseAddress!)
                 }
             }
             worker.descend(size)
-            worker.recordUpdate(read: read, t: t, readSeconds: seconds[place(read)])
+            worker.recordUpdate(read: read, t: t, readSeconds: seconds[slot(read)])
         }
     }
 
     /// The loop for sparse gradients. It stores gradients instead of past models: at model version t, it computes the
     /// gradients of all steps that read version t.
-    private func run(_ worker: RankWorker, _ rows: some PendingGradients, over communicator: Communicator) throws {
-        let slots = history
+    private func run(_ worker: RankWorker, _ gradients: some PendingGradients, over communicator: Communicator) throws {
+        let slots = versionCount
         var pending = PendingSteps(count: slots)
         var areFinite = [Bool](repeating: true, count: slots)
         /// The time at which the model reached each version, if the run keeps a log.
@@ -189,25 +198,29 @@ package struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComp
         let keepsLog = plan.options.keepsUpdateLog
         var stepsChosen: UInt64 = 0
         while let step = try worker.nextStep() {
+            // Choose rows and delays ahead, so that all steps that read the current version are known.
             while stepsChosen < min(end, step.t + UInt64(slots)) {
-                rows.choose(worker.sampler, pending.last)
+                gradients.choose(worker.sampler, pending.last)
                 pending.add(delay: Int(delay(stepsChosen)))
                 stepsChosen += 1
             }
-            let now = pending.now
-            if keepsLog { seconds[now] = communicator.now }
+            let current = pending.now
+            if keepsLog { seconds[current] = communicator.now }
             while let reader = pending.takeReader() {
-                areFinite[reader] = worker.minibatches.timed { rows.compute(reader, at: worker.x, worker.gradient) }
+                areFinite[reader] = worker.minibatches.timed {
+                    gradients.compute(reader, at: worker.x, worker.gradient)
+                }
             }
+            // A modelled clock charges for a gradient in the step that applies it.
             if communicator.isModel {
-                try worker.compute { areFinite[now] }
+                try worker.compute { areFinite[current] }
             } else {
-                worker.note(finite: areFinite[now])
+                worker.note(finite: areFinite[current])
             }
             if let gradientProbe, gradientProbe.isSampled(step.t) {
-                rows.compareGradients(now, at: worker.x, gradientProbe)
+                gradients.compareGradients(current, at: worker.x, gradientProbe)
             }
-            rows.descend(worker.x, delayed.size(step.size, tau: UInt64(pending.delay)), now)
+            gradients.descend(worker.x, delayed.size(step.size, tau: UInt64(pending.delay)), current)
             worker.recordUpdate(read: step.t - UInt64(pending.delay), t: step.t, readSeconds: seconds[pending.read])
             pending.advance()
         }
@@ -223,10 +236,14 @@ extension DelayedSGD: StepsSparsely {
             let rows = plan.listedRows()
         else { return nil }
         let penalty = rows.listShape.penalty
-        return penalty * law.mean <= 1e-3 || penalty * plan.problem.automaticStepSize <= 0.01 ? rows : nil
+        let isTinyOverDelay = penalty * law.mean <= 1e-3
+        if isTinyOverDelay { return rows }
+        let isFarBelowCurvature = penalty * plan.problem.automaticStepSize <= 0.01
+        return isFarBelowCurvature ? rows : nil
     }
 }
 
+// A twin repeats the run's updates without delays.
 extension DelayedSGD: TwinnedByRanks, DelayingOwnGradients {
     var hasTwin: Bool { delayed.isConstant }
 
@@ -241,14 +258,14 @@ extension DelayedSGD: TwinnedByRanks, DelayingOwnGradients {
                 try LinearRowGradients(problem, x: x, slots: 1)
             }
         case .coordinates(let problem):
-            return try FreshUpdate(of: x, samplers) { rows throws(InputError) in
-                try makeGradients(problem, rows, slots: 1)
+            return try FreshUpdate(of: x, samplers) { sampler throws(InputError) in
+                try makeGradients(problem, sampler, slots: 1)
             }
         case .vectors:
             let optimizer = try plan.options.stepRule.makeOptimizer(
                 for: 0..<x.count, keepsRoundingErrors: plan.keepsRoundingErrors)
-            return try FreshUpdate(of: x, samplers, ranks) {
-                optimizer.descend(x, along: $0, $1, share: 1, in: 0..<x.count)
+            return try FreshUpdate(of: x, samplers, ranks) { gradient, stepSize in
+                optimizer.descend(x, along: gradient, stepSize, share: 1, in: 0..<x.count)
             }
         }
     }

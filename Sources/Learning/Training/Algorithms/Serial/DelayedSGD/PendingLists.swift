@@ -8,32 +8,33 @@ internal import Platform
 /// decay and clipping need no pass over the model.
 @safe final class PendingLists: PendingGradients {
     private let worker: RankWorker
-    private let steps: SparseDescent
+    private let descent: SparseDescent
     private let batch: Int
+    /// The rows of each slot's minibatch: `batch` indices per slot.
     private let chosen: PageBuffer<Int>
     private let lists: [SparseVector]
 
-    init(_ worker: RankWorker, _ steps: SparseDescent, batch: Int, slots: Int) throws(InputError) {
+    init(_ worker: RankWorker, _ descent: SparseDescent, batch: Int, slots: Int) throws(InputError) {
         self.worker = worker
-        self.steps = steps
+        self.descent = descent
         self.batch = batch
         chosen = try PageBuffer(count: slots.multiplied(by: batch))
-        lists = (0..<slots).map { _ in SparseVector(width: steps.own.width) }
+        lists = (0..<slots).map { _ in SparseVector(width: descent.own.width) }
     }
 
     func choose(_ sampler: RowSampler, _ slot: Int) -> Int {
         sampler.advance()
         for i in 0..<batch { unsafe chosen.pointer[slot &* batch &+ i] = sampler.chosen[i] }
-        return steps.usualEntries
+        return descent.usualEntries
     }
 
     func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool {
         let rows = unsafe UnsafeBufferPointer(start: chosen.pointer + slot &* batch, count: batch)
-        return unsafe steps.listGradient(of: WeightedRows(chosen: rows, weight: 1), at: x, into: lists[slot])
+        return unsafe descent.listGradient(of: WeightedRows(chosen: rows, weight: 1), at: x, into: lists[slot])
     }
 
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int) {
-        steps.gradient = lists[slot]
+        descent.gradient = lists[slot]
         worker.descend(stepSize)
     }
 

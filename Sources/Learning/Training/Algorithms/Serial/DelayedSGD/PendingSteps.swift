@@ -20,7 +20,8 @@ struct PendingSteps {
     /// `count` must exceed the longest delay.
     init(count: Int) { slots = Array(repeating: Slot(), count: count) }
 
-    /// The delay of the step that is applied next, and the slot of the version that it has read.
+    /// The delay of the step that is applied next, and the slot of the version that it has read. A version shares
+    /// its slot with the step that is applied to it.
     var delay: Int { slots[now].delay }
     var read: Int { slot(now, minus: delay) }
 

@@ -9,9 +9,9 @@ package import Platform
 /// = g_i(x). The table t has the latest gradient of each row's loss, zero at first. The noise vanishes near the
 /// optimum, so a constant step size converges.
 ///
-/// The model must be linear, because the table then needs only K numbers for each row. Workers share memory without a
-/// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
-/// they sum their gradients by messages.
+/// The model must be linear, because the table then needs only one number for each row and output. Workers share
+/// memory without a lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of
+/// its own rows, and they sum their gradients by messages.
 package struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     package static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
@@ -80,7 +80,9 @@ private final class GradientTable: @unchecked Sendable {
     private let count: Int
     /// The place of each row in the table. Rows get their places in the order of their first visits.
     private var places: [Int: Int] = [:]
+    /// One derivative for each row and output. A row's gradient t_i is the row times these derivatives.
     private let table: AtomicDoubles
+    /// The mean of all t_i.
     private let mean: AtomicDoubles
     /// The derivatives of the current minibatch.
     private let latest: AtomicDoubles
@@ -103,7 +105,7 @@ private final class GradientTable: @unchecked Sendable {
         sampler.advance()
         let chosen = sampler.chosen
         let outputs = reader.rows.outputs
-        let weight = sampler.weight
+        let weight = sampler.weight  // N times this worker's share of the rows
         reader.writePenalty(at: x, to: &g)
         for j in g.indices { g[j] += Float(weight * mean[j]) }
         for (i, index) in chosen.enumerated() {
@@ -121,7 +123,8 @@ private final class GradientTable: @unchecked Sendable {
             let row = reader.load(index)
             let first = place(of: index) * outputs
             for k in 0..<outputs {
-                let share = table.replace(at: first + k, by: latest[i * outputs + k]) / Double(count)
+                let growth = table.replace(at: first + k, by: latest[i * outputs + k])
+                let share = growth / Double(count)
                 for n in 0..<row.count { mean[reader.rows.parameter(row.column(n), k)] += share * row.value(n) }
             }
         }

@@ -19,7 +19,7 @@ package struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     /// A modelled clock charges the time of this many minibatch gradients per step. The step computes two, and the
     /// third stands for its share of the pass that computes the full gradient f'(s).
-    private static let minibatches = 3.0
+    private static let minibatchesPerStep = 3.0
 
     private let common: VarianceReduction
 
@@ -44,7 +44,7 @@ package struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
 
     package var exchange: ExchangeShape {
         var shape = common.reducer.exchange
-        shape.minibatches = Self.minibatches
+        shape.minibatches = Self.minibatchesPerStep
         shape.note = "a step computes as much as three minibatches: at x, at the snapshot, and for the full gradient"
         return shape
     }
@@ -62,16 +62,17 @@ package struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let period = UInt64(worker.schedule.stepsPerEpoch)
-        let seconds = worker.schedule.computeSeconds.map { $0 * Self.minibatches }
+        let stepsPerEpoch = UInt64(worker.schedule.stepsPerEpoch)
+        let seconds = worker.schedule.computeSeconds.map { $0 * Self.minibatchesPerStep }
         let share = common.reducer.share
         while let step = try worker.nextStep() {
             if let snapshot = state.snapshot {
                 let isFinite = try communicator.compute(seconds: seconds) {
-                    (step.t % period != 0 || snapshot.take(worker.x))
-                        && snapshot.correctedGradient(at: worker.x, into: worker.gradient)
+                    let beginsEpoch = step.t % stepsPerEpoch == 0
+                    if beginsEpoch && !snapshot.take(worker.x) { return false }
+                    return snapshot.correctedGradient(at: worker.x, into: worker.gradient)
                 }
-                worker.note(finite: isFinite, minibatches: Self.minibatches)
+                worker.note(finite: isFinite, minibatches: Self.minibatchesPerStep)
             }
             worker.countPass()
             try state.mean.reduceGradient(worker, step, over: communicator)
@@ -87,6 +88,7 @@ private final class Snapshot: @unchecked Sendable {
 
     private let sampler: RowSampler
     private let source: any MinibatchGradients
+    /// The same as `source`, if a host program in C or Python computes the gradients; otherwise nil.
     private let hosted: HostedGradients?
     /// The full gradient f'(s) is computed in blocks of this many rows. A block is summed in single precision, and the
     /// blocks are added in double precision.

@@ -10,12 +10,13 @@ internal import Platform
 ///
 /// The last two terms change every parameter, but a step only visits those of its row. The model is stored as
 /// x_t = scale_t base + drift_t mean, and two numbers that depend only on t apply these terms to all parameters. This
-/// is exact. Each stretch of steps ends by folding the two numbers into `base`.
+/// is exact. The coordinator computes these numbers in advance for a series of steps, called a stretch. Each stretch
+/// ends by folding them into `base`.
 ///
 /// Several workers add to `base` and `mean` atomically, and take t from `LockFreeWorkers`. The state is kept in double
 /// precision, because rounding errors in `mean` would never be corrected.
 final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
-    // Sendable: atomics, one reader per worker, and a plan that only the coordinator writes, between stretches.
+    // Sendable: atomics, one reader per worker, and planned steps that only the coordinator writes, between stretches.
 
     /// When the table of derivatives is updated.
     enum Refresh {
@@ -27,7 +28,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     /// The precomputed factors of step t, from which the model follows as x_t = scale * base + drift * mean. The
     /// intercept has no penalty, so it is base + interceptDrift * mean.
-    private struct Planned: BitwiseCopyable {
+    private struct PlannedStep: BitwiseCopyable {
         var row = 0
         var stepSize = 0.0
         var scale = 1.0
@@ -41,12 +42,13 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     private let workers: LockFreeWorkers
     private let sampler: RowSampler
     private let readers: [RowReader]
-    /// The two vectors from which the model is computed, each with K numbers for each column.
+    /// The two vectors from which the model is computed, each with K numbers for each column, for K outputs.
     private let base: AtomicDoubles
     private let mean: AtomicDoubles
     /// K derivatives for each row.
     private let table: AtomicDoubles
-    private let plan: PageBuffer<Planned>
+    /// The steps of the current stretch, and one more entry with the factors after its last step.
+    private let plannedSteps: PageBuffer<PlannedStep>
     /// The global number of the first step in the current stretch of planned steps.
     private var stretchStart: UInt64 = 0
     /// If more than this many updates happen while a worker reads the model, it reads again. Otherwise its read would
@@ -56,7 +58,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     init(_ run: InPlaceSetup, _ rows: LinearRows, refresh: Refresh) throws(InputError) {
         let options = run.plan.options
-        let count = run.model.count
+        let parameterCount = run.model.count
         let isShared = run.team.count > 1
         let gamma = Double(run.stepSize.during(epoch: 0).value(0))
         guard gamma * rows.l2 < 1 else {
@@ -71,13 +73,15 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         workers = try LockFreeWorkers(run)
         sampler = try RunPlan(problem: run.problem, workers: 1, options: options).sampler(nil, worker: 0)
         readers = try (0..<run.team.count).map { _ throws(InputError) in try RowReader(rows) }
-        base = try AtomicDoubles(count: count, isShared: isShared)
-        mean = try AtomicDoubles(count: count, isShared: isShared)
+        base = try AtomicDoubles(count: parameterCount, isShared: isShared)
+        mean = try AtomicDoubles(count: parameterCount, isShared: isShared)
         table = try AtomicDoubles(count: rows.count.multiplied(by: rows.outputs))
         // Make a stretch of steps so long that the pass over all parameters at its end takes little of the time.
-        plan = try PageBuffer(count: min(rows.count, max(1 << 16, count / 4)) + 1)
+        let stretchLength = min(rows.count, max(1 << 16, parameterCount / 4))
+        plannedSteps = try PageBuffer(count: stretchLength + 1)
     }
 
+    /// Copies the initial model into `base`.
     func fill() { rows.forEachParameter { place, parameter in base[place] = Double(run.model[parameter]) } }
 
     var mostSegments: Int { rows.count }
@@ -88,15 +92,16 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         let start = monotonicNanoseconds()
         if refresh == .beforeEpoch && segment.index == 0 && !run.plan.options.attached.isTrial {
             workers.share(rows.count, chunk: 64, in: segment, whileWaiting: whileWaiting) { row, rank in
-                self.remember(row, self.readers[rank])
+                self.refreshEntry(row, self.readers[rank])
             }
             refreshes += 1
         }
+        // An epoch has one step per row, divided evenly among its segments.
         var stepsLeft = rows.count * (segment.index + 1) / segment.count - rows.count * segment.index / segment.count
         while stepsLeft > 0 && !segment.isOver {
-            let count = planStretch(atMost: min(stepsLeft, plan.count - 1), segment.stepSize)
+            let count = planStretch(atMost: min(stepsLeft, plannedSteps.count - 1), segment.stepSize)
             workers.share(count, chunk: 16, in: segment, whileWaiting: whileWaiting) { item, rank in
-                self.step(self.planned(item).row, rank: rank)
+                self.makeStep(self.planned(item).row, rank: rank)
             }
             fold(planned(Int(updates - stretchStart)))
             stepsLeft -= count
@@ -115,29 +120,29 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     // MARK: Stretches
 
-    @inline(__always) private func planned(_ step: Int) -> Planned { unsafe plan.pointer[step] }
+    @inline(__always) private func planned(_ step: Int) -> PlannedStep { unsafe plannedSteps.pointer[step] }
 
     /// Plans the next steps, and returns their number. A stretch ends before `scale` can underflow.
     private func planStretch(atMost most: Int, _ stepSize: EpochStepSize) -> Int {
         stretchStart = updates
-        var step = Planned()
+        var step = PlannedStep()
         var count = 0
         while count < most && step.scale > 1e-100 {
             step.row = sampler.nextRow()
             step.stepSize = Double(stepSize.value(stretchStart + UInt64(count)))
-            unsafe plan.pointer[count] = step
+            unsafe plannedSteps.pointer[count] = step
             let shrinkFactor = 1 - step.stepSize * rows.l2
             step.scale *= shrinkFactor
             step.drift = shrinkFactor * step.drift - step.stepSize
             step.interceptDrift -= step.stepSize
             count += 1
         }
-        unsafe plan.pointer[count] = step
+        unsafe plannedSteps.pointer[count] = step
         return count
     }
 
     /// Applies these factors to `base`, so that `base` alone is the model.
-    private func fold(_ factors: Planned) {
+    private func fold(_ factors: PlannedStep) {
         let weights = rows.weightCount
         for place in 0..<weights { base[place] = factors.scale * base[place] + factors.drift * mean[place] }
         for place in weights..<run.model.count { base[place] += factors.interceptDrift * mean[place] }
@@ -146,7 +151,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     // MARK: Rows
 
     /// Stores the derivatives of a row in the table, between stretches. Returns whether they are finite.
-    private func remember(_ index: Int, _ reader: RowReader) -> Bool {
+    private func refreshEntry(_ index: Int, _ reader: RowReader) -> Bool {
         let row = reader.load(index)
         let outputs = rows.outputs
         for k in 0..<outputs {
@@ -156,14 +161,15 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         }
         guard reader.differentiate(index) else { return false }
         for k in 0..<outputs {
-            let share = table.replace(at: index * outputs + k, by: reader.outputs[k]) / Double(rows.count)
-            for n in 0..<row.count { mean.add(share * row.value(n), at: row.column(n) &* outputs &+ k) }
+            let growth = table.replace(at: index * outputs + k, by: reader.outputs[k])
+            let meanChange = growth / Double(rows.count)
+            for n in 0..<row.count { mean.add(meanChange * row.value(n), at: row.column(n) &* outputs &+ k) }
         }
         return true
     }
 
     /// Makes one step along a row. Returns whether its derivatives were finite.
-    private func step(_ index: Int, rank: Int) -> Bool {
+    private func makeStep(_ index: Int, rank: Int) -> Bool {
         let reader = readers[rank]
         let outputs = rows.outputs
         let weights = rows.weightCount
@@ -176,18 +182,18 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
             let slot = index * outputs + k
             let derivative = reader.outputs[k]
             let change = refresh == .inStep ? table.replace(at: slot, by: derivative) : derivative - table[slot]
-            // A change of `mean` must affect only later steps. So adjust `base` to cancel the effect that it would have
-            // on earlier ones.
-            let share = refresh == .inStep ? change / Double(rows.count) : 0
-            let move = -(gamma * change + next.drift * share) / next.scale
+            let meanChange = refresh == .inStep ? change / Double(rows.count) : 0
+            // Along the row, x must move by -gamma change. The change of `mean` alone would move it by drift times
+            // meanChange, as if it had applied to earlier steps, so `base` cancels that.
+            let baseChange = -(gamma * change + next.drift * meanChange) / next.scale
             for n in 0..<row.featureCount {
                 let place = row.column(n) &* outputs &+ k
-                base.add(move * row.value(n), at: place)
-                if share != 0 { mean.add(share * row.value(n), at: place) }
+                base.add(baseChange * row.value(n), at: place)
+                if meanChange != 0 { mean.add(meanChange * row.value(n), at: place) }
             }
             guard rows.hasIntercept else { continue }
-            base.add(-(gamma * change + next.interceptDrift * share), at: weights + k)
-            if share != 0 { mean.add(share, at: weights + k) }
+            base.add(-(gamma * change + next.interceptDrift * meanChange), at: weights + k)
+            if meanChange != 0 { mean.add(meanChange, at: weights + k) }
         }
         return true
     }
@@ -196,8 +202,9 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     @inline(__always) private func read(_ row: LinearRow, _ reader: RowReader, rank: Int) -> Int {
         let outputs = rows.outputs
         let weights = rows.weightCount
-        var takenLabel: UInt64?
+        var takenLabel: UInt64?  // this update's number t, counted over the whole run
         while true {
+            // t is only known after the read, so keep the products with `base` and `mean` apart until then.
             let updatesBeforeRead = workers.updates
             let interceptDrift = planned(Int(updatesBeforeRead - stretchStart)).interceptDrift
             for k in 0..<outputs {
@@ -214,12 +221,12 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
             }
             // A worker takes its update number only once, and keeps the number if it has to read again. To the other
             // workers, this looks as if the worker had been paused before its write.
-            let end = takenLabel == nil ? workers.label() : workers.updates
-            let label = takenLabel ?? end
+            let updatesAfterRead = takenLabel == nil ? workers.label() : workers.updates
+            let label = takenLabel ?? updatesAfterRead
             takenLabel = label
-            if end - updatesBeforeRead > stalenessBound { continue }
-            workers.record(staleness: end - updatesBeforeRead, rank: rank)
-            let now = planned(Int(end - stretchStart))
+            if updatesAfterRead - updatesBeforeRead > stalenessBound { continue }
+            workers.record(staleness: updatesAfterRead - updatesBeforeRead, rank: rank)
+            let now = planned(Int(updatesAfterRead - stretchStart))
             for k in 0..<outputs {
                 reader.outputs[k] += now.scale * reader.scratch[2 * k] + now.drift * reader.scratch[2 * k + 1]
             }

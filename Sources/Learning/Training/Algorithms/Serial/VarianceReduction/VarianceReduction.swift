@@ -32,8 +32,8 @@ struct VarianceReduction: Sendable {
     /// 2014). Nil if the model is not linear.
     private func automaticStepSize() throws(InputError) -> Double? {
         guard let rows else { return nil }
-        var longest = 1e-30
-        try rows.forEachRow { _, row in longest = max(longest, row.normSquared) }
-        return 1 / (3 * (rows.curvature * longest + rows.l2))
+        var maxNormSquared = 1e-30  // above 0, to avoid a division by 0
+        try rows.forEachRow { _, row in maxNormSquared = max(maxNormSquared, row.normSquared) }
+        return 1 / (3 * (rows.curvature * maxNormSquared + rows.l2))
     }
 }

@@ -28,6 +28,7 @@ final class GradientCode: @unchecked Sendable {
     /// The k + 1 nonzero numbers in each row of B, rounded to float32 as the workers have them. Row 0 belongs to the
     /// first of the last c workers.
     private let rows: [[Double]]
+    /// The coefficients a computed so far, for each set of workers whose sums were received.
     private var decodings: [[Int]: [Double]] = [:]
     /// The largest condition number of any decoding so far; 1 without the cyclic code. The condition number is the
     /// factor by which decoding can amplify a relative error in the workers' sums f_n, assuming similar gradients g_j.
@@ -83,13 +84,16 @@ final class GradientCode: @unchecked Sendable {
     static func cyclicCount(workers: Int, tolerated: Int) -> Int {
         let leftOver = workers % (tolerated + 1)
         let cyclic = tolerated + 1 + leftOver
-        return leftOver == 0 || worstCondition(cyclic: cyclic, tolerated: tolerated) == nil ? 0 : cyclic
+        guard leftOver != 0 else { return 0 }
+        let isPrecise = worstCondition(cyclic: cyclic, tolerated: tolerated) != nil
+        return isPrecise ? cyclic : 0
     }
 
     /// The largest condition number over all sets of missing workers, or nil if it exceeds `largestAllowed`. Only sets
     /// of adjacent workers are tried, because they are the worst.
     static func worstCondition(cyclic: Int, tolerated: Int) -> Double? {
-        // The condition number is 2 k for a cycle of k + 2 workers, and larger for longer cycles.
+        // The condition number is 2 k for a cycle of k + 2 workers, and larger for longer cycles. Since c <= 2 k + 1,
+        // a cycle with more than `largestAllowed` workers cannot pass.
         guard Double(cyclic) <= largestAllowed else { return nil }
         let rows = waveCode(cyclic, tolerated)
         var worst = 1.0
@@ -101,21 +105,22 @@ final class GradientCode: @unchecked Sendable {
         return worst
     }
 
-    /// The rows of the code matrix B for `count` workers, of which any k can be missing.
+    /// The rows of the code matrix B for c = `count` workers, of which any k can be missing.
     ///
     /// Following section 4 of the paper, choose k vectors whose elements sum to 0, such that any k of their columns are
-    /// independent. The rows of B are orthogonal to these vectors. Any N - k rows then span the whole orthogonal space,
+    /// independent. The rows of B are orthogonal to these vectors. Any c - k rows then span the whole orthogonal space,
     /// which contains the vector of ones.
     ///
     /// Here the k vectors are the lowest sine and cosine waves on a circle of points, periodic for odd k and
     /// antiperiodic for even k. No sum of these waves has more than k - 1 zeros (the cyclic codes of Raviv et al. 2018,
-    /// for any N and k). Weights w of alternating signs make each wave sum to 0. A row has k + 1 nonzeros. It comes
+    /// for any c and k). Weights w of alternating signs make each wave sum to 0. A row has k + 1 nonzeros. It comes
     /// from the divided difference on its points, 1 / prod_j sin((p_i - p_j) / 2), which is orthogonal to the
     /// unweighted waves.
     private static func waveCode(_ count: Int, _ tolerated: Int) -> [[Double]] {
+        let isAntiperiodic = tolerated.isMultiple(of: 2)
         let points = (0..<count).map { 2 * Double.pi * Double($0) / Double(count) }
-        var waves: [[Double]] = tolerated.isMultiple(of: 2) ? [] : [points.map { _ in 1 }]
-        var frequency = tolerated.isMultiple(of: 2) ? 0.5 : 1
+        var waves: [[Double]] = isAntiperiodic ? [] : [points.map { _ in 1 }]
+        var frequency = isAntiperiodic ? 0.5 : 1
         while waves.count < tolerated {
             waves += [points.map { cos(frequency * $0) }, points.map { sin(frequency * $0) }]
             frequency += 1
@@ -125,21 +130,22 @@ final class GradientCode: @unchecked Sendable {
         let signs = (0..<count).map { $0.isMultiple(of: 2) ? 1.0 : -1 }
         var weights = signs
         for wave in waves {
-            let share = zip(wave, signs).reduce(0) { $0 + $1.0 * $1.1 } / wave.reduce(0) { $0 + $1 * $1 }
-            for i in weights.indices { weights[i] -= share * wave[i] }
+            let projection = zip(wave, signs).reduce(0) { $0 + $1.0 * $1.1 } / wave.reduce(0) { $0 + $1 * $1 }
+            for i in weights.indices { weights[i] -= projection * wave[i] }
         }
         return (0..<count).map { n in
             // Indices beyond the end start again at 0. An antiperiodic wave has the other sign there.
             let indices = Array(n...n + tolerated)
-            let differences = indices.map { i in
+            let dividedDifferences = indices.map { i in
                 indices.reduce(1.0) { product, j in
                     i == j ? product : product / sin(Double.pi * Double(i - j) / Double(count))
                 }
             }
-            let row = zip(indices, differences).map { i, difference in
-                let sign = i >= count && tolerated.isMultiple(of: 2) ? -1.0 : 1
+            let row = zip(indices, dividedDifferences).map { i, difference in
+                let sign = i >= count && isAntiperiodic ? -1.0 : 1
                 return difference * sign / weights[i % count]
             }
+            // Scale the row so that it begins with 1.
             return row.map { Double(Float($0 / row[0])) }
         }
     }
@@ -152,24 +158,29 @@ final class GradientCode: @unchecked Sendable {
         if let known = decodings[received] { return known }
         guard let solution = Self.decoded(received.map { $0 - repeated }, rows) else { return nil }
         if decodings.count == Self.mostDecodings { decodings = [:] }
-        decodings[received] = solution.numbers
+        decodings[received] = solution.coefficients
         largestCondition = max(largestCondition, solution.condition)
-        return solution.numbers
+        return solution.coefficients
     }
 
     /// The decoding coefficients for the rows `received` of B, and their condition number; nil if there are none.
-    private static func decoded(_ received: [Int], _ rows: [[Double]]) -> (numbers: [Double], condition: Double)? {
+    private static func decoded(_ received: [Int], _ rows: [[Double]]) -> (coefficients: [Double], condition: Double)? {
         // Solve a^T B = 1. Only c - k of these c equations are needed, and the elimination picks those with the largest
         // pivots.
-        var columns = [[Double]](repeating: [Double](repeating: 0, count: received.count), count: rows.count)
+        var equations = [[Double]](repeating: [Double](repeating: 0, count: received.count), count: rows.count)
         for (i, n) in received.enumerated() {
-            for (j, value) in rows[n].enumerated() { columns[(n + j) % rows.count][i] = value }
+            for (j, value) in rows[n].enumerated() { equations[(n + j) % rows.count][i] = value }
         }
-        guard let numbers = solve(rows: columns, right: [Double](repeating: 1, count: rows.count)) else { return nil }
-        let sum = zip(received, numbers).reduce(0) { sum, pair in
-            sum + abs(pair.1) * rows[pair.0].reduce(0) { $0 + abs($1) }
+        guard let coefficients = solve(rows: equations, right: [Double](repeating: 1, count: rows.count)) else {
+            return nil
         }
-        return sum.isFinite ? (numbers, sum / Double(rows.count)) : nil
+        // The condition number is (1/c) sum_n |a_n| sum_j |B_nj|. It is 1 if no terms cancel.
+        var sum = 0.0
+        for (n, coefficient) in zip(received, coefficients) {
+            let rowNorm = rows[n].reduce(0.0) { $0 + abs($1) }
+            sum += abs(coefficient) * rowNorm
+        }
+        return sum.isFinite ? (coefficients, sum / Double(rows.count)) : nil
     }
 }
 

@@ -62,7 +62,7 @@ package struct GradientCoding: StatefulAlgorithm {
     package struct State {
         let traffic: DenseTraffic
         /// On the server: the sums that await decoding.
-        let sums: [Vector]
+        let cyclicSums: [Vector]
         /// On the server of an approximate code: the mean share of the partitions that a step has used.
         var coveredShare: Double?
     }
@@ -70,7 +70,8 @@ package struct GradientCoding: StatefulAlgorithm {
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
         if !worker.isServer { worker.minibatches.factors = code.coefficients(of: worker.rank) }
         return try State(
-            traffic: DenseTraffic(for: worker, plan), sums: worker.makeVectors(worker.isServer ? neededCyclicSums : 0))
+            traffic: DenseTraffic(for: worker, plan),
+            cyclicSums: worker.makeVectors(worker.isServer ? neededCyclicSums : 0))
     }
 
     package func report(of state: State) -> Double? { state.coveredShare }
@@ -96,43 +97,43 @@ package struct GradientCoding: StatefulAlgorithm {
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let sum = worker.gradient
-        let sums = state.sums
-        /// The groups that have delivered a sum.
-        var groups: Set<Int> = []
-        /// The workers whose sums await decoding, in ascending order, and the index of each one's sum in `sums`.
-        var owners: [Int] = []
-        var places: [Int] = []
-        /// Counts of the answers in this step, of the partitions that `sum` covers, and of the partitions that all
-        /// steps so far covered.
+        let cyclicSums = state.cyclicSums
+        var answeredGroups: Set<Int> = []
+        /// The workers whose sums await decoding, in ascending order, and the index of each one's sum in `cyclicSums`.
+        var cyclicWorkers: [Int] = []
+        var storageIndices: [Int] = []
         var answers = 0
+        /// The partitions in this step's gradient. Those of the cyclic code are always included.
         var covered = code.cyclic
         var coveredInAllSteps = 0
+        // On the server, the first closure takes worker n's answer, and returns whether the answers now suffice.
         try unsafe fastest.run(worker, state.traffic, over: communicator) { n, message in
             let floats = unsafe message.assumingMemoryBound(to: Float.self)
             let gradient = unsafe Span(_unsafeElements: floats)
-            if groups.isEmpty && owners.isEmpty { sum.fill(with: 0) }
+            if answeredGroups.isEmpty && cyclicWorkers.isEmpty { sum.fill(with: 0) }
             if n < code.repeated {
-                if groups.insert(code.group(of: n)).inserted {
+                // All workers of a group send the same sum, so only the first counts.
+                if answeredGroups.insert(code.group(of: n)).inserted {
                     sum.add(times: gradient)
                     covered += code.members(ofGroup: code.group(of: n)).count
                 }
-            } else if owners.count < neededCyclicSums {
-                let storedSum = sums[owners.count]
+            } else if cyclicWorkers.count < neededCyclicSums {
+                let storedSum = cyclicSums[cyclicWorkers.count]
                 storedSum.fill(with: 0)
                 storedSum.add(times: gradient)
-                let position = owners.firstIndex { $0 > n } ?? owners.count
-                places.insert(owners.count, at: position)
-                owners.insert(n, at: position)
+                let position = cyclicWorkers.firstIndex { $0 > n } ?? cyclicWorkers.count
+                storageIndices.insert(cyclicWorkers.count, at: position)
+                cyclicWorkers.insert(n, at: position)
             }
             answers += 1
-            let canDecode = groups.count == code.groups && owners.count == neededCyclicSums
+            let canDecode = answeredGroups.count == code.groups && cyclicWorkers.count == neededCyclicSums
             return canDecode || answers == take
         } step: { step in
-            if !owners.isEmpty {
-                guard let numbers = code.decoding(of: owners) else {
-                    preconditionFailure("workers \(owners) of \(plan.workers) are not enough")
+            if !cyclicWorkers.isEmpty {
+                guard let coefficients = code.decoding(of: cyclicWorkers) else {
+                    preconditionFailure("workers \(cyclicWorkers) of \(plan.workers) are not enough")
                 }
-                for (i, number) in zip(places, numbers) { sum.add(Float(number), times: sums[i]) }
+                for (i, a) in zip(storageIndices, coefficients) { sum.add(Float(a), times: cyclicSums[i]) }
             }
             worker.descend(step.size, share: 1 / Float(covered))
             for _ in covered..<plan.workers { worker.recordDropped() }
@@ -140,9 +141,9 @@ package struct GradientCoding: StatefulAlgorithm {
             if take != nil {
                 state.coveredShare = Double(coveredInAllSteps) / (Double(step.t + 1) * Double(plan.workers))
             }
-            groups.removeAll(keepingCapacity: true)
-            owners.removeAll(keepingCapacity: true)
-            places.removeAll(keepingCapacity: true)
+            answeredGroups.removeAll(keepingCapacity: true)
+            cyclicWorkers.removeAll(keepingCapacity: true)
+            storageIndices.removeAll(keepingCapacity: true)
             answers = 0
             covered = code.cyclic
         }

@@ -1,10 +1,12 @@
-// Makes Hogwild's updates with an optimizer or clipping on single rows of a table. The worker's thread uses this code.
+// Makes Hogwild's updates with an optimizer or clipping on single sparse rows. The worker's thread uses this code.
 
 internal import Kernels
 internal import Platform
 
-/// Reads the shared model like plain SGD, and writes it in the optimizer's own loop. It copies no parameters, and stores
-/// no gradient of the table.
+/// The update of a model that is a table, with a row of weights for each feature, followed by dense parameters.
+///
+/// It reads the shared model like plain SGD, and writes it in the optimizer's own loop. It copies no parameters, and
+/// stores no gradient of the table.
 @safe final class TableWorkerGradient: UncopiedGradient {
     private let worker: SharedWorker
     private let step: any TableStep
@@ -12,11 +14,13 @@ internal import Platform
     private let optimizer: CoordinateOptimizer?
     private let clipNorm: Double?
     private let model: ParameterPointer
-    private let derivatives, dense: PageBuffer<Float>
-    /// The dense parameters are stepped as a table with one feature, whose value is 1.
+    private let derivatives: PageBuffer<Float>
+    private let denseValues: PageBuffer<Float>
+    /// The gradient of the dense parameters, in the form of a table's gradient: `denseValues` times a row that has
+    /// only feature 0, with value 1. The next two buffers hold that row.
     private let denseGradient: OuterProduct
-    private let feature: PageBuffer<UInt32>
-    private let value: PageBuffer<Float>
+    private let unitRowIndex: PageBuffer<UInt32>
+    private let unitRowValue: PageBuffer<Float>
     private var gamma: Float = 0
 
     /// Nil if the problem has no table.
@@ -30,14 +34,14 @@ internal import Platform
         clipNorm = run.plan.options.stepRule.clipNorm
         unsafe model = shared.pointer
         derivatives = try PageBuffer(count: step.outputCount)
-        dense = try PageBuffer(count: range.count)
-        feature = try PageBuffer(count: 1)
-        value = try PageBuffer(count: 1)
-        let one = unsafe value.pointer
+        denseValues = try PageBuffer(count: range.count)
+        unitRowIndex = try PageBuffer(count: 1)
+        unitRowValue = try PageBuffer(count: 1)
+        let one = unsafe unitRowValue.pointer
         unsafe one.pointee = 1
-        let row = unsafe SparseRow(indices: feature.pointer, values: one, count: 1)
+        let row = unsafe SparseRow(indices: unitRowIndex.pointer, values: one, count: 1)
         unsafe denseGradient = OuterProduct(
-            row: row, factors: dense.pointer, width: range.count, first: range.lowerBound)
+            row: row, factors: denseValues.pointer, width: range.count, first: range.lowerBound)
     }
 
     func read(rows: Int, upcoming: Int?) {
@@ -51,7 +55,7 @@ internal import Platform
 
     func write() {
         let row = unsafe worker.batchRows.pointer[0]
-        var tableGradient = unsafe step.gradient(of: row, derivatives.pointer, dense: dense.pointer)
+        var tableGradient = unsafe step.gradient(of: row, derivatives.pointer, dense: denseValues.pointer)
         var denseGradient = unsafe denseGradient
         if let clipNorm {
             let norm = unsafe (tableGradient.normSquared + denseGradient.normSquared).squareRoot()
@@ -61,6 +65,7 @@ internal import Platform
         guard let optimizer else { return unsafe writePlain(row, stepSize: gamma * tableGradient.scale) }
         var write = unsafe ModelWrite(model: model, factor: -gamma)
         if worker.isCountingWrites {
+            // A pass that counts lost writes does not train: each write adds a known constant instead.
             unsafe write = ModelWrite(model: model, factor: 0, constant: countedWrite)
             worker.countedWrites += unsafe UInt64(tableGradient.row.count * tableGradient.width + denseGradient.width)
         }

@@ -2,7 +2,7 @@
 
 /// One worker's copy of the model and its gradient. The minibatch is the first `rows` of `SharedWorker.batchRows`.
 protocol WorkerGradient: AnyObject {
-    /// Copies the parameters of the rows from the shared model. `upcoming` is the row after them, if known.
+    /// Copies the minibatch's parameters from the shared model. `upcoming` is the row after the minibatch, if known.
     func read(rows: Int, upcoming: Int?)
     /// Computes the step, with clipping and the optimizer. Returns false if the gradient is not finite.
     func compute(rows: Int, stepSize: Float) -> Bool
@@ -11,7 +11,7 @@ protocol WorkerGradient: AnyObject {
     /// Adds the step to the shared model.
     func write()
 
-    /// Makes a second copy, to measure the gradient error.
+    /// Makes a second copy, to measure the gradient error: how much the gradient changes between read and write.
     func readAgain()
     /// Both copies, as whole vectors. Valid only if the run measures the gradient error.
     var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) { get }

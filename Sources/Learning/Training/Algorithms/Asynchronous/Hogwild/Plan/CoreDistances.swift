@@ -20,15 +20,16 @@ struct CoreDistances {
 
     init(_ placement: Placement) {
         let workers = placement.workers
-        let sizes = placement.lastCacheBytes
-        func sharing(_ part: (Placement.Worker) -> Int?) -> Int {
-            workers.prefix { part($0) == part(workers[0]) }.count
+        let cacheSizes = placement.lastCacheBytes
+        func countSharingWithFirst(_ domain: (Placement.Worker) -> Int?) -> Int {
+            workers.prefix { domain($0) == domain(workers[0]) }.count
         }
-        perNode = sharing { $0.node }
-        perSocket = sharing { $0.package }
+        perNode = countSharingWithFirst { $0.node }
+        perSocket = countSharingWithFirst { $0.package }
         // The kernel spreads threads that are not pinned over all caches.
-        perCache = workers[0].cpu == nil && sizes.count > 1 ? 1 : min(perSocket, sharing { $0.cache })
-        cacheBytes = sizes.filter { $0 > 0 }.min()
+        let isSpreadOverCaches = workers[0].cpu == nil && cacheSizes.count > 1
+        perCache = isSpreadOverCaches ? 1 : min(perSocket, countSharingWithFirst { $0.cache })
+        cacheBytes = cacheSizes.filter { $0 > 0 }.min()
     }
 
     /// The worker counts that exactly fill a cache, a node or a socket, in ascending order. One more worker would cross

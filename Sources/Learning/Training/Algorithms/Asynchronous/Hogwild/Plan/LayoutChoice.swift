@@ -8,7 +8,9 @@ internal import Platform
 /// Which copies of the model the workers of `hogwild` use, and why.
 struct LayoutChoice {
     enum Copies {
+        /// Copies of the whole model, one for each core, cache or memory node.
         case replicas(HogwildLayout, ReplicaPlan)
+        /// Each worker copies only the features that many rows have.
         case frequent(FrequentFeatures)
     }
 
@@ -51,13 +53,15 @@ extension LayoutChoice {
                     at: .algorithm, found: "layout=\(layout.rawValue) for \(problem.summary.objective)",
                     expected: "layout=shared or layout=frequent: only linear models and ratings have replicas")
             }
-            let byCache = Dictionary(
-                grouping: layout == .perNode ? [] : workers.filter { $0.cache != nil }, by: \.cache)
-            let caches = byCache.values.map { $0.compactMap(\.cpu) }
-            let plan = ReplicaPlan(layout, workers: workers, caches: caches)
-            self.init(
-                copies: plan.replicas > 1 ? .replicas(layout, plan) : nil,
-                reason: plan.replicas > 1 ? nil : "all workers would share one replica")
+            let workersWithCache = layout == .perNode ? [] : workers.filter { $0.cache != nil }
+            let workersByCache = Dictionary(grouping: workersWithCache, by: \.cache)
+            let cpusByCache = workersByCache.values.map { $0.compactMap(\.cpu) }
+            let plan = ReplicaPlan(layout, workers: workers, caches: cpusByCache)
+            if plan.replicas > 1 {
+                self.init(copies: .replicas(layout, plan))
+            } else {
+                self.init(copies: nil, reason: "all workers would share one replica")
+            }
         }
     }
 
@@ -71,14 +75,15 @@ extension LayoutChoice {
         }
     }
 
+    /// Resolves `layout=auto`. A layout that the run has already chosen comes first, then the estimate.
     private init(automatic run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) throws(InputError) {
         let workers = placement.workers.count
-        let estimated = "estimated to be the fastest layout"
+        let estimateReason = "estimated to be the fastest layout"
         if let reason = Self.reasonToShare(run, problem, on: placement) {
             self.init(copies: nil, reason: reason)
         } else if let chosen = run.options.attached.chosenLayout {
             try self.init(chosen.layout, run, problem, on: placement)
-            reason = reason ?? (chosen.wasTimed ? "the fastest layout in a trial" : estimated)
+            reason = reason ?? (chosen.wasTimed ? "the fastest layout in a trial" : estimateReason)
         } else if let estimate = LayoutEstimate(run, problem, CoreDistances(placement)) {
             let layout = Shortlist.winner(estimate.candidates(workers: workers))?.layout ?? .shared
             if layout == .frequent {
@@ -86,14 +91,15 @@ extension LayoutChoice {
             } else {
                 try self.init(layout, run, problem, on: placement)
             }
-            reason = reason ?? estimated
+            reason = reason ?? estimateReason
         } else if !problem.hasReplicas || !run.allowsReplicas {
+            // From here on there is no estimate, because rows are dense or drawn at random. Only replicas can help.
             self.init(copies: nil, reason: "workers have no rows of their own")
         } else if !LayoutEstimate.suitsReplicas(problem, workers: workers) {
             self.init(copies: nil, reason: "replicas of \(problem.parameterCount) parameters would cost too much")
         } else {
             try self.init(.perCore, run, problem, on: placement)
-            reason = estimated
+            reason = estimateReason
         }
     }
 

@@ -23,6 +23,7 @@ struct Shortlist {
 
     /// Sorted by worker count.
     let candidates: [WorkerCandidate]
+    /// The candidates that are timed first.
     let starts: [WorkerCandidate]
     /// Among the promising candidates, the one with the most workers. It is always timed, because the speed can drop
     /// when the workers no longer share one cache, and rise again with many more workers.
@@ -30,8 +31,8 @@ struct Shortlist {
 
     /// Starts with the best worker count of each layout. `estimated` must be sorted by worker count.
     init(estimated: [WorkerCandidate]) {
-        let least = (estimated.map(\.rowsPerSecond).max() ?? 0) / Self.estimateError
-        let promising = estimated.filter { $0.rowsPerSecond >= least }
+        let minSpeed = (estimated.map(\.rowsPerSecond).max() ?? 0) / Self.estimateError
+        let promising = estimated.filter { $0.rowsPerSecond >= minSpeed }
         candidates = promising
         starts = HogwildLayout.allCases.compactMap { layout in Self.winner(promising.filter { $0.layout == layout }) }
         largest = Self.winner(promising.filter { $0.workers == promising.last?.workers })
@@ -41,11 +42,13 @@ struct Shortlist {
     init(upTo most: Int, _ distances: CoreDistances) {
         var counts = [1]
         // Skip a count that is more than two thirds of the one that it leads up to.
-        for full in distances.boundaryCounts.filter({ 3 * $0 <= 2 * most }) + [most] {
-            while case let next = Self.maxGrowthFactor * counts[counts.count - 1], 3 * next <= 2 * full {
-                counts.append(next)
+        func isWellBelow(_ count: Int, _ target: Int) -> Bool { 3 * count <= 2 * target }
+        let targets = distances.boundaryCounts.filter { isWellBelow($0, most) } + [most]
+        for target in targets {
+            while isWellBelow(Self.maxGrowthFactor * counts.last!, target) {
+                counts.append(Self.maxGrowthFactor * counts.last!)
             }
-            if full > counts[counts.count - 1] { counts.append(full) }
+            if target > counts.last! { counts.append(target) }
         }
         candidates = counts.map { WorkerCandidate(workers: $0) }
         starts = [candidates[0]]

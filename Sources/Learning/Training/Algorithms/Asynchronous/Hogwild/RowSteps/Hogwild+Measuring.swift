@@ -22,6 +22,7 @@ func runMeasuringStaleness(
         }
         let untilClockCheck = probe.updatesUntilLook(completed: worker.updates)
         hasRows = runUpdates(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption: interruption)
+        // `look` is the clock check. The bits start as all ones, and become 0 if the system interrupts an update.
         probe.look(
             at: clock.aboutNow(), completed: worker.updates,
             interrupted: interruption == nil ? nil : worker.interruptionBits == 0)
@@ -43,6 +44,7 @@ func runMeasuringStaleness(
     let outputs = unsafe worker.batchDerivatives.pointer
     var hasRows = true
     var areAllFinite = true
+    // An update that takes more clock ticks than this means that the worker was paused.
     let absenceTicks = probe.absenceTicks
     // Always set or read the interruption mark before reading the clock. The mark and the time stamps then attribute an
     // interruption to the same interval, because an interrupt that arrives during a clock read is only handled after
@@ -52,7 +54,7 @@ func runMeasuringStaleness(
     while window.isOpen(at: begin) {
         let gamma = stepSize.value(updates &* workers)
         let readEnd: UInt64
-        let write: UInt64
+        let writeBegin: UInt64
         var interruptionBits: UInt64?
         if step.isSingleRowOnly || isSingleRow {
             guard let row = cursor.next(step) else {
@@ -63,7 +65,7 @@ func runMeasuringStaleness(
             readEnd = unsafe clock.now(after: outputs[0])
             let isRowFinite = unsafe step.differentiate(row, outputs)
             interruptionBits = interruption?.bits
-            write = unsafe clock.now(after: outputs[0])
+            writeBegin = unsafe clock.now(after: outputs[0])
             unsafe step.apply(row, outputs, stepSize: gamma)
             areAllFinite = areAllFinite && isRowFinite
         } else {
@@ -76,12 +78,12 @@ func runMeasuringStaleness(
             readEnd = clock.now()
             computeBatch(worker, stepSize: gamma)
             interruptionBits = interruption?.bits
-            write = clock.now()
+            writeBegin = clock.now()
             applyBatch(worker, step, count: count, stepSize: gamma)
         }
         interruption?.set()
         let end = clock.now()
-        window.record(begin: begin, readEnd: readEnd, write: write, completed: updates)
+        window.record(begin: begin, readEnd: readEnd, write: writeBegin, completed: updates)
         updates &+= 1
         if end &- begin > absenceTicks {
             let interrupted = interruptionBits.map { $0 == 0 }
@@ -105,14 +107,15 @@ func runMeasuringStaleness(
     _ probe: GradientProbe
 ) {
     let rows = unsafe worker.batchRows.pointer
-    let atWrite = unsafe worker.derivativesAtWrite.pointer
+    let derivativesAtWrite = unsafe worker.derivativesAtWrite.pointer
     var untilSample: Int { probe.updatesUntilSample(after: worker.updates, rank: worker.rank) }
     while runUpdates(worker, step, &cursor, stepSize, atMost: untilSample) {
+        // The next update is a sampled one.
         let count = readBatch(worker, step, &cursor)
         if count == 0 { return }
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
         computeBatch(worker, stepSize: gamma)
-        for i in 0..<count { _ = unsafe step.read(rows[i], into: atWrite + i * step.outputCount) }
+        for i in 0..<count { _ = unsafe step.read(rows[i], into: derivativesAtWrite + i * step.outputCount) }
         applyBatch(worker, step, count: count, stepSize: gamma)
         worker.updates &+= 1
         compareDerivatives(of: worker, count: count, probe)

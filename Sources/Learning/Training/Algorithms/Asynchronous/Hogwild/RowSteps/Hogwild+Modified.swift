@@ -31,13 +31,15 @@ extension GradientHogwild: LoggedAlgorithm {}
 /// The loops are compiled separately for this type, so the usual loops need no extra branch. One type has all three
 /// variations, because each further type would compile all loops again for every kind of model.
 ///
-/// A counted update is inlined like a usual one. A write is at risk while it waits in the core's store buffer, and
-/// calls put other stores there. With calls, an AMD EPYC loses up to 40 percent fewer writes.
+/// An update that counts its writes is inlined like a usual one, because calls would bias the count of lost writes. A
+/// write is at risk while it waits in the core's store buffer, and calls put other stores there. With calls, an AMD
+/// EPYC loses up to 40 percent fewer writes.
 @safe private struct ModifiedStep<Step: SharedRowStep>: RowStep {
     private let step: Step
     private let worker: SharedWorker
     private let stalls: Bool
     private let isAtomic: Bool
+    /// A vector of ones while the worker counts its writes instead of training; otherwise nil.
     private let ones: UnsafePointer<Float>?
 
     init(_ step: Step, _ worker: SharedWorker, isAtomic: Bool) {

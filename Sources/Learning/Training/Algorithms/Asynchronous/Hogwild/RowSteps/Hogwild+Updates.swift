@@ -18,6 +18,7 @@ internal import Platform
     // Local copies, which can stay in registers.
     var cursor = rows
     var updates = worker.updates
+    // The AND of all readings of `interruption`. A reading is 0 after an interruption.
     var interruptionBits = UInt64.max
     defer {
         rows = cursor
@@ -27,6 +28,7 @@ internal import Platform
     let workers = UInt64(worker.workers)
     let isSingleRow = step.isSingleRowOnly || worker.stepsRowByRow
     let derivatives = unsafe worker.batchDerivatives.pointer
+    // Collects the curvature by which merges are damped; nil if the worker needs no such measurement.
     let curvature = worker.meter?.sums
     var areAllFinite = true
     defer { if !areAllFinite { worker.sawNonFinite = true } }
@@ -76,12 +78,13 @@ func runOnCopy(
     }
 }
 
+// A twin repeats the run's updates on one thread, without delays.
 extension Hogwild: TwinnedInPlace {
     var hasTwin: Bool { delayed.isConstant }
 
     func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
         let trainer = try RowStepTrainer(self, run)
-        var cursors = trainer.workers.map { $0.cursor(0..<0) }
+        var cursors = trainer.workers.map { $0.cursor(0..<0) }  // empty until an epoch begins
         return try InPlaceTwin(
             trainer, beginEpoch: { cursors[$0.rank] = $0.cursor(0..<$0.schedule.blockCount) },
             step: { worker, stepSize in
