@@ -4,11 +4,11 @@ package import Platform
 
 /// Computes the loss, accuracy, AUC or R2, and the full gradient of a linear model on one data set.
 ///
-/// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the
-/// slices. The same model therefore gives the same bits with any number of workers.
+/// The rows are divided into parts for the loss, and separately into slices for the gradient. Neither depends on the
+/// number of workers, and partial sums are added in order. So a model gives the same bits with any number of workers.
 package final class LinearEvaluator {
     /// The largest size of all partial gradients together, in bytes.
-    private static let gradientBudget = 16 << 20
+    private static let gradientBudgetBytes = 16 << 20
     /// The smallest number of rows whose losses are summed together.
     private static let rowsPerSum = 1_024
 
@@ -17,17 +17,19 @@ package final class LinearEvaluator {
     /// The model's number of features. If a row has further features, they count as 0.
     package let features: Int
     /// The number of slices of the rows. Each has its own partial gradient.
-    private let slices: Int
-    /// Number of parts whose losses are summed separately.
-    private let parts: Int
+    private let sliceCount: Int
+    /// The number of parts of the rows. Each has its own element of `sums`.
+    private let partCount: Int
     private var sums: PageBuffer<Sums>
     private var scores: PageBuffer<Float>
+    /// The partial gradients, slice after slice. Empty until `layOutGradient`.
     private var gradients: PageBuffer<Double>
     /// The total sum of squares of the targets, for R2.
-    private lazy var targetSumOfSquares = targetSquares(ranges)
+    private lazy var targetSumOfSquares = targetSquares(rowsOfParts)
 
-    private static func sliceCount(parameters: Int) -> Int {
-        max(1, min(16, gradientBudget / (8 * max(1, parameters))))
+    private static func slicesInBudget(parameters: Int) -> Int {
+        let bytesPerSlice = MemoryLayout<Double>.stride * max(1, parameters)
+        return max(1, min(16, gradientBudgetBytes / bytesPerSlice))
     }
 
     /// Evaluates on rows with targets, which are -1 and +1 for classification. `features` is the model's number of
@@ -36,12 +38,12 @@ package final class LinearEvaluator {
         self.data = data
         self.objective = objective
         self.features = features
-        slices = Self.sliceCount(parameters: objective.parameterCount(features: features))
-        parts = max(1, min(256, data.rowCount / Self.rowsPerSum))
-        sums = try PageBuffer(count: parts)
+        sliceCount = Self.slicesInBudget(parameters: objective.parameterCount(features: features))
+        partCount = max(1, min(256, data.rowCount / Self.rowsPerSum))
+        sums = try PageBuffer(count: partCount)
         scores = try PageBuffer(count: data.rowCount)
         gradients = try PageBuffer(count: 0)
-        // Counts the memory of the growing array of sort keys that the AUC needs.
+        // The AUC sorts a key of 8 bytes for each row. Count half as much again, because their array grows.
         try MemoryCount.add(12, times: data.rowCount)
     }
 
@@ -51,22 +53,21 @@ package final class LinearEvaluator {
     package func evaluate(
         _ model: SharedParameters, team: WorkerTeam, withAUC: Bool = true, onSample: Bool = false
     ) -> Evaluation {
-        let rows = onSample ? ranges.map(SampledRows.head) : ranges
+        let rows = onSample ? rowsOfParts.map(SampledRows.head) : rowsOfParts
         // Checking for a model of zeros reads all of it, so skip the check if the model is far larger than the data.
         let isZero = model.count <= 16 * data.nonzeroCount && model.isZero
-        pass(isZero ? nil : model, rows, team: team)
-        return figures(rows, withAUC: withAUC)
+        scorePass(isZero ? nil : model, rows, team: team)
+        return metrics(rows, withAUC: withAUC)
     }
 
-    /// The rows of each part.
-    private var ranges: [Range<Int>] {
-        (0..<parts).map { data.rowCount * $0 / parts..<data.rowCount * ($0 + 1) / parts }
+    private var rowsOfParts: [Range<Int>] {
+        (0..<partCount).map { data.rowCount * $0 / partCount..<data.rowCount * ($0 + 1) / partCount }
     }
 
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
     package func layOutGradient() throws(InputError) {
-        try gradients.resize(to: slices * objective.parameterCount(features: features))
+        try gradients.resize(to: sliceCount * objective.parameterCount(features: features))
     }
 
     /// Writes the gradient of the objective, penalty included, to `gradient`, which must have as many elements as the
@@ -80,18 +81,19 @@ package final class LinearEvaluator {
         try layOutGradient()
         gradientPass(model, team: team)
         let rowWeight = 1 / Double(max(1, data.rowCount))
-        let slices = slices
+        let sliceCount = sliceCount
         let features = features
         let l2 = objective.l2
         let partial = unsafe SendablePointer(gradients.pointer)
         unsafe gradient.withUnsafeMutableBufferPointer { gradient in
             let gradient = unsafe SendablePointer(gradient.baseAddress!)
-            team.forEachBlock(of: model.count, length: Blocks.usualLength / 4 / slices) { coordinates in
+            team.forEachBlock(of: model.count, length: Blocks.usualLength / 4 / sliceCount) { coordinates in
                 // Each coordinate is summed in the order of the slices.
                 for j in coordinates {
                     var sum = 0.0
-                    for slice in 0..<slices { unsafe sum += partial.pointer[slice * model.count + j] }
-                    unsafe gradient.pointer[j] = sum * rowWeight + (j < features ? l2 * Double(model[j]) : 0)
+                    for slice in 0..<sliceCount { unsafe sum += partial.pointer[slice * model.count + j] }
+                    let isPenalised = j < features
+                    unsafe gradient.pointer[j] = sum * rowWeight + (isPenalised ? l2 * Double(model[j]) : 0)
                 }
             }
         }
@@ -115,20 +117,21 @@ package final class LinearEvaluator {
     /// The sums over one part of the rows.
     private struct Sums: BitwiseCopyable {
         var loss: Double
-        var right: Int
+        /// The number of rows whose score has the sign of their label.
+        var correct: Int
     }
 
     /// Fills `scores` and `sums` for the rows of each part. `model` is nil if all its parameters are zero, because then
     /// all scores are zero too.
-    private func pass(_ model: SharedParameters?, _ ranges: [Range<Int>], team: WorkerTeam) {
+    private func scorePass(_ model: SharedParameters?, _ ranges: [Range<Int>], team: WorkerTeam) {
         let rows = unsafe data.rows
         let features = features
         let hasIntercept = objective.intercept
         let loss = objective.loss
         let scores = unsafe SendablePointer(scores.pointer)
         let sums = unsafe SendablePointer(sums.pointer)
-        let length = max(1, data.blockRows / 4 / max(1, ranges[0].count))
-        team.forEachBlock(of: ranges.count, length: length) { parts in
+        let partsPerTask = max(1, data.blockRows / 4 / max(1, ranges[0].count))
+        team.forEachBlock(of: ranges.count, length: partsPerTask) { parts in
             for part in parts {
                 let range = ranges[part]
                 if let model {
@@ -146,9 +149,9 @@ package final class LinearEvaluator {
                     case .hinge: unsafe HingeLoss.sum(partScores, targets: labels, count: range.count)
                     case .squared: unsafe SquaredLoss.sum(partScores, targets: labels, count: range.count)
                     }
-                var right = 0
-                for i in 0..<range.count { unsafe right += (partScores[i] > 0) == (labels[i] > 0) ? 1 : 0 }
-                unsafe sums.pointer[part] = Sums(loss: sum, right: right)
+                var correct = 0
+                for i in 0..<range.count { unsafe correct += (partScores[i] > 0) == (labels[i] > 0) ? 1 : 0 }
+                unsafe sums.pointer[part] = Sums(loss: sum, correct: correct)
             }
         }
     }
@@ -157,14 +160,16 @@ package final class LinearEvaluator {
     private func gradientPass(_ model: SharedParameters, team: WorkerTeam) {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
-        let slices = slices
+        let sliceCount = sliceCount
         let features = features
         let hasIntercept = objective.intercept
         let loss = objective.loss
         let gradients = unsafe SendablePointer(gradients.pointer)
-        team.forEachBlock(of: slices, length: rowCount > data.blockRows ? 1 : slices) { taskSlices in
+        // `blockRows` is the number of rows that are worth a task, so smaller data runs as one task.
+        let slicesPerTask = rowCount > data.blockRows ? 1 : sliceCount
+        team.forEachBlock(of: sliceCount, length: slicesPerTask) { taskSlices in
             for slice in taskSlices {
-                let range = rowCount * slice / slices..<rowCount * (slice + 1) / slices
+                let range = rowCount * slice / sliceCount..<rowCount * (slice + 1) / sliceCount
                 let gradient = unsafe gradients.pointer + slice * model.count
                 switch loss {
                 case .logistic: add(LogisticLoss.self)
@@ -180,20 +185,20 @@ package final class LinearEvaluator {
         }
     }
 
-    /// Computes the metrics from the scores of the last pass.
-    private func figures(_ ranges: [Range<Int>], withAUC: Bool) -> Evaluation {
+    /// Computes the metrics from the scores of the last `scorePass`.
+    private func metrics(_ ranges: [Range<Int>], withAUC: Bool) -> Evaluation {
         let count = ranges.reduce(0) { $0 + $1.count }
         let isSample = count < data.rowCount
-        var total = Sums(loss: 0, right: 0)
-        for part in 0..<parts {
+        var total = Sums(loss: 0, correct: 0)
+        for part in 0..<partCount {
             let sums = unsafe sums.pointer[part]
             total.loss += sums.loss
-            total.right += sums.right
+            total.correct += sums.correct
         }
         var result = Evaluation(loss: total.loss / Double(max(1, count)))
         if isSample { result.sampledRows = count }
         if objective.loss.isClassification {
-            result.accuracy = Double(total.right) / Double(max(1, count))
+            result.accuracy = Double(total.correct) / Double(max(1, count))
             if withAUC {
                 let scores = unsafe scores.pointer
                 let labels = unsafe data.rows.labels
@@ -201,6 +206,7 @@ package final class LinearEvaluator {
             }
         } else {
             let squares = isSample ? targetSquares(ranges) : targetSumOfSquares
+            // R2 = 1 - (sum of squared errors) / squares. The loss of a row is half its squared error.
             if squares > 0 { result.r2 = 1 - 2 * total.loss / squares }
         }
         return result
@@ -210,8 +216,9 @@ package final class LinearEvaluator {
     private func targetSquares(_ ranges: [Range<Int>]) -> Double {
         let targets = unsafe data.rows.labels
         let count = max(1, ranges.reduce(0) { $0 + $1.count })
+        let partsPerTask = max(1, Blocks.usualLength * ranges.count / count)
         @inline(__always) func sum(_ term: (Double) -> Double) -> Double {
-            Blocks.sum(of: ranges.count, length: max(1, Blocks.usualLength * ranges.count / count)) { parts in
+            Blocks.sum(of: ranges.count, length: partsPerTask) { parts in
                 ranges[parts].reduce(0.0) { sum, rows in rows.reduce(sum) { unsafe $0 + term(Double(targets[$1])) } }
             }
         }
@@ -235,8 +242,8 @@ package func linearScores(
     let prefetches = CoreCache.isExceeded(byParameters: features)
     for row in range {
         if prefetches, row + weightPrefetchRows < range.upperBound {
-            let later = unsafe rows.rowOffsets + row + weightPrefetchRows
-            unsafe prefetchWeights(weights, rows.indices + later[0], later[1] - later[0])
+            let laterOffsets = unsafe rows.rowOffsets + row + weightPrefetchRows
+            unsafe prefetchWeights(weights, rows.indices + laterOffsets[0], laterOffsets[1] - laterOffsets[0])
         }
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row + 1] - start
@@ -271,6 +278,9 @@ extension LinearEvaluator {
     /// The number of ranges into which a window's features are divided among the workers.
     private static let rangesPerWindow = 16
 
+    /// The number of features in a window: all of a small model, and at least a quarter of a large one.
+    private static func windowLength(features: Int) -> Int { max(min(features, windowFeatures), (features + 3) / 4) }
+
     /// Returns the squared norm of the gradient of the objective at `model`, penalty included, in double precision.
     ///
     /// To save memory, the features are processed in at most four ranges, called windows. A window takes 16 MiB, or two
@@ -287,18 +297,18 @@ extension LinearEvaluator {
         func fill<L: Loss>(_: L.Type) {
             unsafe fillDerivatives(L.self, at: model, team: team, into: SendablePointer(derivatives.pointer))
         }
-        let window = max(1, max(min(features, Self.windowFeatures), (features + 3) / 4))
-        let sums = try PageBuffer<Double>(count: window)
+        let windowLength = max(1, Self.windowLength(features: features))
+        let sums = try PageBuffer<Double>(count: windowLength)
         let rowWeight = 1 / Double(max(1, data.rowCount))
         var squares = 0.0
-        for start in stride(from: 0, to: features, by: window) {
-            let range = start..<min(start + window, features)
+        for start in stride(from: 0, to: features, by: windowLength) {
+            let window = start..<min(start + windowLength, features)
             unsafe sumGradients(
-                of: range, SendablePointer(derivatives.pointer), team: team, into: SendablePointer(sums.pointer))
+                of: window, SendablePointer(derivatives.pointer), team: team, into: SendablePointer(sums.pointer))
             let summed = unsafe sums.pointer
             let weights = unsafe model.floats
             let l2 = objective.l2
-            squares += Blocks.sum(of: range.count) { block in
+            squares += Blocks.sum(of: window.count) { block in
                 block.reduce(0.0) { squares, j in
                     let g = unsafe summed[j] * rowWeight + l2 * Double(weights[start + j])
                     return squares + g * g
@@ -307,17 +317,19 @@ extension LinearEvaluator {
         }
         if objective.intercept {
             let sum = Blocks.sum(of: data.rowCount) { rows in rows.reduce(0.0) { unsafe $0 + derivatives.pointer[$1] } }
-            squares += sum * rowWeight * (sum * rowWeight)
+            let interceptGradient = sum * rowWeight
+            squares += interceptGradient * interceptGradient
         }
         return squares
     }
 
     /// Bytes of memory that `gradientNormSquared` needs.
     package static func gradientNormBytes(rowCount: Int, features: Int) -> Int {
-        let window = max(min(features, windowFeatures), (features + 3) / 4)
+        let window = windowLength(features: features)
         return PageBuffer<Double>.byteCount(of: rowCount) + PageBuffer<Double>.byteCount(of: window)
     }
 
+    /// Writes the derivative of each row's loss with respect to its score.
     private func fillDerivatives<L: Loss>(
         _: L.Type, at model: SharedParameters, team: WorkerTeam, into derivatives: SendablePointer<Double>
     ) {
@@ -339,19 +351,20 @@ extension LinearEvaluator {
         }
     }
 
-    /// For each feature j of a window, sets sums[j - start] to the sum over all rows of (the row's derivative) * (its
-    /// value of j).
+    /// For each feature j of a window, sets sums[j - window.lowerBound] to the sum over all rows of (the row's
+    /// derivative) * (its value of j).
     private func sumGradients(
         of window: Range<Int>, _ derivatives: SendablePointer<Double>, team: WorkerTeam,
         into sums: SendablePointer<Double>
     ) {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
-        let featureRanges = Self.rangesPerWindow
-        team.forEachBlock(of: featureRanges, length: rowCount > data.blockRows ? 1 : featureRanges) { taskRanges in
+        let rangeCount = Self.rangesPerWindow
+        let rangesPerTask = rowCount > data.blockRows ? 1 : rangeCount
+        team.forEachBlock(of: rangeCount, length: rangesPerTask) { taskRanges in
             for featureRange in taskRanges {
-                let lower = window.lowerBound + window.count * featureRange / featureRanges
-                let upper = window.lowerBound + window.count * (featureRange + 1) / featureRanges
+                let lower = window.lowerBound + window.count * featureRange / rangeCount
+                let upper = window.lowerBound + window.count * (featureRange + 1) / rangeCount
                 unsafe (sums.pointer + (lower - window.lowerBound)).update(repeating: 0, count: upper - lower)
                 for row in 0..<rowCount {
                     let derivative = unsafe derivatives.pointer[row]

@@ -4,11 +4,12 @@ package import Platform
 
 /// A linear model: weights, an intercept, the loss that it was trained for, and the labels of its two classes.
 package struct LinearModel: Sendable, Equatable {
+    /// What the model's file says besides the weights.
     package var attachment = ModelAttachment()
     package var loss: LossKind
     /// One weight per feature.
     package var weights: [Float]
-    /// b; nil for a model without an intercept.
+    /// The constant that is added to every score; nil for a model without an intercept.
     package var intercept: Float?
     /// The labels for positive and negative scores; ignored for regression.
     package var positiveLabel: Label

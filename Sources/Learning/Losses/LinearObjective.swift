@@ -56,10 +56,10 @@ package final class SparsePenalty: Sendable {
         Float
     > {
         let buffer = try PageBuffer<Float>(count: counts.count)
-        let rows = unsafe counts.pointer
+        let n = unsafe counts.pointer
         let weights = unsafe buffer.pointer
         Blocks.forEach(of: buffer.count) { features in
-            for j in features where unsafe rows[j] > 0 { unsafe weights[j] = Float(Double(rowCount) / Double(rows[j])) }
+            for j in features where unsafe n[j] > 0 { unsafe weights[j] = Float(Double(rowCount) / Double(n[j])) }
         }
         return buffer
     }
@@ -83,6 +83,7 @@ package final class SparsePenalty: Sendable {
     @usableFromInline package let l2: Float
     /// The worker's random state for stochastic rounding; never nil if there is a penalty.
     @usableFromInline package let dither: UnsafeMutablePointer<UInt64>?
+    /// A row that ends before nonzero number `end` prefetches the weights that are `distance` nonzeros ahead.
     @usableFromInline package var weightPrefetch: WeightPrefetch
 
     /// Makes a view that is valid while the data set, the model and the penalty exist.
@@ -129,6 +130,7 @@ package final class SparsePenalty: Sendable {
         if unsafe start &+ count < weightPrefetch.end {
             let model = unsafe model
             let later = unsafe indices + weightPrefetch.distance
+            // This prefetches for about half of the nonzeros. `sparseAdd` in `apply` does so for the other half.
             dot = unsafe sparseDot(model, indices, values, count) { unsafe prefetchWeight(model, later[$0]) }
         } else {
             dot = unsafe sparseDot(model, indices, values, count)
@@ -164,7 +166,7 @@ package final class SparsePenalty: Sendable {
     /// a part of the row.
     @inlinable @inline(__always) package func claim(_ row: Int, nonzeros: Range<Int>? = nil) {
         let start = unsafe rows.rowOffsets[row]
-        let nonzeros = unsafe nonzeros ?? 0..<rows.rowOffsets[row &+ 1] &- start
+        let nonzeros = unsafe nonzeros ?? 0..<(rows.rowOffsets[row &+ 1] &- start)
         unsafe prefetchForAdding(model, rows.indices + start + nonzeros.lowerBound, nonzeros.count)
     }
 
@@ -207,6 +209,7 @@ package final class SparsePenalty: Sendable {
         let start = unsafe rows.rowOffsets[row]
         unsafe markLines(marks, rows.indices + start, rows.rowOffsets[row &+ 1] &- start)
         if unsafe interceptIndex >= 0 {
+            // `markLines` takes a list of indices, here of length 1.
             var intercept = unsafe UInt32(truncatingIfNeeded: interceptIndex)
             unsafe markLines(marks, &intercept, 1)
         }
@@ -234,6 +237,7 @@ package final class SparsePenalty: Sendable {
         return unsafe interceptIndex < 0 ? dot : dot + coordinates[count]
     }
 
+    /// Adds `scale` times each of `count` nonzeros from `start` on to its weight, and applies the penalty to it.
     @inlinable @inline(__always)
     func applyNonzeros(_ start: Int, _ count: Int, scale: Float, stepSize: Float) {
         let prefetches = unsafe start &+ count < weightPrefetch.end

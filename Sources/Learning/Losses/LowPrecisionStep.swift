@@ -7,6 +7,7 @@ public import Synchronization
 @usableFromInline @frozen @unsafe package struct LowPrecisionStep<Code: ParameterCode, Rounding: UnbiasedRounding> {
     /// The corresponding step for float parameters. Only its rows, loss, intercept and penalty are used.
     @usableFromInline package let floats: LinearStep
+    /// The parameters as integers: parameter j is `codes[j] * unit`.
     @usableFromInline let codes: UnsafeMutablePointer<Atomic<Code>>
     @usableFromInline let unit: Float
     @usableFromInline let rounding: Rounding
@@ -34,6 +35,7 @@ public import Synchronization
         let rows = unsafe floats.rows
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
+        // The step is `scale * x`, counted in units.
         let scale = unsafe -stepSize * derivative / unit
         if let weights = unsafe floats.penaltyWeights {
             unsafe sparseAddDecaying(
@@ -44,6 +46,7 @@ public import Synchronization
                 codes, rows.indices + start, rows.values + start, count, scale: scale, rounding: rounding)
         }
         if unsafe floats.interceptIndex >= 0 {
+            // `add` takes up to eight steps and a list of their indices. Only the first step is used here.
             var intercept = unsafe UInt32(truncatingIfNeeded: floats.interceptIndex)
             unsafe rounding.add(SIMD8(scale, 0, 0, 0, 0, 0, 0, 0), to: codes, &intercept, 1)
         }

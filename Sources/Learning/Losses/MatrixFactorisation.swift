@@ -41,9 +41,11 @@ public import Synchronization
     package init(
         users: Int, items: Int, factors: Int, mean: Float, deviation: Float = 1, l2: Double = 0
     ) throws(InputError) {
-        let (count, overflow) = (users + items).multipliedReportingOverflow(
-            by: factors.magnitude < 1 << 24 ? factors + 1 : .max)
-        guard factors >= 1 && !overflow && count <= Int.max / 8 else {
+        // Each user and item has its factors and a bias. From 2^24 factors on, `.max` makes the check below fail.
+        let parametersEach = factors.magnitude < 1 << 24 ? factors + 1 : Int.max
+        let (count, overflow) = (users + items).multipliedReportingOverflow(by: parametersEach)
+        let fitsInBytes = !overflow && count <= Int.max / MemoryLayout<Double>.stride
+        guard factors >= 1 && fitsInBytes else {
             throw InputError(
                 at: .factors, found: "\(factors)",
                 expected: "at least 1, and few enough to fit into memory")
@@ -104,6 +106,7 @@ public import Synchronization
         let start = RandomStream(seed: seed, for: .modelStart)
         let limit = (deviation / (4 * Float(factors))).squareRoot()
         return unsafe Blocks.array(of: parameterCount, length: Blocks.usualLength / 4) { block, parameters in
+            // Parameter j takes word j of the random stream, whichever thread draws it.
             var stream = start.skipping(words: block.lowerBound)
             for j in block { unsafe parameters[j] = j < userBiases ? limit * (2 * stream.nextUnitFloat() - 1) : 0 }
         }
@@ -155,21 +158,21 @@ public import Synchronization
         let rating = unsafe ratings[row]
         let p = unsafe userFactors(rating)
         let q = unsafe itemFactors(rating)
-        let user = unsafe p - model
-        let item = unsafe q - model
+        let userStart = unsafe p - model
+        let itemStart = unsafe q - model
         let e = share * Sum(derivative)
         let decay = unsafe share * Sum(l2)
         for k in unsafe 0..<shape.factors {
-            let a = unsafe Sum(p[k].load(ordering: .relaxed))
-            let b = unsafe Sum(q[k].load(ordering: .relaxed))
-            unsafe sums[user + k] += e * b + decay * a
-            unsafe sums[item + k] += e * a + decay * b
+            let pk = unsafe Sum(p[k].load(ordering: .relaxed))
+            let qk = unsafe Sum(q[k].load(ordering: .relaxed))
+            unsafe sums[userStart + k] += e * qk + decay * pk
+            unsafe sums[itemStart + k] += e * pk + decay * qk
         }
-        let b = unsafe shape.userBiases + Int(rating.user)
-        let c = unsafe shape.itemBiases + Int(rating.item)
+        let userBias = unsafe shape.userBiases + Int(rating.user)
+        let itemBias = unsafe shape.itemBiases + Int(rating.item)
         let biasGradient = unsafe e * Sum(shape.biasUnit)
-        unsafe sums[b] += biasGradient + decay * Sum(model[b].load(ordering: .relaxed))
-        unsafe sums[c] += biasGradient + decay * Sum(model[c].load(ordering: .relaxed))
+        unsafe sums[userBias] += biasGradient + decay * Sum(model[userBias].load(ordering: .relaxed))
+        unsafe sums[itemBias] += biasGradient + decay * Sum(model[itemBias].load(ordering: .relaxed))
     }
 }
 

@@ -36,8 +36,8 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
     package var l2: Double
     package let parameterCount: Int
 
-    /// The upper limit for the width of a layer and for the rows of a block. The product of two such numbers cannot
-    /// overflow.
+    /// The upper limit for the width of a layer, and for the rows that pass through the layers together. The product of
+    /// two such numbers cannot overflow.
     static let maximumExtent = Int(Int32.max)
 
     package var predictionsPerRow: Int { outputs }
@@ -60,8 +60,8 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         }
         var count = 0
         for (from, to) in zip(widths, widths.dropFirst()) {
-            let (weights, overflow) = to.multipliedReportingOverflow(by: from + 1)
-            let (sum, overflowOfSum) = count.addingReportingOverflow(weights)
+            let (weightsAndBiases, overflow) = to.multipliedReportingOverflow(by: from + 1)
+            let (sum, overflowOfSum) = count.addingReportingOverflow(weightsAndBiases)
             // The size in bytes must not overflow either.
             if overflow || overflowOfSum || sum > Int.max / 8 {
                 throw InputError(
@@ -134,7 +134,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         return parameters
     }
 
-    /// The initial weights of a layer, output after output.
+    /// Draws the initial weights of a layer, uniform in +-`limit`, in the order in which W stores them.
     struct InitialWeights {
         let limit: Float
         var stream: RandomStream
@@ -150,6 +150,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
             stream: RandomStream(seed: seed, for: .modelStart, rank: UInt32(truncatingIfNeeded: k)))
     }
 
+    /// Throws unless the rows have the model's width and valid labels. Errors call the data `name`.
     package func check(_ rows: LabelledRows, name: String) throws(InputError) {
         guard unsafe rows.width == inputs else {
             throw unsafe InputError(at: name, found: "\(rows.width) features", expected: "\(inputs), as the model has")
@@ -160,7 +161,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
                 at: name, found: rows.labels == nil ? "no labels" : "\(rows.labelsPerRow) labels a row",
                 expected: "\(labelsPerRow) for each row")
         }
-        let firstInvalid = Blocks.map(of: unsafe rows.rowCount * labelsPerRow) { block in
+        let firstInvalidOfBlocks = Blocks.map(of: unsafe rows.rowCount * labelsPerRow) { block in
             block.first { i in
                 let label = unsafe labels[i]
                 return switch loss {
@@ -169,7 +170,7 @@ package struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
                 }
             }
         }
-        if let i = firstInvalid.compactMap(\.self).first {
+        if let i = firstInvalidOfBlocks.compactMap(\.self).first {
             throw InputError(
                 at: "\(name), row \(i / labelsPerRow + 1)", found: "the label \(unsafe labels[i])",
                 expected: loss == .softmax ? "a class, 0 to \(outputs - 1)" : "a finite number")

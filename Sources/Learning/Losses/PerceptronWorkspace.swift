@@ -2,7 +2,9 @@ internal import DataRows
 package import Kernels
 package import Platform
 
-/// One worker's buffers: the rows and labels of a block, and the results of each layer that the backward pass needs.
+/// One worker's buffers for the forward and backward pass of a perceptron.
+///
+/// Rows pass through the layers in blocks of at most `maximumRows`. The buffers hold one block.
 @safe package final class PerceptronWorkspace: DenseWorkspace, @unchecked Sendable {
     // Sendable: only one thread uses it at a time, and handing it to another thread orders the accesses.
 
@@ -28,12 +30,13 @@ package import Platform
         self.maximumRows = maximumRows
         layout = model.layout()
         unsafe layers = layout.layers
+        // The floats that one row takes in `gathered`, `gatheredLabels`, `traces` and `scores`.
         let widths = unsafe [model.inputs, model.outputs, layers.traceCount, model.outputs]
         var starts: [Int] = []
         var count = 0
         for width in widths {
             starts.append(count)
-            // Align every block to cache lines. The product cannot overflow, because widths and rows are below 2^31.
+            // Align every part to cache lines. The product cannot overflow, because widths and rows are below 2^31.
             let (sum, overflow) = count.addingReportingOverflow(wholeLines(width * maximumRows))
             guard !overflow else {
                 throw InputError(
@@ -42,12 +45,13 @@ package import Platform
             count = sum
         }
         // A single row writes whole vectors, which may reach beyond its scores.
-        memory = try unsafe PageBuffer(count: count + 16 + layers.scratchCount)
+        let paddingFloats = 16
+        memory = try unsafe PageBuffer(count: count + paddingFloats + layers.scratchCount)
         unsafe gathered = memory.pointer + starts[0]
         unsafe gatheredLabels = memory.pointer + starts[1]
         unsafe traces = memory.pointer + starts[2]
         unsafe scores = memory.pointer + starts[3]
-        unsafe scratch = memory.pointer + count + 16
+        unsafe scratch = memory.pointer + count + paddingFloats
     }
 
     package func gradient(
@@ -71,10 +75,11 @@ package import Platform
                 unsafe layers.forward(batch(of: block, scratch: scratch), x)
                 switch model.loss {
                 case .softmax:
-                    let figures = unsafe softmaxLoss(
+                    let blockSums = unsafe softmaxLoss(
                         scores, labels: block.labels!, rows: block.count, classes: model.outputs)
-                    total += DenseSums(loss: figures.loss, right: figures.right)
+                    total += DenseSums(loss: blockSums.loss, right: blockSums.right)
                 case .squared:
+                    // Only the returned loss is needed, not the derivatives that replace the scores.
                     let loss = unsafe squaredGradient(
                         scores, targets: block.labels!, count: block.count * model.outputs, scale: 1)
                     total += DenseSums(loss: loss)
@@ -132,8 +137,8 @@ package import Platform
         unsafe parameters.withUnsafeBufferPointer { unsafe body(parameterPointer($0.baseAddress!)) }
     }
 
-    /// Calls `body` for each block of rows. Consecutive rows of floats are used in place. Others are copied first, and
-    /// bytes converted to floats.
+    /// Calls `body` for each block of rows. Consecutive rows of floats are used in place. All others, including
+    /// packed rows and bytes, are first expanded to floats in `gathered`.
     private func forEachBlock(
         of rows: LabelledRows, _ selection: Selection, withLabels: Bool, _ body: (Block) -> Void
     ) {
@@ -246,7 +251,7 @@ package import Platform
     /// Computes the derivatives of a block's losses, and returns the sum of these losses.
     private func backpropagate(_ block: Block, at x: ParameterPointer) -> Double {
         let (labels, count) = unsafe (block.labels!, block.count)
-        // Tiles do not pay for one or two rows.
+        // Without scratch space, the kernels pass the rows one by one. That is faster for one or two rows.
         let batch = unsafe batch(of: block, scratch: count > 2 ? scratch : nil)
         unsafe layers.forward(batch, x)
         let loss =
@@ -277,8 +282,10 @@ package import Platform
         unsafe layers.addGradient(lastBatch!, scale: scale, to: x)
     }
 
-    /// Replaces that sum by one that is 1 for every parameter, and takes as long to add.
+    /// Makes the next `addGradient` add `scale` to every parameter, in the same time as a real gradient would take.
+    /// A worker that counts its lost writes calls this.
     package func makeGradientOnes() {
+        // A weight's gradient is the sum over the rows of input * derivative. Fill the first row with 1, others with 0.
         let rows = unsafe lastBatch!.rows
         for unsafe(floats, width) in unsafe [
             (gathered, model.inputs), (traces, layers.traceCount), (scores, model.outputs),

@@ -13,21 +13,21 @@ package final class RatingsEvaluator {
     let shape: MatrixFactorisation
     private let sums: PageBuffer<Sums>
     /// How often the penalty applies to each user and item; empty without a penalty.
-    private let counts: (users: [Int], items: [Int])
+    private let ratingCounts: (users: [Int], items: [Int])
 
     /// The sums over one part of the ratings.
     private struct Sums: BitwiseCopyable {
         var squaredErrors = 0.0
         /// The sum of the centred ratings, and the sum of their squares, for R2.
-        var ratings = 0.0
-        var squares = 0.0
+        var centred = 0.0
+        var centredSquares = 0.0
     }
 
     package init(data: RatingsDataset, shape: MatrixFactorisation) throws(InputError) {
         self.data = data
         self.shape = shape
         sums = try PageBuffer(count: max(1, min(256, data.rowCount / Self.rowsPerSum)))
-        counts = shape.l2 > 0 ? data.counts(users: shape.users, items: shape.items) : ([], [])
+        ratingCounts = shape.l2 > 0 ? data.counts(users: shape.users, items: shape.items) : ([], [])
     }
 
     /// Returns the metrics at `x` on all ratings or on a sample of them. Predictions omit the terms of unknown users
@@ -52,8 +52,8 @@ package final class RatingsEvaluator {
                         // Subtracting the mean first avoids a loss of precision.
                         let centred = Double(rating.value) - mean
                         sum.squaredErrors += error * error
-                        sum.ratings += centred
-                        sum.squares += centred * centred
+                        sum.centred += centred
+                        sum.centredSquares += centred * centred
                     }
                     unsafe sums.pointer[part] = sum
                 }
@@ -63,14 +63,15 @@ package final class RatingsEvaluator {
         for part in 0..<parts {
             let sum = unsafe sums.pointer[part]
             total.squaredErrors += sum.squaredErrors
-            total.ratings += sum.ratings
-            total.squares += sum.squares
+            total.centred += sum.centred
+            total.centredSquares += sum.centredSquares
         }
         let count = Double(max(1, ranges.reduce(0) { $0 + $1.count }))
         var result = Evaluation(loss: total.squaredErrors / count / 2)
         result.rmse = (total.squaredErrors / count).squareRoot()
-        let variation = total.squares - total.ratings * total.ratings / count
-        if variation > 0 { result.r2 = 1 - total.squaredErrors / variation }
+        // The ratings were centred on the training mean. R2 needs the squares about the mean of these rows.
+        let squaresAboutMean = total.centredSquares - total.centred * total.centred / count
+        if squaresAboutMean > 0 { result.r2 = 1 - total.squaredErrors / squaresAboutMean }
         if onSample && Int(count) < data.rowCount { result.sampledRows = Int(count) }
         return result
     }
@@ -96,21 +97,22 @@ package final class RatingsEvaluator {
     /// rating uses.
     package func penalty(_ x: Span<Float>) -> Double {
         if shape.l2 == 0 { return 0 }
-        func sum(_ counts: [Int], factors: Int, biases: Int) -> Double {
-            Blocks.sum(of: counts.count, length: 1 << 12) { rows in
+        /// Sums count * (squared norm) over all users, or over all items.
+        func sum(_ counts: [Int], factorStart: Int, biasStart: Int) -> Double {
+            Blocks.sum(of: counts.count, length: 1 << 12) { ids in
                 var total = 0.0
-                for row in rows {
-                    let first = factors + row * shape.factors
-                    var normSquared = Double(x[biases + row]) * Double(x[biases + row])
+                for id in ids {
+                    let first = factorStart + id * shape.factors
+                    var normSquared = Double(x[biasStart + id]) * Double(x[biasStart + id])
                     for j in first..<first + shape.factors { normSquared += Double(x[j]) * Double(x[j]) }
-                    total += Double(counts[row]) * normSquared
+                    total += Double(counts[id]) * normSquared
                 }
                 return total
             }
         }
         let total =
-            sum(counts.users, factors: 0, biases: shape.userBiases)
-            + sum(counts.items, factors: shape.itemFactors, biases: shape.itemBiases)
+            sum(ratingCounts.users, factorStart: 0, biasStart: shape.userBiases)
+            + sum(ratingCounts.items, factorStart: shape.itemFactors, biasStart: shape.itemBiases)
         return shape.l2 / 2 * total / Double(max(1, data.rowCount))
     }
 }

@@ -11,6 +11,7 @@ package final class SoftmaxEvaluator {
     let objective: SoftmaxObjective
     /// The model's number of features. If a row has further features, they count as 0.
     let features: Int
+    /// Multiplies the rows with the weights, which gives each row K scores, one for each class.
     private let table: TableProducts
     /// The derivatives of each row's loss with respect to its scores, used by `gradient`.
     private var derivatives: PageBuffer<Float>
@@ -24,7 +25,8 @@ package final class SoftmaxEvaluator {
         self.features = features
         table = TableProducts(
             data: data, features: features, width: objective.classes, hasBiases: objective.intercept, team: team)
-        try MemoryCount.add(4 * TableProducts.blockRows * objective.classes, times: team.count)
+        let scoreBytesPerWorker = MemoryLayout<Float>.stride * TableProducts.blockRows * objective.classes
+        try MemoryCount.add(scoreBytesPerWorker, times: team.count)
         derivatives = try PageBuffer(count: 0)
     }
 
@@ -56,7 +58,7 @@ package final class SoftmaxEvaluator {
     /// Returns the K scores of each row, before the softmax. Labels are not read.
     package func scores(_ parameters: Span<Float>) throws(InputError) -> [Float] {
         let allScores = try PageBuffer<Float>(count: data.rowCount * objective.classes)
-        unsafe fill(allScores.pointer, at: parameters) { _, _ in }
+        unsafe writeScores(allScores.pointer, at: parameters) { _, _ in }
         return unsafe Blocks.copy(of: UnsafeBufferPointer(start: allScores.pointer, count: allScores.count))
     }
 
@@ -64,9 +66,9 @@ package final class SoftmaxEvaluator {
     /// always from all rows.
     package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
         var result = evaluate(parameters, onSample: figures.contains(.sample))
-        if figures.contains(.auc), objective.classes == 2, let pairs = try? scores(parameters) {
-            let classes = unsafe Blocks.copy(of: UnsafeBufferPointer(start: data.rows.labels, count: data.rowCount))
-            result.auc = areaUnderROC(pairs: pairs, classes: classes)
+        if figures.contains(.auc), objective.classes == 2, let scorePairs = try? scores(parameters) {
+            let classOfRow = unsafe Blocks.copy(of: UnsafeBufferPointer(start: data.rows.labels, count: data.rowCount))
+            result.auc = areaUnderROC(pairs: scorePairs, classes: classOfRow)
         }
         return result
     }
@@ -83,21 +85,23 @@ package final class SoftmaxEvaluator {
         let classes = objective.classes
         try layOutGradient()
         let rows = unsafe data.rows
-        unsafe fill(derivatives.pointer, at: parameters) { row, scores in
+        unsafe writeScores(derivatives.pointer, at: parameters) { row, scores in
+            // Replaces the scores by their derivatives.
             _ = unsafe softmaxDerivatives(scores, label: Int(rows.labels[row]), classes: classes)
         }
         unsafe table.writeGradient(from: derivatives.pointer, l2: objective.l2, at: parameters, to: &gradient)
         guard objective.intercept else { return }
+        // The gradient of intercept k is the mean of the rows' derivatives for class k.
         let rowWeight = 1 / Double(max(1, data.rowCount))
         let source = unsafe SendablePointer(derivatives.pointer)
-        let blocks = Blocks.map(of: data.rowCount, length: Blocks.usualLength / 4) { rows in
+        let blockSums = Blocks.map(of: data.rowCount, length: Blocks.usualLength / 4) { rows in
             (0..<classes).map { k in rows.reduce(0.0) { unsafe $0 + Double(source.pointer[$1 * classes + k]) } }
         }
-        for k in 0..<classes { gradient[features * classes + k] = rowWeight * blocks.reduce(0) { $0 + $1[k] } }
+        for k in 0..<classes { gradient[features * classes + k] = rowWeight * blockSums.reduce(0) { $0 + $1[k] } }
     }
 
     /// Writes the K scores of each row to `target`, and calls `body` for each row with its scores.
-    private func fill(
+    private func writeScores(
         _ target: UnsafeMutablePointer<Float>, at parameters: Span<Float>,
         _ body: @Sendable (_ row: Int, _ scores: UnsafeMutablePointer<Float>) -> Void
     ) {

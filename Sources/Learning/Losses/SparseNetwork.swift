@@ -4,8 +4,8 @@ package import Platform
 /// A perceptron with hidden layers, whose parameters are laid out for sparse rows.
 ///
 /// The first layer is a table with H adjacent weights for each feature, so that a row reads only those of its nonzeros.
-/// The dense part follows. It is padded to a multiple of H, so that it can count as further features that every row
-/// has.
+/// H is the number of units in the first hidden layer. All other parameters follow, and are called the dense part. It
+/// is padded to a multiple of H, so that it can count as further features that every row has.
 @safe package final class SparseNetwork: @unchecked Sendable {
     // Sendable: nothing changes after `init`.
 
@@ -15,14 +15,15 @@ package import Platform
     package let perceptron: MultilayerPerceptron
     /// The features that the table has. They are the inputs of `perceptron`, except for a sample of the rows.
     package let features: Int
-    /// Valid while this object is alive.
+    /// The layers of the dense part; valid while this object is alive.
     package let densePart: DenseLayers
+    /// Owns the memory of `densePart`.
     private let layout: DenseLayers.Layout
     /// The features of the training rows, if they are known. Others start with weights of 0, because no step would
     /// correct random ones. So they have no effect on test rows or later predictions, as in a linear model.
     private let seen: SeenFeatures?
 
-    /// With fewer `features` than inputs, the table is smaller, but its initial weights have the same size.
+    /// With fewer `features` than inputs, the table is smaller, but its initial weights have the same range.
     package init(_ perceptron: MultilayerPerceptron, features: Int? = nil, seen: SeenFeatures? = nil) throws(InputError)
     {
         precondition(!perceptron.hidden.isEmpty, "a network on sparse rows needs a hidden layer")
@@ -46,18 +47,20 @@ package import Platform
 
     /// The initial parameters of `perceptron`, in this layout.
     package func initialParameters(seed: UInt64) -> [Float] {
-        let first = perceptron.initialWeights(ofLayer: 0, seed: seed)
-        let shift = (perceptron.inputs - features) * width
+        let firstLayer = perceptron.initialWeights(ofLayer: 0, seed: seed)
         var parameters = unsafe table(followedBy: Array(repeating: 0, count: denseCount)) { unit, block, column in
-            var weights = first
-            weights.stream = first.stream.skipping(words: unit * features + block.lowerBound)
+            // `perceptron` draws its weights unit after unit, so skip the draws before this block.
+            var weights = firstLayer
+            weights.stream = firstLayer.stream.skipping(words: unit * features + block.lowerBound)
             for feature in block { unsafe column[feature &* width] = weights.next() }
             guard let seen else { return }
             for feature in block where !seen.contains(feature) { unsafe column[feature &* width] = 0 }
         }
+        // A smaller table moves the later layers forward.
+        let omittedWeights = (perceptron.inputs - features) * width
         for (k, layer) in perceptron.layers.enumerated().dropFirst() {
             var weights = perceptron.initialWeights(ofLayer: k, seed: seed)
-            for j in layer.weights..<layer.biases { parameters[j - shift] = weights.next() }
+            for j in layer.weights..<layer.biases { parameters[j - omittedWeights] = weights.next() }
         }
         return parameters
     }
@@ -86,7 +89,8 @@ package import Platform
         }
     }
 
-    /// Makes parameters on all cores. `fill` writes one unit's weights for some features, which are H floats apart.
+    /// Returns a table, followed by `rest`. `fill` runs on all cores, and writes one unit's weights for some features:
+    /// that of feature j goes to `column[j * H]`.
     private func table(
         followedBy rest: [Float],
         _ fill: (_ unit: Int, _ features: Range<Int>, _ column: UnsafeMutablePointer<Float>) -> Void

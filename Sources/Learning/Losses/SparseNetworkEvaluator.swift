@@ -19,8 +19,8 @@ package final class SparseNetworkEvaluator {
         self.network = network
         table = TableProducts(data: data, features: network.features, width: network.width, hasBiases: true, team: team)
         let floatsPerBlock = unsafe SparseBlock.floatCount(network.densePart, rows: TableProducts.blockRows)
-        try MemoryCount.add(
-            4 * (floatsPerBlock + TableProducts.blockRows * network.perceptron.outputs), times: team.count)
+        let scoresPerBlock = TableProducts.blockRows * network.perceptron.outputs
+        try MemoryCount.add(MemoryLayout<Float>.stride * (floatsPerBlock + scoresPerBlock), times: team.count)
         derivatives = try PageBuffer(count: 0)
     }
 
@@ -35,6 +35,7 @@ package final class SparseNetworkEvaluator {
         unsafe forEachBlockOfScores(blocks, parameters) { block, rows, scores, blockLabels in
             var sums = DenseSums()
             if isSoftmax {
+                // Turn the label -1 into class 0.
                 for i in 0..<rows.count { unsafe blockLabels[i] = max(blockLabels[i], 0) }
                 (sums.loss, sums.right) = unsafe softmaxLoss(
                     scores, labels: blockLabels, rows: rows.count, classes: classes)
@@ -106,7 +107,7 @@ package final class SparseNetworkEvaluator {
             let partial = try PageBuffer<Float>(count: blocks.count * dense.count)
             let blockGradients = unsafe SendablePointer(partial.pointer)
             unsafe forEachBlock(blocks, parameters) { index, rows, block, x in
-                // The forward and backward pass leaves each row's activations and derivatives in its trace.
+                // The forward and backward pass saves each row's activations and derivatives, called its trace.
                 _ = unsafe block.pass(x, x + denseStart)
                 unsafe block.addGradient(scale: 1, toDensePart: atomics(blockGradients.pointer + index * dense.count))
                 // Save the derivatives at the table's outputs. `writeGradient` turns them into the table's gradient.
@@ -115,6 +116,7 @@ package final class SparseNetworkEvaluator {
                         from: block.trace(i) + network.densePart.firstDerivatives, count: network.width)
                 }
             }
+            // `partial` has the gradients of the blocks, one after the other.
             for j in 0..<partial.count { unsafe denseSums[j % dense.count] += Double(partial.pointer[j]) }
         }
         let l2 = network.perceptron.l2
@@ -154,16 +156,16 @@ package final class SparseNetworkEvaluator {
     ) {
         let network = network
         let (known, data) = unsafe (table.knownFeatures, table.data.rows)
-        let floats = unsafe SparseBlock.floatCount(network.densePart, rows: blocks.map(\.count).max() ?? 0)
+        let floatCount = unsafe SparseBlock.floatCount(network.densePart, rows: blocks.map(\.count).max() ?? 0)
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
-            table.share(blocks) { indices in
-                let memory = UnsafeMutableRawPointer.allocate(byteCount: 4 * floats, alignment: 64)
+            table.distribute(blocks) { indices in
+                let memory = UnsafeMutableRawPointer.allocate(byteCount: 4 * floatCount, alignment: 64)
                 defer { unsafe memory.deallocate() }
                 for index in indices {
                     let rows = blocks[index]
-                    let block = unsafe SparseBlock(
-                        network.densePart, rows: rows.count, in: memory.bindMemory(to: Float.self, capacity: floats))
+                    let floats = unsafe memory.bindMemory(to: Float.self, capacity: floatCount)
+                    let block = unsafe SparseBlock(network.densePart, rows: rows.count, in: floats)
                     for i in 0..<rows.count { unsafe block.nonzeros[i] = known.nonzeros(of: rows.lowerBound &+ i) }
                     unsafe block.labels.update(from: data.labels + rows.lowerBound, count: rows.count)
                     unsafe body(index, rows, block, atomics(x.pointer))

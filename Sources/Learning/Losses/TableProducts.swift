@@ -10,7 +10,7 @@ struct TableProducts {
     /// Number of rows per worker whose sums are in memory at once.
     static let blockRows = 256
     /// To compute a gradient, the workers divide the features into at least this many ranges.
-    private static let shares = 16
+    private static let fewestFeatureRanges = 16
 
     let data: SparseDataset
     /// The table's number of features. If a row has further features, they count as 0.
@@ -32,11 +32,12 @@ struct TableProducts {
         // Sendable: nothing writes the rows.
 
         fileprivate let rows: CSRRows
-        /// Nil if the table has all features.
+        /// The table's number of features; nil if it has all features of the rows.
         fileprivate let limit: Int?
 
         @inline(__always) func nonzeros(of row: Int) -> Nonzeros {
             var nonzeros = unsafe rows.nonzeros(of: row, prefetching: rows.rowOffsets[row] &+ 16)
+            // A row's features are in ascending order, so the unknown ones are at its end.
             while let limit = unsafe limit,
                 unsafe nonzeros.count > 0 && Int(nonzeros.features[nonzeros.count - 1]) >= limit
             {
@@ -50,13 +51,15 @@ struct TableProducts {
         unsafe KnownFeatures(rows: data.rows, limit: data.featureCount > features ? features : nil)
     }
 
-    /// Divides the indices of `ranges` among the workers.
-    func share(_ ranges: [Range<Int>], _ body: @Sendable (_ blocks: Range<Int>) -> Void) {
-        let length = max(1, data.blockRows / width / max(1, ranges.first?.count ?? 1))
-        team.forEachBlock(of: ranges.count, length: length, body)
+    /// Divides the blocks of rows in `ranges` among the workers. `body` gets indices into `ranges`.
+    func distribute(_ ranges: [Range<Int>], _ body: @Sendable (_ blocks: Range<Int>) -> Void) {
+        // `data.blockRows` rows are worth a task if each feature has one parameter.
+        let rowsPerTask = data.blockRows / width
+        let rowsPerBlock = max(1, ranges.first?.count ?? 1)
+        team.forEachBlock(of: ranges.count, length: max(1, rowsPerTask / rowsPerBlock), body)
     }
 
-    /// Runs `body` for each of these `blocks`, with the `width` sums of each of its rows. The workers share the blocks.
+    /// Runs `body` on the workers for each block in `ranges`, with the `width` sums of each of its rows.
     func forEachBlock(
         _ ranges: [Range<Int>], _ parameters: Span<Float>,
         _ body: @Sendable (_ block: Int, _ rows: Range<Int>, _ sums: UnsafeMutablePointer<Float>) -> Void
@@ -67,19 +70,19 @@ struct TableProducts {
         let known = unsafe knownFeatures
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
-            share(ranges) { blocks in
+            distribute(ranges) { blocks in
                 let sums = UnsafeMutablePointer<Float>.allocate(capacity: Self.blockRows * width)
                 defer { unsafe sums.deallocate() }
                 let model = unsafe atomics(x.pointer)
                 for block in blocks {
                     let range = ranges[block]
-                    for (place, row) in range.enumerated() {
+                    for (rowInBlock, row) in range.enumerated() {
                         if prefetches, row + weightPrefetchRows < range.upperBound {
-                            let later = unsafe rows.rowOffsets + row + weightPrefetchRows
+                            let offsets = unsafe rows.rowOffsets + row + weightPrefetchRows
                             unsafe prefetchWeights(
-                                x.pointer, rows.indices + later[0], later[1] - later[0], classes: width)
+                                x.pointer, rows.indices + offsets[0], offsets[1] - offsets[0], classes: width)
                         }
-                        let rowSums = unsafe sums + place * width
+                        let rowSums = unsafe sums + rowInBlock * width
                         if hasBiases {
                             unsafe rowSums.update(from: x.pointer + features * width, count: width)
                         } else {
@@ -108,20 +111,20 @@ struct TableProducts {
         let rows = unsafe data.rows
         let rowWeight = 1 / Double(max(1, data.rowCount))
         let (features, width) = (features, width)
-        let shares = max(Self.shares, team.count)
+        let rangeCount = max(Self.fewestFeatureRanges, team.count)
+        let rangesPerTask = width * data.rowCount > data.blockRows ? 1 : rangeCount
         let source = unsafe SendablePointer(derivatives)
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 let target = unsafe SendablePointer(gradient.baseAddress!)
-                team.forEachBlock(of: shares, length: width * data.rowCount > data.blockRows ? 1 : shares) {
-                    taskShares in
+                team.forEachBlock(of: rangeCount, length: rangesPerTask) { taskRanges in
                     // Each coordinate is summed in the order of the rows.
-                    for share in taskShares {
-                        let window = features * share / shares..<features * (share + 1) / shares
+                    for index in taskRanges {
+                        let window = features * index / rangeCount..<features * (index + 1) / rangeCount
                         let sums = unsafe target.pointer
                         unsafe (sums + window.lowerBound * width).update(repeating: 0, count: window.count * width)
-                        unsafe addGradients(rows, of: window, source.pointer, classes: width, into: sums)
+                        unsafe addGradients(rows, of: window, source.pointer, width: width, into: sums)
                         for j in window.lowerBound * width..<window.upperBound * width {
                             unsafe sums[j] = rowWeight * sums[j] + l2 * Double(x.pointer[j])
                         }
@@ -137,15 +140,16 @@ extension CSRRows {
     @inlinable @inline(__always) package func nonzeros(of row: Int, prefetching later: Int) -> Nonzeros {
         let start = unsafe rowOffsets[row]
         let count = unsafe rowOffsets[row &+ 1] &- start
+        // Near the end of the data, the prefetch falls back on the row's own nonzeros.
         let ahead = unsafe later &+ count <= rowOffsets[rowCount] ? later : start
         return unsafe (indices + start, values + start, count, indices + ahead)
     }
 }
 
-/// For each row, each feature j in `window` and each class k, adds (the row's derivative for k) * (its value of j) to
-/// sums[j * classes + k].
+/// For each row, each feature j in `window` and each column k of the table, adds (the row's derivative for k) * (its
+/// value of j) to sums[j * width + k].
 private func addGradients(
-    _ rows: CSRRows, of window: Range<Int>, _ derivatives: UnsafePointer<Float>, classes: Int,
+    _ rows: CSRRows, of window: Range<Int>, _ derivatives: UnsafePointer<Float>, width: Int,
     into sums: UnsafeMutablePointer<Double>
 ) {
     for row in 0..<(unsafe rows.rowCount) {
@@ -153,8 +157,8 @@ private func addGradients(
         var i = unsafe rows.firstNonzero(from: window.lowerBound, in: rows.rowOffsets[row]..<end)
         while i < end, unsafe Int(rows.indices[i]) < window.upperBound {
             unsafe addScaled(
-                into: sums + Int(rows.indices[i]) * classes, derivatives + row * classes,
-                scale: Double(rows.values[i]), count: classes)
+                into: sums + Int(rows.indices[i]) * width, derivatives + row * width,
+                scale: Double(rows.values[i]), count: width)
             i += 1
         }
     }

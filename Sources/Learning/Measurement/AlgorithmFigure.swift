@@ -2,7 +2,8 @@
 
 internal import Platform
 
-/// A named value that only one algorithm reports. Records and tables show it without knowing the algorithm.
+/// A named value, called a figure, that only one algorithm reports. Records and tables show it without knowing the
+/// algorithm.
 public struct AlgorithmFigure: Sendable {
     /// The JSON objects of a record in which such a value can be stored.
     public enum Place: Sendable {
@@ -110,6 +111,8 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
         try self.init(decoder.container(keyedBy: StringKey.self), except: [])
     }
 
+    /// Reads all keys of `object` that are not in `known`.
+    ///
     /// Only the algorithm knows the types of its figures, so they stay untyped until the subscript reads them.
     init(_ object: KeyedDecodingContainer<StringKey>, except known: Set<String>) throws {
         all = try Set(object.allKeys.map(\.stringValue)).subtracting(known).sorted().map {
@@ -145,12 +148,13 @@ package protocol RecordWithFigures: Codable {
 }
 
 extension RecordWithFigures {
+    /// Encodes each stored property under its name, and then the keys of `figures` into the same object.
     public func encode(to encoder: any Encoder) throws {
         var object = encoder.container(keyedBy: StringKey.self)
         for case (let name?, let value) in Mirror(reflecting: self).children where name != "figures" {
             let mirror = Mirror(reflecting: value)
-            // Nil and empty lists have no key.
-            if [.optional, .collection].contains(mirror.displayStyle) && mirror.children.isEmpty { continue }
+            let isNilOrEmptyList = [.optional, .collection].contains(mirror.displayStyle) && mirror.children.isEmpty
+            if isNilOrEmptyList { continue }
             guard let value = value as? any Encodable else { preconditionFailure("\(name) cannot be encoded") }
             try object.encode(any: value, forKey: StringKey(stringValue: name))
         }

@@ -8,6 +8,7 @@ package struct Crossing: Sendable {
     /// Whether `after` is only an upper bound on when the target was met. This is so if the two evaluations are far
     /// apart: by more than one update and more than 5 percent.
     package var isBound: Bool { !isExact && Double(before.updates) + 1 < 0.95 * Double(after.updates) }
+    /// Whether at most one update separates the two evaluations, so that no model lies between them.
     private var isExact: Bool { Double(after.updates) <= Double(before.updates) + 1 }
 
     /// The earliest time at which the target can have been met.
@@ -16,14 +17,16 @@ package struct Crossing: Sendable {
     /// The time at which the run reached `loss`, interpolated linearly between the two evaluations.
     package func seconds(at loss: Double) -> Double {
         let share = (before.loss - loss) / (before.loss - after.loss)
-        return share.isFinite && !isExact ? before.seconds + share * (after.seconds - before.seconds) : after.seconds
+        guard share.isFinite, !isExact else { return after.seconds }
+        return before.seconds + share * (after.seconds - before.seconds)
     }
 }
 
 extension RunRecord {
-    /// All evaluations of the run, `points` and `probes` together, in order.
+    /// All evaluations of the run in order: the regular `points`, and the extra ones in `probes`.
     package var evaluations: [TrainingPoint] {
-        probes.map { ($0 + points).sorted { $0.updates < $1.updates } } ?? points
+        guard let probes else { return points }
+        return (probes + points).sorted { $0.updates < $1.updates }
     }
 
     /// Finds the first evaluation for which `isTarget` is true; nil if there is none.

@@ -31,34 +31,24 @@ package struct LoggedDelays: Sendable {
         missedAtUnknownPlace = peerUpdates
     }
 
-    /// Adds a stretch of training. `probes` are the logs of all workers. With `time`, only that part of the stretch
-    /// counts.
+    /// A pause of this worker, in clock ticks, and where in its loop the worker was.
+    private typealias Absence = (from: UInt64, to: UInt64, place: UpdateStamps.Absence)
+
+    /// Adds a stretch of training by worker `rank`. `probes` are the logs of all workers. With `time`, only that part
+    /// of the stretch counts.
     mutating func add(rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>? = nil) {
         let ownLog = probes[rank]
         guard ownLog.count > 1 else { return }
-        let last = ownLog.count - 1
         if let time {
             var cursor = UpdateCountCursor(ownLog)
             let before = cursor.count(at: time.lowerBound)
             updates &+= cursor.count(at: time.upperBound) &- before
         } else {
-            updates &+= ownLog[last].completed &- ownLog[0].completed
+            updates &+= ownLog[ownLog.count - 1].completed &- ownLog[0].completed
         }
         let time = time ?? ownLog.work
-        // Times at which to count the others' updates: the start and the end of each absence.
-        var absences: [(from: UInt64, to: UInt64, place: UpdateStamps.Absence)] = []
-        for index in 1...last {
-            guard let place = ownLog[index].absence else { continue }
-            let before = ownLog[index - 1]
-            let after = ownLog[index]
-            // The worker also made updates between the two log entries. Assume that half of this work came before the
-            // absence, and half after it.
-            let work = Double(after.completed &- before.completed) * ownLog.usualUpdateTicks
-            let margin = UInt64(min(work, Double(after.begin &- before.begin)) / 2)
-            let from = max(time.lowerBound, before.begin &+ margin)
-            let to = min(time.upperBound, after.begin &- margin)
-            if from <= to { absences.append((from, to, place)) }
-        }
+        let absences = Self.findAbsences(in: ownLog, during: time)
+        // For each absence, the updates that all other workers made in it.
         var missed = [UInt64](repeating: 0, count: absences.count)
         for peer in probes.indices where peer != rank {
             var cursor = UpdateCountCursor(probes[peer])
@@ -83,6 +73,24 @@ package struct LoggedDelays: Sendable {
             if absence.place == .inUpdate { stalenessInUpdate.record(count) }
             if absence.place == .unknown { stalenessAtUnknownPlace.record(count) }
         }
+    }
+
+    /// The absences in a log of at least two entries, clipped to `time`. An entry marks an absence that came before it.
+    private static func findAbsences(in log: UpdateProbe, during time: ClosedRange<UInt64>) -> [Absence] {
+        var absences: [Absence] = []
+        for index in 1..<log.count {
+            guard let place = log[index].absence else { continue }
+            let before = log[index - 1]
+            let after = log[index]
+            // The worker also made updates between the two log entries. Assume that half of this work came before the
+            // absence, and half after it.
+            let workTicks = Double(after.completed &- before.completed) * log.usualUpdateTicks
+            let margin = UInt64(min(workTicks, Double(after.begin &- before.begin)) / 2)
+            let from = max(time.lowerBound, before.begin &+ margin)
+            let to = min(time.upperBound, after.begin &- margin)
+            if from <= to { absences.append((from, to, place)) }
+        }
+        return absences
     }
 
     /// Updates by each rank while this worker was not paused.

@@ -45,34 +45,38 @@ package struct ProbeWindows: Sendable, Equatable {
     ///   different stretches. If stretches are short, most of them get no window.
     /// - `shortest`: the minimum length of a window, in ticks.
     package init(every: Int, now: UInt64, updateTicks: Double, segment: Int, shortest: UInt64) {
-        func ticks(_ updates: Double) -> UInt64 {
-            UInt64(min(max(1, updates * updateTicks), 1e15 / Double(every)))
-        }
-        let window = max(shortest, ticks(64))
-        let period = window * UInt64(every)
-        // A check of the clock costs some nanoseconds. A worker notices only at its next check that a window has
-        // opened.
-        let updatesPerLook = shortest == 0 ? 16 : min(max(1, Int(Double(shortest) / 2.5 / max(1, updateTicks))), 64)
+        /// The duration of this many updates. The upper limit keeps the period from overflowing.
+        func ticks(updates: Double) -> UInt64 { UInt64(min(max(1, updates * updateTicks), 1e15 / Double(every))) }
+        let countedTicks = max(shortest, ticks(updates: 64))
+        let period = countedTicks * UInt64(every)
+        // A check of the clock costs some nanoseconds, but a worker notices only at its next check that a window has
+        // opened. So it checks about 2.5 times in the shortest window, and at least every 64 updates.
+        let ticksPerLook = Double(shortest) / 2.5
+        let updatesPerLook = shortest == 0 ? 16 : min(max(1, Int(ticksPerLook / max(1, updateTicks))), 64)
         if every == 1 {
             self.init(start: now, period: period, length: period, updatesPerLook: updatesPerLook)
             return
         }
         // Within 1.5 intervals between clock checks, every worker has started stamping. The window stays open for two
         // more updates, until the last update to be evaluated has been applied.
-        let lead = ticks(1.5 * Double(updatesPerLook))
+        let lead = ticks(updates: 1.5 * Double(updatesPerLook))
+        let tail = ticks(updates: 2)
         // The fractional parts of multiples of the golden ratio are spread evenly over the period, however many
         // stretches there are.
-        let place = (Double(segment) * 0.618_033_988_749_895).truncatingRemainder(dividingBy: 1)
+        let elapsedShare = (Double(segment) * 0.618_033_988_749_895).truncatingRemainder(dividingBy: 1)
+        let start = now &- min(UInt64(elapsedShare * Double(period)), now)
         self.init(
-            start: now &- min(UInt64(place * Double(period)), now), period: period, length: lead + window + ticks(2),
-            counted: lead..<lead + window, updatesPerLook: updatesPerLook, seed: UInt64(segment))
+            start: start, period: period, length: lead + countedTicks + tail,
+            counted: lead..<lead + countedTicks, updatesPerLook: updatesPerLook, seed: UInt64(segment))
     }
 
     var isAlwaysOpen: Bool { length == period }
 
     /// When the window of period `index` opens, in ticks from the period's start.
     private func opening(_ index: UInt64) -> UInt64 {
-        seed.map { Self.mixed($0 << 32 ^ index) % (period - length + 1) } ?? 0
+        guard let seed else { return 0 }
+        let latestOpening = period - length
+        return Self.mixed((seed << 32) ^ index) % (latestOpening + 1)
     }
 
     /// The output function of SplitMix64: every bit of the result depends on every bit of `value`.
@@ -83,10 +87,11 @@ package struct ProbeWindows: Sendable, Equatable {
         return z ^ (z >> 31)
     }
 
+    /// The number of the period that contains `time`; 0 before `start`.
     func index(of time: UInt64) -> UInt64 { (time &- min(start, time)) / period }
 
     /// A worker's mode at time `now`, and when that mode ends. A stamped update is evaluated if its read starts within
-    /// `counted`.
+    /// the returned `counted`, which holds absolute times. Between windows, the mode is `away`.
     package func phase(at now: UInt64) -> (mode: UpdateProbe.Mode, until: UInt64, counted: Range<UInt64>) {
         if isAlwaysOpen { return (.stamping, .max, 0..<UInt64.max) }
         let (index, ticksIntoPeriod) = (now &- min(start, now)).quotientAndRemainder(dividingBy: period)
@@ -94,8 +99,9 @@ package struct ProbeWindows: Sendable, Equatable {
         let opensAt = opening(index)
         if ticksIntoPeriod >= opensAt && ticksIntoPeriod < opensAt + length {
             // The worker's first updates are not evaluated: its code and log are not in the caches yet.
+            let warmUpTicks = counted.lowerBound / 8
             let end = periodStart + opensAt + counted.upperBound
-            let begin = max(periodStart + opensAt + counted.lowerBound, now + counted.lowerBound / 8)
+            let begin = max(periodStart + opensAt + counted.lowerBound, now + warmUpTicks)
             return (.stamping, periodStart &+ opensAt &+ length, min(begin, end)..<end)
         }
         return (.away, periodStart &+ (ticksIntoPeriod < opensAt ? opensAt : period), 0..<0)

@@ -18,12 +18,13 @@ public struct RunIdentity: Hashable, Codable, Sendable {
     package static let files: Setting = "files"
     /// The key of the factor by which the default batch size was lowered because the data has too few rows.
     package static let shareOfUsualBatch: Setting = "share-of-usual-batch"
-    /// The key of a search for the step size that tries only one schedule.
+    /// The key that is set if the search for the step size tries only one schedule.
     package static let keepsSchedule: Setting = "keeps-schedule"
     /// The key of the revised methods that a run relies on, such as `codecs 2`.
     package static let methods: Setting = "methods"
     /// The settings whose defaults can depend on the number of workers.
     package static let followingWorkers: [Setting] = [.batchSize, .stepSize, .collective, "rounds", shareOfUsualBatch]
+    /// The version of the notation, which every new identity has among its `values`.
     private static let version = (key: "version", value: "2")
 
     package init() { values = [Self.version.key: Self.version.value] }

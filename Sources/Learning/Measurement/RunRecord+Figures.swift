@@ -1,9 +1,9 @@
-// Gives a type to each figure that the library's own parts add to a record, and that other code reads.
+// Typed access to the untyped values in a record's `figures`, for those that the library adds and reads itself.
 
 extension RunRecord {
     /// The optimizer with its settings; nil for plain SGD.
     package var optimizer: String? { figures["optimizer"] }
-    /// `shared` or `own`: whose state the optimizer of several workers in shared memory uses.
+    /// `shared` or `own`: whether the workers in shared memory share the optimizer's state, or each has its own.
     package var optimizerState: String? { figures["optimizerState"] }
     /// The share of the step size that the dense layers of a sparse neural network get.
     package var denseShare: Double? { figures["denseShare"] }

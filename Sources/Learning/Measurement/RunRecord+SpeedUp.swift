@@ -2,11 +2,11 @@
 
 extension RunRecord {
     /// The speed-up of a run over a run with one worker. Both runs have the same seed and the same other settings,
-    /// but the single worker counts with the speed that it has if it is no straggler.
+    /// except that `--straggler` does not slow the single worker.
     public struct SpeedUp: Codable, Sendable, Equatable {
         /// The run's updates per second, divided by those of the single worker.
         public var inUpdatesPerSecond: Double
-        /// Nil if the speed of the single worker is unknown.
+        /// The same ratio for rows per second; nil if the speed of the single worker is unknown.
         package var inRowsPerSecond: Double?
         /// The time that one worker needed to reach the target loss, divided by `secondsToLoss`; nil if it is unknown.
         /// The target is `ownLoss` if that is set, and otherwise `loss`.
@@ -24,7 +24,7 @@ extension RunRecord {
         /// The algorithm of the one-worker run, set only in `speedUpOverFastest`. All algorithms then have the same
         /// target `loss`.
         public var baseline: String?
-        /// Whether `--straggler` slowed the single worker, too. Only `RecordMigration` finds that.
+        /// Whether `--straggler` slowed the single worker, too, as in old records. `RecordMigration` sets it.
         package var hasSlowedBaseline = false
 
         private enum CodingKeys: CodingKey {

@@ -180,7 +180,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         }
     }
 
-    /// The model that was trained on dense rows, and how the rows were prepared.
+    /// A neural network or a model for dense rows, and how the rows were prepared.
     public struct Network: Codable, Sendable, Equatable {
         /// The width of the input layer.
         public var inputs: Int
@@ -233,8 +233,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var clipNorm: Double?
         /// The number of epochs over which the step size rose from 0.
         public var warmUpEpochs: Double
-        /// The clock: `native`, `wall` or `virtual`. With the last two, the record's `seconds` are those of the switch
-        /// model.
+        /// The clock: `native`, `wall` or `virtual`. The last two are modelled clocks: the record's `seconds` then
+        /// follow the switch model, which charges each message a latency and a transfer time.
         public var clock: String
         /// The latency of a message on the modelled network. Nil without such a network.
         public var latencySeconds: Double?
@@ -242,7 +242,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var secondsPerMegabyte: Double?
         /// How messages occupied the ports of the modelled network, as `--ports` names it.
         public var ports: String?
-        /// The name of the file that describes the network, and its lines; nil if all links are equal.
+        /// The name of the file that describes the network; nil if all links are equal.
         public var network: String?
         /// The lines of the `--network` file. Nil without such a file.
         public var links: [String]?
@@ -271,8 +271,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var bytesPerIteration = 0.0
         /// The mean number of messages that all ranks together sent in an iteration.
         public var messagesPerIteration = 0.0
-        /// The number of computed gradients that went into no update, and their share of all gradients. Nil if every
-        /// gradient goes into an update.
+        /// The number of computed gradients that went into no update. Nil if every gradient goes into an update.
         public var droppedGradients: UInt64?
         /// `droppedGradients` as a share of all gradients, from 0 to 1.
         public var droppedShare: Double?
@@ -396,7 +395,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var train: Data
     /// The name and size of the test data. Nil if the run has no test rows.
     public var test: Data?
-    /// Nil unless the model was trained on dense rows.
+    /// The layers of the model; nil unless it is a neural network, or was trained on dense rows.
     public var network: Network?
     /// The saved model that the run started from; nil if it started from a new one.
     public var modelIn: String?
@@ -483,7 +482,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var notes: [Note] = []
     /// The inputs of this run's defaults; nil unless the run comes from a plan.
     package var defaults: ChosenDefaults?
-    /// The names of the run's `RunTrait`s; nil until they are stated.
+    /// The names of the run's `RunTrait`s; nil until `state(_:)` has set them.
     var traits: [String]?
     /// The loss of the best constant prediction on the training rows; nil if it is unknown.
     package var constantLoss: Double?
@@ -493,7 +492,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
     /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one
     /// worker.
     public var speedUpOverFastest: SpeedUp?
-    /// The storage of `repeats`, named after its key.
+    /// The repeats that `relaxed staleness` made of this run. The name is the JSON key; other code uses `repeats`.
     var pairs: [Repeat] = []
     /// Pairs of a tau and its count, over the runs of all `repeats`; nil without repeats.
     package var delaysOfRepeats: [[UInt64]]?
@@ -503,7 +502,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     package var controls: Controls?
     /// The error of stale gradients. A study measures it only for the runs with the most workers.
     package var gradientError: GradientError?
-    /// Nil unless a study has searched for the rows that this run needs. It does so for the lowest seed of a series.
+    /// The rows that this run needs to reach the target loss; nil unless a study has searched for them. Of runs that
+    /// differ only in their seed, it does so for the lowest seed.
     package var race: RaceResult?
     /// The best alternative use of this run's cores; nil unless a study has tried one.
     package var rival: RivalResult?

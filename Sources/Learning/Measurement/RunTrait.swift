@@ -19,5 +19,6 @@ package enum RunTrait: String, CaseIterable, Sendable {
 extension RunRecord {
     package func has(_ trait: RunTrait) -> Bool { traits?.contains(trait.rawValue) ?? false }
 
+    /// Stores the traits of the run.
     package mutating func state(_ traits: Set<RunTrait>) { self.traits = traits.map(\.rawValue).sorted() }
 }

@@ -1,6 +1,7 @@
 /// Estimates the mean staleness of all updates, although only a sample of them has time stamps.
 ///
-/// It uses these quantities:
+/// Workers stamp their updates in short windows of time, and keep a coarse log of their progress at all times.
+/// The estimate uses these quantities:
 /// - f: the share of a worker's time that lies between the start of a read and the write.
 /// - fe: the share of the other workers' updates that fall between this worker's reads and writes.
 /// - C: the number of updates that other workers make while this worker is running, per update of its own.
@@ -19,6 +20,10 @@ package struct StalenessEstimate: Sendable {
     /// stamped all updates: the estimate from the windows was 1.0 to 1.4 percent too low on one virtual machine, and
     /// closer on others.
     static let windowBias = 0.01
+    /// The least standard error of fe, and of the interruption.
+    private static let errorFloor = 0.0015
+    /// The part of the interruption's standard error that is proportional to it.
+    private static let relativeInterruptionError = 0.005
 
     /// Estimates of f and fe over all windows.
     private var timeShare = RatioEstimate()
@@ -72,30 +77,32 @@ package struct StalenessEstimate: Sendable {
         let interruption = (inUpdate + f * atUnknownPlace) / updates
 
         // The error of interpolating between two log entries: an absence may begin and end anywhere between them.
+        // Each of its two ends has the variance logPeriod^2 / 12, and `missed / absentTicks` converts ticks to updates.
         let absences = Double(logs.reduce(0) { $0 + $1.absences })
         let absentTicks = logs.reduce(0) { $0 + $1.absentTicks }
         let interpolation =
             absences > 0 ? Double(logPeriod) * missed / max(1, absentTicks) * (absences / 6).squareRoot() / updates : 0
         /// The standard error of a sum of independent errors.
         func inQuadrature(_ errors: Double...) -> Double { errors.reduce(0) { $0 + $1 * $1 }.squareRoot() }
-        let squares = logs.reduce(0) {
+        // An absence with m missed updates that counts with probability p adds the variance p (1 - p) m^2. At an
+        // unknown place p is f. At a known place p (1 - p) is about `misplaced`.
+        let placeVariance = logs.reduce(0) {
             $0 + f * (1 - f) * $1.squaresAtUnknownPlace + Self.misplaced * $1.squaresAtKnownPlace
         }
-        let errors = (
-            concurrency: inQuadrature(
-                peerUpdatesPerUpdate * updateShare.standardError, interpolation, 0.0015 * peerUpdatesPerUpdate,
-                Self.windowBias * concurrency),
-            interruption: inQuadrature(
-                interpolation, 0.0015, 0.005 * interruption, squares.squareRoot() / updates)
-        )
+        let concurrencyError = inQuadrature(
+            peerUpdatesPerUpdate * updateShare.standardError, interpolation, Self.errorFloor * peerUpdatesPerUpdate,
+            Self.windowBias * concurrency)
+        let interruptionError = inQuadrature(
+            interpolation, Self.errorFloor, Self.relativeInterruptionError * interruption,
+            placeVariance.squareRoot() / updates)
         let interrupted = logs.reduce(0.0) {
             $0 + Double($1.stalenessInUpdate.count) + f * Double($1.stalenessAtUnknownPlace.count)
         }
         return StalenessParts(
-            concurrency: .init(concurrency, standardError: errors.concurrency),
-            interruption: .init(interruption, standardError: errors.interruption),
+            concurrency: .init(concurrency, standardError: concurrencyError),
+            interruption: .init(interruption, standardError: interruptionError),
             total: .init(
-                concurrency + interruption, standardError: inQuadrature(errors.concurrency, errors.interruption)),
+                concurrency + interruption, standardError: inQuadrature(concurrencyError, interruptionError)),
             interruptedUpdates: UInt64(interrupted.rounded()))
     }
 
@@ -105,10 +112,11 @@ package struct StalenessEstimate: Sendable {
         let all = StalenessRecorder()
         let logged = result.logged
         all.merge(logged.stalenessInUpdate)
-        all.merge(
-            logged.stalenessAtUnknownPlace,
-            as: UInt64(((timeShare.value ?? 0) * Double(logged.stalenessAtUnknownPlace.count)).rounded()))
-        all.merge(stamped, as: logged.updates - min(logged.updates, all.count))
+        let f = timeShare.value ?? 0
+        let interruptedAtUnknownPlace = UInt64((f * Double(logged.stalenessAtUnknownPlace.count)).rounded())
+        all.merge(logged.stalenessAtUnknownPlace, as: interruptedAtUnknownPlace)
+        let uninterrupted = logged.updates - min(logged.updates, all.count)
+        all.merge(stamped, as: uninterrupted)
         return all
     }
 }
@@ -124,7 +132,7 @@ extension StalenessSummary {
         fitLaw()
     }
 
-    /// The same estimate, which leaves `fit` to `fitLaw`.
+    /// The same estimate without a fitted distribution. `fitLaw` adds that.
     package init(
         sampledEvery every: Int, _ estimate: StalenessEstimate, _ results: [UpdateMerge.Result],
         stamped: [StalenessRecorder], readSpans: [StalenessRecorder], logPeriod: UInt64
@@ -132,16 +140,18 @@ extension StalenessSummary {
         guard var delayedBy = estimate.delayedBy(results),
             let parts = estimate.parts(results, logPeriod: logPeriod)
         else {
+            // The windows or the logs are empty, so report only what was stamped.
             self.init(.staleness, method: .sampled, every: every, recorders: stamped, readSpans: readSpans)
             delayedBy = results.map(\.delayedBy)
             return
         }
         // A worker that was paused in all windows gets the distribution of all workers.
-        let all = StalenessRecorder(all: stamped)
+        let allStamped = StalenessRecorder(all: stamped)
         self.init(
             .staleness, method: .sampled, every: every,
-            recorders: zip(stamped, results).map { estimate.distribution($0.count > 0 ? $0 : all, $1) },
+            recorders: zip(stamped, results).map { estimate.distribution($0.count > 0 ? $0 : allStamped, $1) },
             readSpans: readSpans)
+        // The logs give a better mean than the histogram does: a row of `delayedBy` sums a worker's staleness.
         for (rank, row) in delayedBy.enumerated() {
             if perWorker[rank].count > 0 {
                 perWorker[rank].mean = Double(row.reduce(0, +)) / Double(perWorker[rank].count)
@@ -158,7 +168,8 @@ extension StalenessSummary {
         self.parts = parts.adding(upTo: self.all.mean)
     }
 
-    /// Adds the overlap and the correlation of successive delays. `estimate` is nil if all updates were stamped.
+    /// Sets `overlap` and `successiveCorrelation`. The overlap of an update is its tau plus the writes of others that
+    /// were in progress when it began to write. `estimate` is nil if all updates were stamped.
     package mutating func addOverlap(_ results: [UpdateMerge.Result], _ estimate: StalenessEstimate?) {
         let stampedOverlap = StalenessRecorder(all: results.map(\.overlap))
         guard stampedOverlap.count > 0 else { return }

@@ -1,7 +1,7 @@
 internal import Histogram
 internal import Platform
 
-/// The staleness tau = t - D(t) of one worker's updates.
+/// A histogram of the staleness tau of one worker's updates: the number of other updates between a read and its write.
 ///
 /// One worker thread writes during a run, and the coordinator reads between runs. Values below 2,048 are counted
 /// exactly, larger ones to 0.1 percent. Count, sum and maximum are always exact.
@@ -22,7 +22,7 @@ internal import Platform
     /// The counts of larger values. Each key is the upper edge of a histogram bucket. A dictionary is used because such
     /// values are rare, and a full histogram would take a quarter of a megabyte for each worker.
     private var large: [UInt64: UInt64] = [:]
-    /// The sum and the maximum of the larger values.
+    /// The sum and the maximum of the larger values; 0 if there are none.
     private var largeSum: UInt64 = 0
     private var largest: UInt64 = 0
 
@@ -93,17 +93,17 @@ internal import Platform
 
     @usableFromInline func recordLarge(_ tau: UInt64, _ times: UInt64) {
         guard times > 0 else { return }
-        large[Self.lastAlike(tau), default: 0] &+= times
+        large[Self.bucketEnd(tau), default: 0] &+= times
         largeSum &+= tau &* times
         largest = max(largest, tau)
     }
 
     /// The upper edge of the histogram bucket that contains `tau`. A bucket's values share their 11 leading bits, which
     /// is three decimal digits.
-    static func lastAlike(_ tau: UInt64) -> UInt64 { tau | (valuesAlike(tau) - 1) }
+    static func bucketEnd(_ tau: UInt64) -> UInt64 { tau | (bucketWidth(tau) - 1) }
 
     /// The width of the histogram bucket that contains `tau`.
-    static func valuesAlike(_ tau: UInt64) -> UInt64 {
+    static func bucketWidth(_ tau: UInt64) -> UInt64 {
         1 << UInt64(max(0, UInt64.bitWidth - tau.leadingZeroBitCount - 11))
     }
 
@@ -117,15 +117,15 @@ internal import Platform
 
     /// Adds `count` updates that follow the distribution in `other`. Does nothing if `other` is empty.
     func merge(_ other: StalenessRecorder, as count: UInt64) {
-        let share = Double(count) / Double(max(1, other.count))
+        let scale = Double(count) / Double(max(1, other.count))
         // Rounding cumulative counts makes the added updates sum up to `count`.
         var seen = UInt64(0)
         var added = UInt64(0)
         func add(_ tau: UInt64, _ times: UInt64) {
             seen += times
-            let next = seen == other.count ? count : UInt64((Double(seen) * share).rounded())
-            record(tau, count: next - added)
-            added = next
+            let scaledSeen = seen == other.count ? count : UInt64((Double(seen) * scale).rounded())
+            record(tau, count: scaledSeen - added)
+            added = scaledSeen
         }
         for tau in 0..<Self.exactValues where other.count(of: tau) > 0 { add(tau, other.count(of: tau)) }
         for (tau, times) in other.large.sorted(by: { $0.key < $1.key }) { add(min(tau, other.largest), times) }

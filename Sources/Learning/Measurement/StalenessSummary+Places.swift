@@ -26,7 +26,8 @@ extension StalenessSummary {
         }
         let places = places.prefix(perWorker.count)
         let cpus = Set(places.compactMap(\.cpu))
-        if places.count > (cpus.isEmpty ? cpuCount : cpus.count) { takesTurns = true }
+        let usableCPUs = cpus.isEmpty ? cpuCount : cpus.count
+        if places.count > usableCPUs { takesTurns = true }
         perCache = groups(by: places.map(\.cache))
         perNode = groups(by: places.map(\.node))
     }
@@ -40,11 +41,19 @@ extension StalenessSummary {
             let count = ranks.reduce(0) { $0 + perWorker[$1].count }
             let sum = ranks.reduce(0) { $0 + perWorker[$1].mean * Double(perWorker[$1].count) }
             let delays = delayedBy.map { matrix in
-                groups.map { _, others in ranks.reduce(0) { sum, i in others.reduce(sum) { $0 + matrix[i][$1] } } }
+                groups.map { _, otherRanks in Self.sum(of: matrix, rows: ranks, columns: otherRanks) }
             }
             return Group(
                 number: number, ranks: ranks, count: count, mean: count > 0 ? sum / Double(count) : nil,
                 delayedBy: delays)
         }
+    }
+
+    private static func sum(of matrix: [[UInt64]], rows: [Int], columns: [Int]) -> UInt64 {
+        var total: UInt64 = 0
+        for row in rows {
+            for column in columns { total += matrix[row][column] }
+        }
+        return total
     }
 }

@@ -29,7 +29,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
 
     /// Mean, percentiles and maximum of one distribution. If nothing was recorded, they are 0, and null in JSON.
     public struct Distribution: Codable, Sendable, Equatable {
-        /// The worker or the server that the distribution belongs to. Both are nil if it covers all workers.
+        /// The worker whose updates were counted. Nil unless the distribution is that of one worker.
         public var rank: Int?
         /// The server whose updates were counted. Nil unless the distribution is that of one server.
         public var server: Int?
@@ -191,13 +191,11 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var perNeighbour: [Neighbour]?
     /// For a model on several servers: the distribution over all workers' updates, by server.
     public var perServer: [Distribution]?
-    /// For a model on several servers: the number of reads, and how many of them were torn, that is, saw different
-    /// update counts on different servers.
+    /// For a model on several servers: the number of reads of the model.
     public var reads: UInt64?
     /// The number of `reads` that saw different update counts on different servers.
     public var tornReads: UInt64?
-    /// The number of gradients in flight when an update is applied, including its own: the mean over all updates, and
-    /// the maximum.
+    /// The mean number of gradients in flight when an update is applied, including its own.
     public var concurrencyMean: Double?
     /// The most gradients that were in flight at an update, including its own.
     public var concurrencyMax: Int?
@@ -211,7 +209,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// The part of the mean staleness that arose while workers waited for the lock. Its share of tau is estimated
     /// from the same sample as `lockWaits`.
     public var waitingForLock: StalenessParts.Mean?
-    /// The workers by last-level cache and by NUMA node, if they were pinned.
+    /// The staleness of pinned workers, grouped by last-level cache.
     public var perCache: [Group]?
     /// The staleness of pinned workers, grouped by NUMA node.
     public var perNode: [Group]?
@@ -241,7 +239,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         fitLaw()
     }
 
-    /// Summarises the recorders of all workers, and leaves `fit` to `fitLaw`.
+    /// Summarises the recorders of all workers, without a fitted distribution. `fitLaw` adds that.
     package init(
         _ counts: Counted, method: Method, every: Int, recorders: [StalenessRecorder],
         readSpans: [StalenessRecorder] = []
@@ -253,6 +251,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         all = Distribution(merged)
         let blocks = Blocks.map(of: recorders.count, length: 4) { $0.map { Distribution(recorders[$0], rank: $0) } }
         perWorker = Array(blocks.joined())
+        // Each unit of tau is one update during which a gradient was in flight. The 1 is the update's own gradient.
         if merged.count > 0 { concurrencyMean = Double(merged.sum) / Double(merged.count) + 1 }
         if !readSpans.isEmpty { readSpan = Distribution(StalenessRecorder(all: readSpans)) }
     }
@@ -363,6 +362,7 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
     package var pairs: Int
 
     /// The approximate standard error of the median, estimated from the quartiles under a normal distribution.
+    /// That error is 1.253 sigma / sqrt(n), and the quartiles are 1.349 sigma apart: 1.253 / 1.349 = 0.93.
     package var standardError: Double { 0.93 * (upperQuartile - lowerQuartile) / Double(pairs).squareRoot() }
     /// Whether the measurement is precise enough to report: two standard errors are at most 2 percent of the
     /// throughput.
@@ -439,15 +439,15 @@ public struct StalenessParts: Codable, Sendable, Equatable {
 }
 
 /// The mean staleness of consecutive periods of a run. If there are more than 512, neighbouring periods are joined.
+///
+/// A period consists of stretches. A stretch is the training between two evaluations.
 package struct StalenessOverTime: Sendable {
     private static let mostPeriods = 512
     /// The number of recorded updates and the sum of their staleness, at the end of the last stretch.
     private var seen: (count: UInt64, sum: UInt64) = (0, 0)
     private var periods: [(updates: UInt64, count: UInt64, sum: UInt64)] = []
-    /// A stretch is the training between two evaluations. `length` is the number of stretches in a full period, and
-    /// `filled` is the number in the last period so far.
-    private var length = 1
-    private var filled = 0
+    private var stretchesPerPeriod = 1
+    private var stretchesInLastPeriod = 0
 
     package init() {}
 
@@ -466,25 +466,23 @@ package struct StalenessOverTime: Sendable {
     /// up to `sum`. If `sum` is an estimate, it may be slightly less than in the last call.
     package mutating func note(updates: UInt64, count: UInt64, sum: UInt64) {
         let sum = max(sum, seen.sum)
-        let part = (updates: updates, count: count &- seen.count, sum: sum &- seen.sum)
+        let stretch = (updates: updates, count: count &- seen.count, sum: sum &- seen.sum)
         seen = (count, sum)
-        if filled > 0 && filled < length {
+        if stretchesInLastPeriod > 0 && stretchesInLastPeriod < stretchesPerPeriod {
             let last = periods[periods.count - 1]
-            periods[periods.count - 1] = (updates, last.count + part.count, last.sum &+ part.sum)
-            filled += 1
+            periods[periods.count - 1] = (updates, last.count + stretch.count, last.sum &+ stretch.sum)
+            stretchesInLastPeriod += 1
             return
         }
         if periods.count == Self.mostPeriods {
-            periods = stride(from: 0, to: Self.mostPeriods, by: 2).map {
-                (
-                    periods[$0 + 1].updates, periods[$0].count + periods[$0 + 1].count,
-                    periods[$0].sum &+ periods[$0 + 1].sum
-                )
+            periods = stride(from: 0, to: Self.mostPeriods, by: 2).map { index in
+                let (earlier, later) = (periods[index], periods[index + 1])
+                return (updates: later.updates, count: earlier.count + later.count, sum: earlier.sum &+ later.sum)
             }
-            length *= 2
+            stretchesPerPeriod *= 2
         }
-        periods.append(part)
-        filled = 1
+        periods.append(stretch)
+        stretchesInLastPeriod = 1
     }
 
     package var summary: [StalenessSummary.Period] {

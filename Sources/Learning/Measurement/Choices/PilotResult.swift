@@ -3,6 +3,8 @@
 internal import Platform
 
 /// The result of a pilot: short trial runs, and the step size that they chose.
+///
+/// `auto` is the automatic step size, which a run gets without a pilot.
 package struct PilotResult: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
         package let stepSize: Double
@@ -30,7 +32,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package var stepSize: Double?
     /// The Nesterov momentum of `trials`, if the pilot has added it; otherwise nil.
     package var momentum: Double?
-    /// The step size of a network's dense part over that of its table; nil unless the pilot has chosen it.
+    /// For a neural network on sparse rows: the step size of its dense part, divided by that of its first layer's
+    /// weights. Nil unless the pilot has chosen it.
     package var denseShare: Double?
     /// The duration of the pilot. No other time in the record includes it.
     package var seconds = 0.0
@@ -42,13 +45,18 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package init() {}
 
     /// The chosen step size as a multiple of `auto`.
-    package var factor: Double { stepSize.map { $0 / (trials.first?.stepSize ?? $0) } ?? 1 }
+    package var factor: Double {
+        guard let stepSize else { return 1 }
+        let auto = trials.first?.stepSize ?? stepSize
+        return stepSize / auto
+    }
 
     /// The step size for a second run, if the first one fails. It is nil, which stands for `auto`, if the pilot has
     /// exceeded `auto` or has added momentum to it. Otherwise it is a quarter of the failed step size.
     package var saferStepSize: Double? {
-        let isBeyondAuto = factor > 1 || factor == 1 && momentum != nil
-        return isBeyondAuto ? nil : (stepSize ?? trials.first?.stepSize).map { $0 / 4 }
+        let isBeyondAuto = factor > 1 || (factor == 1 && momentum != nil)
+        guard !isBeyondAuto, let failedStepSize = stepSize ?? trials.first?.stepSize else { return nil }
+        return failedStepSize / 4
     }
 
     package var note: Note? {
@@ -66,22 +74,23 @@ package struct PilotResult: Codable, Sendable, Equatable {
                 under: .stepSize, as: "lowered after a run with the pilot's choice failed")
         }
         let times = FigureText.Part.number(share, digits: 2)
-        var text: FigureText = "the run is too short for a pilot, so the step size is "
-        if share != 1 { text += "\(times) times " }
-        text += "auto"
+        if trials.isEmpty {
+            var text: FigureText = "the run is too short for a pilot, so the step size is "
+            if share != 1 { text += "\(times) times " }
+            text += "auto"
+            return AlgorithmFigure(Self.key, self, text: text, isRemark: true).summarised(under: .stepSize, as: nil)
+        }
+        let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
+        var text: FigureText =
+            stepSize == nil ? "a pilot kept the step size auto" : "a pilot chose the step size \(size)"
+        if momentum != nil { text += " and added momentum" }
+        if let denseShare { text += ", and \(.number(denseShare, digits: 3)) of that for the dense part," }
+        text += " in \(.seconds(seconds))"
+        if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
+        if !options.isEmpty { text += "; to repeat: \(options)" }
         var summary: FigureText = "chosen by a pilot (short trials)"
         if share != 1 { summary = "\(times) times a pilot's choice for a new model" }
-        if !trials.isEmpty {
-            let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
-            text = stepSize == nil ? "a pilot kept the step size auto" : "a pilot chose the step size \(size)"
-            if momentum != nil { text += " and added momentum" }
-            if let denseShare { text += ", and \(.number(denseShare, digits: 3)) of that for the dense part," }
-            text += " in \(.seconds(seconds))"
-            if share != 1 { text += " for a new model; the saved model continues with \(times) times that step size" }
-            if !options.isEmpty { text += "; to repeat: \(options)" }
-        }
-        return AlgorithmFigure(Self.key, self, text: text, isRemark: trials.isEmpty)
-            .summarised(under: .stepSize, as: trials.isEmpty ? nil : summary)
+        return AlgorithmFigure(Self.key, self, text: text).summarised(under: .stepSize, as: summary)
     }
 }
 

@@ -37,17 +37,21 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         ) {
             func value(_ point: TrainingPoint) -> Double? { byHeldOutRows ? point.loss : point.objective }
             let values = record.points.compactMap(value)
-            let all = record.evaluations
-            let kept = record.status == .diverged ? nil : record.points[record.keptPoint]
+            let keptPoint = record.status == .diverged ? nil : record.points[record.keptPoint]
             let noisyTail = values.suffix(endsByChance ? values.count / 3 : 0)
-            let finalValue = kept.flatMap(value).map { noisyTail.reduce($0, max) }
-            testLoss = record.test == nil || byHeldOutRows ? nil : kept?.loss
+            let finalValue = keptPoint.flatMap(value).map { noisyTail.reduce($0, max) }
+            let isLossOnTestRows = record.test != nil && !byHeldOutRows
+            testLoss = isLossOnTestRows ? keptPoint?.loss : nil
             self.stepSize = stepSize
             self.schedule = schedule
-            objective = finalValue?.isFinite == true ? finalValue : nil
-            blewUp = objective != nil && values.contains { $0 - values[0] > abs(values[0]) } ? true : nil
-            let afterLastMiss = all.lastIndex { !isTarget($0) }.map { $0 + 1 } ?? 0
-            secondsToTarget = objective == nil ? nil : all.dropFirst(afterLastMiss).first?.seconds
+            let endedFinite = finalValue?.isFinite == true
+            objective = endedFinite ? finalValue : nil
+            // Unlike `$0 > 2 * values[0]`, this also works for a negative initial value.
+            let hasDoubled = values.contains { $0 - values[0] > abs(values[0]) }
+            blewUp = endedFinite && hasDoubled ? true : nil
+            let evaluations = record.evaluations
+            let afterLastMiss = evaluations.lastIndex { !isTarget($0) }.map { $0 + 1 } ?? 0
+            secondsToTarget = endedFinite ? evaluations.dropFirst(afterLastMiss).first?.seconds : nil
         }
     }
 
@@ -88,6 +92,7 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         return rose ? "at the tuned step size, the loss first rose to twice its start" : nil
     }
 
+    /// The entry for the run record.
     package var figure: AlgorithmFigure {
         let sizes = trials.map(\.stepSize)
         let isByTime = trials.contains { $0.secondsToTarget != nil }

@@ -11,7 +11,7 @@ struct ConwayMaxwellPoisson: Sendable, Equatable {
     static let exponents = 0.02...10_000.0
 
     private let centre, nu: Double
-    /// The logarithm of the sum of all weights.
+    /// The logarithm of the sum of the weights (centre^tau / tau!)^nu over all tau.
     private var logSum = 0.0
     private(set) var mean = 0.0
 
@@ -20,21 +20,22 @@ struct ConwayMaxwellPoisson: Sendable, Equatable {
         self.centre = centre
         self.nu = nu
         let mode = centre.rounded(.down)
-        let peak = logWeight(of: mode)
-        // A wide bell far from 0 is so smooth that a few of its values give the sum.
+        let logPeak = logWeight(of: mode)
+        // A wide bell far from 0 is so smooth that one value can stand for `width` neighbours in the sum.
         let deviation = (centre / nu).squareRoot()
         let width = centre > 10 * deviation ? max(1, (deviation / 8).rounded(.down)) : 1
         var sum = 0.0
         var moment = 0.0
+        // Walk up and then down from the mode, until a weight relative to the peak is below a double's precision.
         for (first, step) in [(mode, width), (mode - width, -width)] {
             var tau = first
-            while tau >= 0, case let weight = exp(logWeight(of: tau) - peak), weight > 1e-17 {
+            while tau >= 0, case let weight = exp(logWeight(of: tau) - logPeak), weight > 1e-17 {
                 sum += weight
                 moment += weight * tau
                 tau += step
             }
         }
-        logSum = peak + log(width * sum)
+        logSum = logPeak + log(width * sum)
         mean = moment / sum
     }
 

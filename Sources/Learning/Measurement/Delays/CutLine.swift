@@ -2,17 +2,21 @@
 
 internal import Platform
 
-/// The last line of a log, if it has no line break and may be incomplete. A number that has lost digits is still a
-/// number, so only the lines above it can tell.
+/// Removes the last line of a log, if it has no line break and seems incomplete. A number that has lost digits is still
+/// a number, so only the lines above it can tell.
 enum CutLine {
+    /// The last line is compared with the lines in this many bytes at the end of the text.
+    private static let tailBytes = 1 << 14
+
     /// Returns `text` without the lines that are cut off, and adds notes on them. It may be several joined logs.
     static func removed(from text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8> {
         let kept = withoutThoseBeforeHeaders(text, name: name, notes: &notes)
-        guard kept.count < text.count,
+        let hadCutLines = kept.count < text.count
+        guard hadCutLines,
             let end = kept.lastIndex(where: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }),
             end + 1 < kept.endIndex
         else { return withoutLast(kept, name: name, notes: &notes) }
-        // The other workers were killed, so the last one probably was, too.
+        // Earlier logs were cut off, and the last one lacks its final line break. It was probably cut off, too.
         notes.append("\(name.printable): left out the last line, \(TableLine(bytes: kept[(end + 1)...]).shown), too")
         return kept[...end]
     }
@@ -22,15 +26,14 @@ enum CutLine {
     private static func withoutThoseBeforeHeaders(_ text: ArraySlice<UInt8>, name: String, notes: inout [String])
         -> ArraySlice<UInt8>
     {
-        guard let first = TableLine.all(in: text).first(where: { !$0.bytes.isEmpty }),
-            String(decoding: first.bytes, as: UTF8.self).contains(where: \.isLetter),
-            first.isComment || first.fields(separator: first.separator).allSatisfy({ Double($0) == nil })
-        else { return text }
+        guard let first = TableLine.all(in: text).first(where: { !$0.bytes.isEmpty }), isHeader(first) else {
+            return text
+        }
         let header = first.bytes
         let cut = TableLine.all(in: text).compactMap { line -> TableLine? in
             guard line.bytes.count > header.count, line.bytes.suffix(header.count) == header else { return nil }
             let beforeHeader = line.bytes.dropLast(header.count)
-            let hasDigit = beforeHeader.contains { $0 &- UInt8(ascii: "0") < 10 }
+            let hasDigit = beforeHeader.contains { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
             return hasDigit && !line.isComment ? TableLine(bytes: beforeHeader, number: line.number) : nil
         }
         guard let example = cut.first else { return text }
@@ -49,34 +52,39 @@ enum CutLine {
         return kept[...]
     }
 
+    /// Whether the line has a letter, and is a comment or has no numbers.
+    private static func isHeader(_ line: TableLine) -> Bool {
+        guard String(decoding: line.bytes, as: UTF8.self).contains(where: \.isLetter) else { return false }
+        return line.isComment || line.fields(separator: line.separator).allSatisfy { Double($0) == nil }
+    }
+
     /// Returns `text`, without its last line if that is clearly incomplete. Adds a note in that case, and also if the
     /// last number only may have lost digits.
     private static func withoutLast(_ text: ArraySlice<UInt8>, name: String, notes: inout [String]) -> ArraySlice<UInt8>
     {
         guard text.last != UInt8(ascii: "\n"), text.last != UInt8(ascii: "\r") else { return text }
         // The first line of the suffix may itself be cut off.
-        let tail = text.suffix(1 << 14)
+        let tail = text.suffix(tailBytes)
         let lines = Array(TableLine.all(in: tail).dropFirst(tail.count < text.count ? 1 : 0))
         let above = lines.dropLast().filter { !$0.isComment && !$0.bytes.isEmpty }
         guard let last = lines.last, !last.isComment, let separator = above.last?.separator else { return text }
         let fields = last.fields(separator: separator)
         let earlier = above.map { $0.fields(separator: separator) }
-        let numbers = earlier.compactMap { $0.last.flatMap(LogTable.number) }
-        guard let least = numbers.suffix(20).min(), let most = numbers.max() else { return text }
+        let lastColumn = earlier.compactMap { $0.last.flatMap(LogTable.number) }
+        guard let recentMinimum = lastColumn.suffix(20).min(), let maximum = lastColumn.max() else { return text }
 
         let value = fields.last.flatMap(LogTable.number)
         // In a short log, a faulty line is more likely a mistake, which the reader reports.
-        let isLong = numbers.count >= 20
-        let lacksField =
-            fields.count < earlier[earlier.count - 1].count
-            || fields.last?.isEmpty == true && earlier.allSatisfy { $0.last?.isEmpty == false }
-        let lacksDigits = value.map { $0 < least / 5 && least >= 100 } ?? false
-        if isLong, lacksField || lacksDigits {
+        let isLong = lastColumn.count >= 20
+        let lacksField = fields.count < earlier[earlier.count - 1].count
+        let lacksLastValue = fields.last?.isEmpty == true && earlier.allSatisfy { $0.last?.isEmpty == false }
+        // A lost digit divides a number by at least 10. Both tests below use 5, which leaves room for variation.
+        let lacksDigits = value.map { $0 < recentMinimum / 5 && recentMinimum >= 100 } ?? false
+        if isLong, lacksField || lacksLastValue || lacksDigits {
             notes.append("\(name.printable): left out the last line, \(last.shown), which is cut off")
             return text[..<last.bytes.startIndex]
         }
-        // With one more digit, the number would be at least ten times as large.
-        if let value, value > 0, value <= most / 5 + 1 {
+        if let value, value > 0, value <= maximum / 5 + 1 {
             notes.append(
                 "\(name.printable): the last line, \(last.shown), has no line break; "
                     + "if the program was killed, its last number may be cut off")

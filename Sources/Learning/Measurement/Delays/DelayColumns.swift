@@ -15,7 +15,7 @@ struct DelayColumns {
     /// below it.
     static let leastTimeStamp: UInt64 = 1_000_000_000
 
-    /// The delays of each worker, in the order of the file.
+    /// The delays of each worker, in the order of the file. Without a column of workers, the key is a column's index.
     private(set) var byWorker: [Int: [UInt64]] = [:]
     /// The delays of all workers, line by line; nil unless the caller has asked for them.
     private(set) var inOrder: [UInt64]?
@@ -28,34 +28,37 @@ struct DelayColumns {
     private var header: [String] = []
     /// The number of fields in a row; nil until the header or the first row has been read.
     private var width: Int?
-    /// The columns with delays, and the column with the worker, if there is one.
-    private var places: [Int] = []
-    private var workerPlace: Int?
-    private var countPlace: Int?
+    /// The indices of the columns with delays, and of those with the worker and the count, if the table has them.
+    private var delayColumns: [Int] = []
+    private var workerColumn: Int?
+    private var countColumn: Int?
     /// The unused columns in which all values so far could be counts.
     private var possibleCounts: [Int] = []
+    /// The sum of count * (tau + 1) so far. The 1 makes it an upper bound on the sum of the counts, too.
     private var weightedSum = 0.0
 
-    /// Skips missing values: columns may differ in length.
+    /// Reads the table, and skips missing values: columns may differ in length.
+    ///
+    /// If a column with an ambiguous name such as `n` turns out to hold a histogram's counts, the table is read again.
     init(_ table: LogTable, keepsOrder: Bool) throws(InputError) {
-        self = try Self(table, keepsOrder: keepsOrder, countPlace: nil)
-        guard countPlace == nil, let first = possibleCounts.first else { return }
+        self = try Self(table, keepsOrder: keepsOrder, countColumn: nil)
+        guard countColumn == nil, let firstPossible = possibleCounts.first else { return }
         let doubtful = LogColumns(header).doubtfulCount.flatMap { possibleCounts.contains($0) ? $0 : nil }
-        let column = TextLines.shown(header[doubtful ?? first])
+        let name = TextLines.shown(header[doubtful ?? firstPossible])
         // A histogram has each delay once.
         if let doubtful, byWorker.values.allSatisfy({ Set($0).count == $0.count }) {
-            self = try Self(table, keepsOrder: keepsOrder, countPlace: doubtful)
-            note = "the column \(column) was read as the number of updates with each delay"
+            self = try Self(table, keepsOrder: keepsOrder, countColumn: doubtful)
+            note = "the column \(name) was read as the number of updates with each delay"
         } else {
-            note = "each line was read as one update; if the column \(column) counts updates, call it count"
+            note = "each line was read as one update; if the column \(name) counts updates, call it count"
         }
     }
 
-    /// Reads the table once. `countPlace` is a column to read as counts, whatever its name.
-    private init(_ table: LogTable, keepsOrder: Bool, countPlace: Int?) throws(InputError) {
+    /// Reads the table once. `countColumn` is a column to read as counts, whatever its name.
+    private init(_ table: LogTable, keepsOrder: Bool, countColumn: Int?) throws(InputError) {
         inOrder = keepsOrder ? [] : nil
         self.table = table
-        self.countPlace = countPlace
+        self.countColumn = countColumn
         // Each field takes 8 bytes, in an array that needs up to three times as much while it grows.
         try table.requireMemory(bytesPerLine: 24, bytesPerField: 24)
         if let header = table.header { try take(header: header) }
@@ -63,58 +66,61 @@ struct DelayColumns {
         if byWorker.isEmpty {
             throw InputError(at: table.name, found: "no update", expected: StalenessSummary.expectedDelays)
         }
-        if workerPlace == nil && (places.count > 1 || header.isEmpty) { try checkValues() }
+        let areColumnsGuessed = workerColumn == nil && (delayColumns.count > 1 || header.isEmpty)
+        if areColumnsGuessed { try checkValues() }
     }
 
     /// Throws if a column's values do not look like delays: if they count up, look like time stamps or are sorted.
     private func checkValues() throws(InputError) {
-        let columns = places.map { byWorker[$0] ?? [] }
+        let columns = delayColumns.map { byWorker[$0] ?? [] }
         let areSorted = columns.map { zip($0, $0.dropFirst()).allSatisfy { $0 <= $1 } }
         for (k, values) in columns.enumerated() {
+            let isSortedUnlikeOthers = areSorted[k] && areSorted.contains(false)
             let found: String
             if Self.countsUp(values) {
                 found = "counts up like a step or a version"
-            } else if values.first ?? 0 >= Self.leastTimeStamp {
+            } else if let first = values.first, first >= Self.leastTimeStamp {
                 found = "looks like time stamps"
-            } else if areSorted[k], areSorted.contains(false), zip(values, values.dropFirst()).count(where: <) >= 8 {
+            } else if isSortedUnlikeOthers, zip(values, values.dropFirst()).count(where: <) >= 8 {
+                // A constant column is sorted, too, so the values must also rise several times.
                 found = "is sorted like a key"
             } else {
                 continue
             }
             throw InputError(
-                at: table.name, found: "column \(places[k] + 1) \(found)",
+                at: table.name, found: "column \(delayColumns[k] + 1) \(found)",
                 expected: "the delays of a worker in each column, or a header that names one column tau")
         }
     }
 
     /// Whether each of several columns was read as a worker.
-    var hasColumnForEachWorker: Bool { workerPlace == nil && byWorker.count > 1 }
+    var hasColumnForEachWorker: Bool { workerColumn == nil && byWorker.count > 1 }
 
     /// Whether the table says which worker had each delay.
-    var namesWorkers: Bool { workerPlace != nil || hasColumnForEachWorker }
+    var namesWorkers: Bool { workerColumn != nil || hasColumnForEachWorker }
 
     private mutating func read(_ row: LogTable.Row) throws(InputError) {
         let fields = row.fields
         if fields.allSatisfy(LogTable.isMissing) || fields == header { return }
         if width == nil {
-            // These names do not fit the next row, which is then refused.
+            // `LogTable` found no header, so names here do not fit the next row, which is then refused.
             if row.hasNames { return try take(header: row) }
             width = fields.count
-            places = Array(fields.indices)
+            delayColumns = Array(fields.indices)
         }
         guard fields.count == width else { throw table.refusal(row, expected: "as many fields as in the first line") }
-        func number(_ place: Int) throws(InputError) -> Int {
-            if let number = LogTable.number(fields[place]) { return number }
-            throw table.refusal(row, found: TextLines.shown(fields[place]), expected: "a whole number from 0")
+        func number(_ column: Int) throws(InputError) -> Int {
+            if let number = LogTable.number(fields[column]) { return number }
+            throw table.refusal(row, found: TextLines.shown(fields[column]), expected: "a whole number from 0")
         }
-        possibleCounts.removeAll { place in
-            let isCount = LogTable.number(fields[place]).map { $0 < Self.leastTimeStamp }
-            return !(isCount ?? LogTable.isMissing(fields[place]))
+        possibleCounts.removeAll { column in
+            guard let value = LogTable.number(fields[column]) else { return !LogTable.isMissing(fields[column]) }
+            return value >= Self.leastTimeStamp
         }
-        for place in places where !LogTable.isMissing(fields[place]) {
-            let worker = try workerPlace.map(number) ?? place
-            let tau = try number(place)
-            if let count = try countPlace.map(number) {
+        for column in delayColumns where !LogTable.isMissing(fields[column]) {
+            let worker = try workerColumn.map(number) ?? column
+            let tau = try number(column)
+            if let count = try countColumn.map(number) {
                 if count == 0 { continue }
                 weightedSum += Double(count) * (Double(tau) + 1)
                 guard weightedSum < Self.mostWeightedSum else {
@@ -133,18 +139,19 @@ struct DelayColumns {
         let columns = LogColumns(names)
         self.header = header.fields
         width = names.count
-        workerPlace = columns.worker
-        places = names.indices.filter { $0 != workerPlace && !Self.indexNames.contains(names[$0]) }
+        workerColumn = columns.worker
+        delayColumns = names.indices.filter { $0 != workerColumn && !Self.indexNames.contains(names[$0]) }
         if let tau = columns.tau {
-            possibleCounts = places.filter { $0 != tau }
-            places = [tau]
-            countPlace = countPlace ?? columns.count
+            possibleCounts = delayColumns.filter { $0 != tau }
+            delayColumns = [tau]
+            countColumn = countColumn ?? columns.count
         }
-        if countPlace == nil, names.contains(where: Self.shareNames.contains) {
+        if countColumn == nil, names.contains(where: Self.shareNames.contains) {
             throw table.refusal(header, expected: "a line for each update, or a histogram with a column count")
         }
         // Next to a column of workers, only one column can hold their delays.
-        if places.isEmpty || workerPlace != nil && places.count > 1 || !Self.mayHoldDelays(places.map { names[$0] }) {
+        let isAmbiguous = workerColumn != nil && delayColumns.count > 1
+        if delayColumns.isEmpty || isAmbiguous || !Self.mayHoldDelays(delayColumns.map { names[$0] }) {
             throw table.refusal(header, expected: "a header that names one column tau, or workers such as w0,w1")
         }
     }
@@ -153,18 +160,19 @@ struct DelayColumns {
     private static func mayHoldDelays(_ names: [String]) -> Bool {
         let areNumbered =
             names.allSatisfy { $0.contains(where: \.isNumber) } && Set(names.map { $0.filter(\.isLetter) }).count == 1
-        return areNumbered || names.allSatisfy { $0.count == 1 }
-            || names.allSatisfy { name in mentionsDelays(name) || LogColumns.workerWords.contains { name.contains($0) }
-            }
+        if areNumbered || names.allSatisfy({ $0.count == 1 }) { return true }
+        return names.allSatisfy { name in
+            mentionsDelays(name) || LogColumns.workerWords.contains { name.contains($0) }
+        }
     }
 
-    /// `text` is in lower case.
+    /// Whether `text`, which must be in lower case, contains a word for delays.
     static func mentionsDelays(_ text: String) -> Bool {
         (LogColumns.delayNames + ["stale", "lag"]).contains { text.contains($0) }
     }
 
-    /// Whether the values look like a counter, not like delays: nearly every value exceeds the one eight lines above
-    /// it.
+    /// Whether the values look like a counter, not like delays: at least 99 percent of them exceed the value eight
+    /// lines above.
     private static func countsUp(_ values: [UInt64]) -> Bool {
         let rises = zip(values, values.dropFirst(8)).count { $0 < $1 }
         return values.count >= 16 && 100 * rises >= 99 * (values.count - 8)

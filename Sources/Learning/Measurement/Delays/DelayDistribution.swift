@@ -2,7 +2,7 @@
 
 internal import Glibc
 
-/// A probability distribution of tau, as `delayed-sgd:law=` takes it.
+/// A probability distribution of the staleness tau, as `delayed-sgd:law=` takes it.
 package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
     package enum Family: String, CaseIterable, Sendable {
         case constant, geometric, poisson, binomial
@@ -21,10 +21,11 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
     private static let negligible = 1e-16
 
     let family: Family
-    /// The parameters in the order in which `law=` takes them. By family: TAU; RATIO; MEAN; MEAN and TRIALS; MEAN and
-    /// SHAPE; CENTRE and NU.
+    /// The parameters in the order in which `law=` takes them: `constant:TAU`, `geometric:RATIO`, `poisson:MEAN`,
+    /// `binomial:MEAN:TRIALS`, `negative-binomial:MEAN:SHAPE` and `conway-maxwell-poisson:CENTRE:NU`.
     let parameters: [Double]
-    private var conway: ConwayMaxwellPoisson?
+    /// Set only for that family, and only if CENTRE is positive.
+    private var conwayMaxwell: ConwayMaxwellPoisson?
 
     /// Nil if a parameter is out of range, or if delays above `longest` are possible.
     init?(_ family: Family, _ parameters: [Double]) {
@@ -45,7 +46,7 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
             case .conwayMaxwellPoisson: ConwayMaxwellPoisson.exponents.contains(parameters[1])
             }
         if isValid && family == .conwayMaxwellPoisson && parameters[0] > 0 {
-            conway = ConwayMaxwellPoisson(centre: parameters[0], nu: parameters[1])
+            conwayMaxwell = ConwayMaxwellPoisson(centre: parameters[0], nu: parameters[1])
         }
         guard isValid, family == .constant || probability(of: Self.longest) < Self.negligible else { return nil }
     }
@@ -64,7 +65,9 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
     }
 
     package var mean: Double {
-        conway?.mean ?? (family == .geometric ? parameters[0] / (1 - parameters[0]) : parameters[0])
+        if let conwayMaxwell { return conwayMaxwell.mean }
+        // A geometric distribution with P(tau) = (1 - r) r^tau has the mean r / (1 - r).
+        return family == .geometric ? parameters[0] / (1 - parameters[0]) : parameters[0]
     }
 
     /// The smallest delay that 99 percent of all do not exceed.
@@ -95,22 +98,23 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
         let k = Double(tau)
         let first = parameters[0]
         if tau < 0 { return 0 }
+        // In every family, a first parameter of 0 means that there is never a delay.
         if first == 0 { return tau == 0 ? 1 : 0 }
         switch family {
         case .constant: return k == first ? 1 : 0
         case .geometric: return (1 - first) * pow(first, k)
         case .poisson: return exp(k * log(first) - first - Self.logGamma(k + 1))
         case .binomial:
-            let trials = parameters[1]
+            let (mean, trials) = (first, parameters[1])
             if k > trials { return 0 }
-            if first == trials { return k == trials ? 1 : 0 }
+            if mean == trials { return k == trials ? 1 : 0 }
             let logCombinations = Self.logGamma(trials + 1) - Self.logGamma(k + 1) - Self.logGamma(trials - k + 1)
-            return exp(logCombinations + k * log(first / trials) + (trials - k) * log1p(-first / trials))
+            return exp(logCombinations + k * log(mean / trials) + (trials - k) * log1p(-mean / trials))
         case .negativeBinomial:
-            let shape = parameters[1]
+            let (mean, shape) = (first, parameters[1])
             let logCombinations = Self.logGamma(k + shape) - Self.logGamma(shape) - Self.logGamma(k + 1)
-            return exp(logCombinations - shape * log1p(first / shape) + k * (log(first) - log(first + shape)))
-        case .conwayMaxwellPoisson: return conway?.probability(of: k) ?? 0
+            return exp(logCombinations - shape * log1p(mean / shape) + k * (log(mean) - log(mean + shape)))
+        case .conwayMaxwellPoisson: return conwayMaxwell?.probability(of: k) ?? 0
         }
     }
 

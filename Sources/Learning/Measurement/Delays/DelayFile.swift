@@ -11,7 +11,8 @@ enum DelayFile {
 
     init(_ bytes: ArraySlice<UInt8>) {
         let head = bytes.prefix(1 << 16).drop { " \t\r\n".utf8.contains($0) }
-        if head.starts(with: "{".utf8) || head.starts(with: "[".utf8) && head.contains(UInt8(ascii: "{")) {
+        let isArrayOfObjects = head.starts(with: "[".utf8) && head.contains(UInt8(ascii: "{"))
+        if head.starts(with: "{".utf8) || isArrayOfObjects {
             self = .json
         } else if head.starts(with: StoredDelays.columns.utf8) {
             self = .histograms

@@ -49,6 +49,7 @@ package struct DelayFitter {
 
     /// The best distribution of one family, and its total variation distance from the histogram.
     package struct Candidate: Sendable {
+        /// Nil if the estimated parameters are out of range. `distance` then keeps its largest possible value.
         package var law: DelayDistribution?
         package var distance = 1.0
         package var fits = false
@@ -62,6 +63,7 @@ package struct DelayFitter {
 
     private let cells: [Cell]
     private let estimator: DelayEstimator
+    /// The most frequent tau, and the 99th percentile, as they were measured.
     private let mode, p99: Double
     /// The number of updates that were observed.
     private let samples: Double
@@ -71,14 +73,17 @@ package struct DelayFitter {
     /// `distribution` must not be empty. `every` is the sampling period: one update in this many was observed.
     package init(_ distribution: StalenessSummary.Distribution, every: Int) {
         let count = Double(distribution.count)
+        // The histogram has pairs [tau, count]. A large tau stands for a bucket of several values.
         cells = distribution.histogram.map { pair in
-            let last = StalenessRecorder.lastAlike(pair[0])
-            let width = Int(StalenessRecorder.valuesAlike(last))
+            let last = StalenessRecorder.bucketEnd(pair[0])
+            let width = Int(StalenessRecorder.bucketWidth(last))
             return Cell(middle: Int(last) - width / 2, width: width, share: Double(pair[1]) / count)
         }
         estimator = DelayEstimator(cells)
-        mode = Double(distribution.histogram.max { $0[1] < $1[1] }?[0] ?? 0)
-        p99 = Double(cells.quantile(0.99, weight: \.share).map { distribution.histogram[$0][0] } ?? 0)
+        let mostFrequent = distribution.histogram.max { $0[1] < $1[1] }
+        mode = Double(mostFrequent?[0] ?? 0)
+        let p99Index = cells.quantile(0.99, weight: \.share)
+        p99 = Double(p99Index.map { distribution.histogram[$0][0] } ?? 0)
         samples = max(1, count / Double(max(1, every)))
     }
 
@@ -88,6 +93,7 @@ package struct DelayFitter {
         // If a constant delay already fits, skip the binomial distribution. Its fit would have a mean close to its
         // number of trials, and would just reproduce the constant.
         let flexible: [Family] = best.fits ? [.negativeBinomial] : [.binomial, .negativeBinomial]
+        // Once a fit is within the noise, no other family can be closer by more than the noise.
         for families in [[.geometric, .poisson], flexible] where !best.fits || best.distance > margin {
             best = preferring(best, to: closest(candidates(families)))
         }
@@ -120,10 +126,12 @@ package struct DelayFitter {
         let distance = max(0, 1 - common)
         // Rounding must not let a distance of exactly `tolerance` pass.
         let isClose = distance + 1e-9 < Self.tolerance + (isConstant ? 0 : samplingDistance)
-        return Candidate(law: law, distance: distance, fits: isClose && abs(Double(law.p99) - p99) <= max(1, p99 / 10))
+        let fits = isClose && abs(Double(law.p99) - p99) <= max(1, p99 / 10)
+        return Candidate(law: law, distance: distance, fits: fits)
     }
 
     private func estimates(of law: DelayDistribution) -> [StalenessSummary.Fit.Estimate] {
+        // These are errors of logarithms. Multiplying by d(parameter) / d(logarithm) gives the parameter's own error.
         let errors = estimator.relativeErrors(of: law, samples: samples)
         if law.family == .binomial {
             return [
@@ -138,13 +146,15 @@ package struct DelayFitter {
             default: ["mean", "shape"]
             }
         return law.parameters.enumerated().map { k, value in
-            // The ratio is mean / (1 + mean).
+            // The ratio r is mean / (1 + mean), so dr / dlog(mean) = r (1 - r).
             let slope = law.family == .geometric ? value * (1 - value) : value
             return .init(parameter: names[k], value: value, standardError: errors.map { slope * $0[k] })
         }
     }
 
     /// The expected distance between a histogram of `samples` updates and the distribution that they come from.
+    ///
+    /// Each cell adds half its mean absolute error, which is sigma / sqrt(2 pi) with sigma^2 = p (1 - p) / samples.
     private var samplingDistance: Double {
         cells.reduce(0) { $0 + min($1.share, ($1.share * (1 - $1.share) / (2 * .pi * samples)).squareRoot()) }
     }
@@ -155,15 +165,18 @@ package struct DelayFitter {
         return other.distance < simple.distance - margin ? other : simple
     }
 
+    /// The closest of the candidates that fit, or of all if none fits.
     private func closest(_ candidates: [Candidate]) -> Candidate {
         candidates.min { $0.fits != $1.fits ? $0.fits : $0.distance < $1.distance } ?? Candidate()
     }
 
     /// The distribution with the parameters `point`, rounded as they are printed.
     private func law(_ family: Family, _ point: SIMD2<Double>) -> DelayDistribution? {
+        /// Rounds to the decimals that give `scale` four significant digits, but to at most 12.
         func rounded(_ value: Double, scale: Double) -> Double {
-            let unit = pow(10, min(12, max(0, 3 - floor(log10(scale)))))
-            return (value * unit).rounded() / unit
+            let decimals = min(12, max(0, 3 - floor(log10(scale))))
+            let multiplier = pow(10, decimals)
+            return (value * multiplier).rounded() / multiplier
         }
         let ratio = point.x / (1 + point.x)
         var parameters = [

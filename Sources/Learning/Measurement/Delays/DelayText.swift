@@ -4,14 +4,16 @@ internal import Platform
 
 /// The content of a log of updates, or of a table of delays.
 enum DelayText {
+    /// A log, with a line `worker,readVersion,writeVersion` for each update.
     case updates([LoggedUpdate])
     case columns(DelayColumns)
 
     /// The bytes after the byte order mark. Throws unless they are text in UTF-8, apart from a last line that is cut off.
     static func text(of bytes: [UInt8], name: String, expected: String) throws(InputError) -> ArraySlice<UInt8> {
         let text = bytes[try ByteOrderMark.length(in: bytes, name: name)...]
-        let lines = text.lastIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }.map { text[...$0] } ?? text
-        try TextLines.requireText(lines, name: name, expected: expected)
+        let lastBreak = text.lastIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+        let wholeLines = lastBreak.map { text[...$0] } ?? text
+        try TextLines.requireText(wholeLines, name: name, expected: expected)
         return text
     }
 
@@ -44,10 +46,11 @@ enum DelayText {
         let columns = LogColumns(first.fields)
         let words = first.fields.map { $0.lowercased() }
         let isMisspelt = words.count > 2 && words.contains { $0.hasPrefix("write") || $0.hasSuffix("version") }
-        return columns.ofUpdates != nil || columns.tau == nil && isMisspelt
+        return columns.ofUpdates != nil || (columns.tau == nil && isMisspelt)
     }
 
-    /// Whether the first row has three whole numbers. Separators may follow them if they do so in the next rows, too.
+    /// Whether the first row has three whole numbers. Further fields are allowed if they are empty in the first 1,000
+    /// rows.
     private static func hasThreeColumns(_ table: LogTable) -> Bool {
         let rows = Array(table.rows.lazy.filter { !$0.line.isComment }.prefix(1_000))
         guard let first = rows.first?.fields, first.prefix(3).compactMap(LogTable.number).count == 3 else {
@@ -66,10 +69,11 @@ enum DelayText {
             updates = try UpdateLogReader.updates(in: table, notes: &notes)
         } catch {
             guard let columns = try? DelayColumns(table, keepsOrder: keepsOrder) else { throw error }
+            // In a log, the second and third column would be the read version and the write version.
             let pairs = Array(zip(columns.byWorker[1] ?? [], columns.byWorker[2] ?? []))
             // More than one line, and more than 5% of all, must be impossible in a log.
             let writesBeforeReads = pairs.count { read, write in write < read }
-            guard 20 * writesBeforeReads > max(20, pairs.count) else { throw error }
+            guard writesBeforeReads > 1, 20 * writesBeforeReads > pairs.count else { throw error }
             return .columns(columns)
         }
         if UpdateLogReader.repeatsVersions(updates) {

@@ -18,8 +18,8 @@ package enum DelayTrace: Sendable, Equatable {
     /// If the file has several settings, `run` selects one by its line in the table that the command printed, counted
     /// from 1. The seeds of that setting are pooled.
     package init(reading path: String, run: Int? = nil, notes: inout [String]) throws(InputError) {
-        let (name, all) = try InputFiles.unpackedContents(of: path, expected: Self.expected)
-        let bytes = try DelayText.text(of: all, name: name, expected: Self.expected)
+        let (name, contents) = try InputFiles.unpackedContents(of: path, expected: Self.expected)
+        let bytes = try DelayText.text(of: contents, name: name, expected: Self.expected)
         switch DelayFile(bytes) {
         case .json: try self.init(StoredDelays.all(json: bytes, name: name), run: run, name: name)
         case .histograms:
@@ -51,6 +51,7 @@ package enum DelayTrace: Sendable, Equatable {
             delays = updates.map(\.tau)
         case .columns(let columns) where columns.counts.isEmpty: delays = columns.inOrder ?? []
         case .columns(let columns):
+            // The table is a histogram, which has no order.
             let pairs = columns.counts.flatMap { worker, counts in zip(columns.byWorker[worker] ?? [], counts) }
             self = try Self.pooling(pairs.map { [$0, $1] }, run: nil, name: name)
             return
@@ -61,22 +62,25 @@ package enum DelayTrace: Sendable, Equatable {
 
     /// Pools the seeds of the setting that `run` selects.
     private init(_ runs: [StoredDelays], run: Int?, name: String) throws(InputError) {
-        let lines = StoredDelays.byLine(runs)
-        let names = lines.enumerated().map { "run=\($0 + 1)" + ($1[0].label.isEmpty ? "" : " (\($1[0].label))") }
-        let selectsOneSetting = run.map { lines.indices.contains($0 - 1) } ?? (lines.count <= 1)
+        let settings = StoredDelays.bySetting(runs)
+        let names = settings.enumerated().map { index, seeds -> String in
+            let label = seeds[0].label
+            return "run=\(index + 1)" + (label.isEmpty ? "" : " (\(label))")
+        }
+        let selectsOneSetting = run.map { settings.indices.contains($0 - 1) } ?? (settings.count <= 1)
         guard selectsOneSetting else {
             throw InputError(
-                at: name, found: "\(lines.count) run\(lines.count == 1 ? "" : "s")",
+                at: name, found: "\(settings.count) run\(settings.count == 1 ? "" : "s")",
                 expected: "one of the settings " + names.prefix(8).joined(separator: ", ")
-                    + (lines.count > 8 ? ", …" : ""))
+                    + (settings.count > 8 ? ", …" : ""))
         }
-        let chosen = lines.isEmpty ? [] : lines[(run ?? 1) - 1]
+        let chosen = settings.isEmpty ? [] : settings[(run ?? 1) - 1]
         let label = chosen.first?.label ?? ""
         let source = label + (chosen.count > 1 ? ", \(chosen.count) seeds" : "")
         self = try Self.pooling(chosen.flatMap(\.histogram), run: label.isEmpty ? nil : source.printable, name: name)
     }
 
-    /// The histogram of pairs of a tau and its count, in which a tau may occur several times.
+    /// Makes a histogram from pairs [tau, count]. If a tau occurs in several pairs, their counts are added.
     private static func pooling(_ pairs: [[UInt64]], run: String?, name: String) throws(InputError) -> DelayTrace {
         let counted = pairs.filter { $0[1] > 0 }.map { ($0[0], Double($0[1])) }
         let counts = Dictionary(counted, uniquingKeysWith: +).sorted { $0.key < $1.key }

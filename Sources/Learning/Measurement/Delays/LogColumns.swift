@@ -1,6 +1,6 @@
 // Recognises the columns of a log by their names.
 
-/// The names of a log's columns, in lower case and without marks such as `_`.
+/// Finds the indices of a log's columns by their names. Case and marks such as `_` are ignored.
 struct LogColumns {
     static let delayNames: Set = ["tau", "delay", "staleness"]
     static let workerWords = ["worker", "rank", "thread"]

@@ -18,8 +18,8 @@ struct LogTable {
     private var separator = TableLine.blank
     /// The lines above the table. Joined logs repeat them.
     private var titles: [TableLine] = []
-    /// The numbers of the lines that sum up others.
-    private var totals: Set<Int> = []
+    /// The line numbers of the rows of totals or means.
+    private var totalLines: Set<Int> = []
 
     /// The header and the first row are searched for in this many lines, apart from comments.
     private static let mostLinesAbove = 12
@@ -34,22 +34,22 @@ struct LogTable {
         let content = top.filter { !$0.line.isComment }
         guard let first = header ?? Self.firstRow(among: content) else { return }
         // A header in a comment need not have the separator of the rows.
-        let below = first.line.isComment ? content.first { !$0.hasNames } : nil
-        separator = (below ?? first).line.separator
+        let rowBelowComment = first.line.isComment ? content.first { !$0.hasNames } : nil
+        separator = (rowBelowComment ?? first).line.separator
         titles = content.map(\.line).filter { $0.number < first.line.number }
         notes += titles.map { "\(name.printable): line \($0.number) is left out: \($0.shown) is a title" }
-        totals = findTotals()
-        if let number = totals.min() {
-            let more = totals.count > 1 ? ", and \(totals.count - 1) more like it" : ""
+        totalLines = findTotals()
+        if let number = totalLines.min() {
+            let more = totalLines.count > 1 ? ", and \(totalLines.count - 1) more like it" : ""
             notes.append("\(name.printable): line \(number) is left out\(more): it sums up the rows above it")
         }
     }
 
-    /// The lines below the header.
+    /// The lines below the header, split into fields, without titles, totals and empty lines.
     var rows: some Sequence<Row> {
         let hasNamedColumns = (header?.fields.count ?? 0) > 1
-        return lines.lazy.compactMap { line -> Row? in
-            if totals.contains(line.number) || titles.contains(where: { $0.bytes == line.bytes }) { return nil }
+        return linesBelowHeader.lazy.compactMap { line -> Row? in
+            if totalLines.contains(line.number) || titles.contains(where: { $0.bytes == line.bytes }) { return nil }
             // Only a table with several named columns can have text, in which a `#` is no comment.
             let content = hasNamedColumns || line.isComment ? line : line.withoutComment
             let fields = content.fields(separator: line.isComment ? line.separator : separator)
@@ -86,9 +86,10 @@ struct LogTable {
 
     // MARK: Around the rows
 
-    private var lines: some Sequence<TableLine> {
-        let above = header?.line.number ?? 0
-        return TableLine.all(in: text).lazy.filter { $0.number > above }
+    /// All lines if there is no header.
+    private var linesBelowHeader: some Sequence<TableLine> {
+        let headerLine = header?.line.number ?? 0
+        return TableLine.all(in: text).lazy.filter { $0.number > headerLine }
     }
 
     /// The first lines that have values, each split at its own separator. They end with the first row of numbers.
@@ -96,13 +97,16 @@ struct LogTable {
         var top: [Row] = []
         var contentLines = 0
         for whole in TableLine.all(in: text) {
-            let line =
-                whole.isComment || whole.withoutComment.separator != TableLine.blank ? whole : whole.withoutComment
+            // Remove a trailing comment only if blanks separate the fields. Otherwise `#` may belong to a field.
+            let staysWhole = whole.isComment || whole.withoutComment.separator != TableLine.blank
+            let line = staysWhole ? whole : whole.withoutComment
             let row = Row(line: line, fields: line.fields(separator: line.separator))
-            if row.fields.allSatisfy(isMissing) || line.isComment && !row.namesKnownColumns { continue }
+            let isPlainComment = line.isComment && !row.namesKnownColumns
+            if row.fields.allSatisfy(isMissing) || isPlainComment { continue }
             top.append(row)
             if !line.isComment { contentLines += 1 }
-            if !row.hasNames && row.hasOnlyNumbers || contentLines > mostLinesAbove { break }
+            let isRowOfNumbers = !row.hasNames && row.hasOnlyNumbers
+            if isRowOfNumbers || contentLines > mostLinesAbove { break }
         }
         return top
     }
@@ -129,19 +133,23 @@ struct LogTable {
         let above = content.dropLast()
         let areTitles =
             switch row.valueCount {
+            // Above a single column, a title must mention delays.
             case 1: DelayColumns.mentionsDelays(above.flatMap(\.fields).joined().lowercased())
             // `1,5` below a single name may have a decimal comma.
             case 2: false
+            // Above several columns, a title has one field only.
             default: above.allSatisfy { $0.line.fields(separator: row.line.separator).count { !$0.isEmpty } == 1 }
             }
         return areTitles ? row : content.first
     }
 
-    /// The lines that begin with a word such as `Total`. If two lines in a row do, the word is a value of its column.
+    /// The lines that begin with a word such as `Total`. Returns none if two successive lines begin with the same
+    /// word, because it is then a value of its column.
     private func findTotals() -> Set<Int> {
         var wordByLine: [Int: String] = [:]
         let initials = Set(Self.wordsForTotals.compactMap(\.utf8.first))
-        for line in lines {
+        for line in linesBelowHeader {
+            // Check the first letter, in lower case, before splitting the line.
             guard let initial = line.bytes.first(where: { !" \t\",;".utf8.contains($0) }),
                 initials.contains(initial | 0x20),
                 let word = line.fields(separator: separator).first(where: { !$0.isEmpty })?.lowercased(),
@@ -157,8 +165,9 @@ struct LogTable {
 extension LogTable.Row {
     /// Whether the fields may be the names of columns. pandas writes the names `,0,1,2` by default.
     var hasNames: Bool {
-        fields.allSatisfy { Double($0) == nil } && !fields.allSatisfy(LogTable.isMissing)
-            || fields.count > 1 && fields == [""] + (0..<fields.count - 1).map { "\($0)" }
+        let hasNoNumbers = fields.allSatisfy { Double($0) == nil }
+        if hasNoNumbers && !fields.allSatisfy(LogTable.isMissing) { return true }
+        return fields.count > 1 && fields == [""] + (0..<fields.count - 1).map { "\($0)" }
     }
 
     var hasOnlyNumbers: Bool { fields.allSatisfy { Double($0) != nil || LogTable.isMissing($0) } }
@@ -172,6 +181,6 @@ extension LogTable.Row {
         let columns = LogColumns(fields)
         // One known word in a comment is not enough, as in `# staleness log`.
         let isProse = line.isComment && fields.count > 1 && columns.worker == nil && columns.count == nil
-        return columns.ofUpdates != nil || columns.tau != nil && !isProse
+        return columns.ofUpdates != nil || (columns.tau != nil && !isProse)
     }
 }

@@ -7,6 +7,7 @@ extension StalenessSummary {
     static let form = UpdateLogReader.columns.joined(separator: ",")
     package static let expectedDelays = "a line \(form) for each update, or columns of delays"
     private static let mostWorkers = 1 << 16
+    /// The largest size of a log.
     package static let mostBytes = 1 << 32
     /// The maximum number of periods in `overTime`.
     private static let mostPeriods = 64
@@ -56,8 +57,10 @@ extension StalenessSummary {
         try Self.check(workers: workers, name: name)
         let ids = columns.byWorker.keys.sorted()
         self.init(workers: ids) { rank in
+            let taus = columns.byWorker[ids[rank]] ?? []
+            // Only a histogram has counts. Otherwise each line is one update.
             let counts = columns.counts[ids[rank]]
-            return (columns.byWorker[ids[rank]] ?? []).enumerated().map { ($1, counts?[$0] ?? 1) }
+            return taus.enumerated().map { line, tau in (tau, counts?[line] ?? 1) }
         }
         if !columns.namesWorkers {
             perWorker = []
@@ -83,16 +86,17 @@ extension StalenessSummary {
         let ids = Set(updates.lazy.map(\.worker)).sorted()
         let workers = ids.count
         try Self.check(workers: workers, name: name)
+        // Replace the log's worker numbers by ranks from 0.
         let ranks = Dictionary(uniqueKeysWithValues: zip(ids, 0...))
         for i in updates.indices { updates[i].worker = ranks[updates[i].worker]! }
         var taus = [[UInt64]](repeating: [], count: workers)
         for update in updates { taus[update.worker].append(update.tau) }
         self.init(workers: ids) { rank in
-            defer { taus[rank] = [] }
+            defer { taus[rank] = [] }  // Frees the memory early.
             return taus[rank].map { ($0, 1) }
         }
         updates.sort { $0.write < $1.write }
-        delayedBy = Self.delays(updates, workers: workers)
+        delayedBy = Self.delayMatrix(updates, workers: workers)
         overTime = Self.periods(updates)
         var successive = Array(repeating: SuccessiveDelays(workers: workers), count: workers)
         for update in updates { successive[update.worker].record(update.tau) }
@@ -117,29 +121,33 @@ extension StalenessSummary {
     /// its own worker's previous update.
     private static func countsOwnWrite(_ updates: [LoggedUpdate]) -> Bool {
         guard let first = updates.first, updates.allSatisfy({ $0.tau > 0 }) else { return false }
-        return first.read == 0 && first.tau == 1
-            || zip(updates, updates.dropFirst()).contains {
-                $1.tau == 1 && $1.read == $0.write && $1.worker == $0.worker
-            }
+        if first.read == 0 && first.tau == 1 { return true }
+        return zip(updates, updates.dropFirst()).contains { previous, update in
+            update.tau == 1 && update.read == previous.write && update.worker == previous.worker
+        }
     }
 
     /// Returns the matrix of who delayed whom. Row i, column j counts the updates by worker j between the reads and the
     /// writes of worker i. Nil if the log lacks some updates, because their workers are then unknown.
-    private static func delays(_ updates: [LoggedUpdate], workers: Int) -> [[UInt64]]? {
-        guard workers <= UpdateOrder.mostWorkers, let first = updates.first?.write else { return nil }
-        let reads = updates.sorted { $0.read < $1.read }
-        guard reads[0].read >= first, zip(updates, first...).allSatisfy({ $0.write == $1 }) else { return nil }
-        /// The number of updates by each worker before the version that the loop has reached.
-        var before = [Int](repeating: 0, count: workers)
-        var delays = [[Int]](repeating: before, count: workers)
-        var next = 0
+    /// `updates` must be sorted by write version.
+    private static func delayMatrix(_ updates: [LoggedUpdate], workers: Int) -> [[UInt64]]? {
+        guard workers <= UpdateOrder.mostWorkers, let firstWrite = updates.first?.write else { return nil }
+        let byRead = updates.sorted { $0.read < $1.read }
+        // The log is complete if no read precedes its first write, and the write versions have no gap.
+        guard byRead[0].read >= firstWrite else { return nil }
+        guard zip(updates, firstWrite...).allSatisfy({ update, version in update.write == version }) else { return nil }
+        // Walk through the versions, and count each worker's writes. An update missed the counts at its write minus the
+        // counts at its read. So a read subtracts the counts from its worker's row, and a write adds them.
+        var writesSoFar = [Int](repeating: 0, count: workers)
+        var delays = [[Int]](repeating: writesSoFar, count: workers)
+        var nextRead = 0
         for update in updates {
-            while next < reads.count, reads[next].read == update.write {
-                for j in 0..<workers { delays[reads[next].worker][j] -= before[j] }
-                next += 1
+            while nextRead < byRead.count, byRead[nextRead].read == update.write {
+                for j in 0..<workers { delays[byRead[nextRead].worker][j] -= writesSoFar[j] }
+                nextRead += 1
             }
-            for j in 0..<workers { delays[update.worker][j] += before[j] }
-            before[update.worker] += 1
+            for j in 0..<workers { delays[update.worker][j] += writesSoFar[j] }
+            writesSoFar[update.worker] += 1
         }
         return delays.map { row in row.map { UInt64($0) } }
     }

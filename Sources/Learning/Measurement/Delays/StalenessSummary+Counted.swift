@@ -14,6 +14,7 @@ extension StalenessSummary {
             for delay in delays { all.record(delay.tau, count: delay.count) }
             return Distribution(delays, rank: rank)
         }
+        // A recorder for each worker would take too much memory, so use one for all, and then replace `perWorker`.
         self.init(method: .exact, every: 1, recorders: [all])
         self.perWorker = perWorker
         workerIDs = ids.elementsEqual(ids.indices) ? nil : ids
@@ -42,7 +43,8 @@ extension StalenessSummary.Distribution {
         mean = Double(sum) / Double(count)
         var counts: [UInt64: UInt64] = [:]
         for delay in delays {
-            let bucket = StalenessRecorder.lastAlike(Swift.min(delay.tau, StalenessRecorder.largestTrackable))
+            let bucket = StalenessRecorder.bucketEnd(Swift.min(delay.tau, StalenessRecorder.largestTrackable))
+            // Large values share a bucket. It is named by its upper edge, or by the maximum if that is lower.
             counts[Swift.min(bucket, max), default: 0] &+= delay.count
         }
         histogram = counts.sorted { $0.key < $1.key }.map { [$0.key, $0.value] }
@@ -53,6 +55,8 @@ extension StalenessSummary.Distribution {
 
     /// The smallest value that at least this percentage of the updates do not exceed.
     private func value(atPercentile percent: Double) -> UInt64 {
-        histogram.quantile(percent / 100) { Double($0[1]) }.map { histogram[$0][0] } ?? max
+        // The histogram has pairs [tau, count].
+        guard let index = histogram.quantile(percent / 100, weight: { Double($0[1]) }) else { return max }
+        return histogram[index][0]
     }
 }

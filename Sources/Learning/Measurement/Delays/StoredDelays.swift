@@ -14,7 +14,7 @@ struct StoredDelays {
     var seed = ""
     /// The run's line in the table that `relaxed staleness` printed, which may differ from its position in the file.
     /// Nil in files of other commands.
-    var line: Int?
+    var tableLine: Int?
     /// Pairs of tau and its count. Empty if the run did not measure tau.
     var histogram: [[UInt64]] = []
 
@@ -23,12 +23,13 @@ struct StoredDelays {
         try TextLines.requireMemory(TextLines.memoryPerByteOfJSON * bytes.count, toRead: name)
         let decoder = JSONDecoder()
         let data = Data(bytes)
-        let top = try? decoder.decode(RunList.self, from: data)
+        // The file is an object with a list of runs, a single run, or an array of runs.
+        let list = try? decoder.decode(RunList.self, from: data)
         let runs =
-            top?.runs ?? (try? [decoder.decode(StoredRun.self, from: data)])
+            list?.runs ?? (try? [decoder.decode(StoredRun.self, from: data)])
             ?? (try? decoder.decode([StoredRun].self, from: data)) ?? []
         var all = runs.compactMap(\.delays)
-        for (index, line) in zip(all.indices, top?.tableLines ?? []) { all[index].line = line }
+        for (index, line) in zip(all.indices, list?.tableLines ?? []) { all[index].tableLine = line }
         guard !all.isEmpty, all.count == runs.count else {
             throw InputError(
                 at: name, found: "JSON without a histogram of tau",
@@ -37,50 +38,48 @@ struct StoredDelays {
         return all
     }
 
-    /// The runs in the CSV of `--staleness-out`. The lines of the table `all` come first in each run.
+    /// The runs in the CSV of `--staleness-out`. Each run begins with its lines `all,,TAU,COUNT`, and only these are
+    /// read. They may continue with `,ALGORITHM,WORKERS,SEED`, and then with `,TABLE_LINE`.
     static func all(csv bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [StoredDelays] {
         var runs = [StoredDelays]()
-        var isInRun = false
-        let hasTableLineColumn = bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }.suffix(9)
-            .elementsEqual("tableLine".utf8)
+        var wasHistogramLine = false
+        let header = bytes.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") }
+        let hasTableLineColumn = header.suffix("tableLine".utf8.count).elementsEqual("tableLine".utf8)
         for line in TableLine.all(in: bytes) {
             let fields = line.fields(separator: TableLine.comma)
-            let isAll = fields[0] == "all"
-            defer { isInRun = isAll }
-            guard isAll else { continue }
+            let isHistogramLine = fields[0] == "all"
+            defer { wasHistogramLine = isHistogramLine }
+            guard isHistogramLine else { continue }
             guard fields.count >= 4, let tau = LogTable.number(fields[2]), let count = LogTable.number(fields[3]) else {
                 throw InputError(
                     at: "\(name):\(line.number)", found: line.shown, expected: "all,,TAU,COUNT")
             }
-            if !isInRun {
+            if !wasHistogramLine {
                 let keys = Array(fields.dropFirst(4).dropLast(hasTableLineColumn ? 1 : 0))
                 let label = keys.count < 3 ? "" : label(keys[0], keys[1])
-                runs.append(
-                    StoredDelays(
-                        label: label, seed: keys.last ?? "",
-                        line: hasTableLineColumn ? fields.last.flatMap(LogTable.number) : nil
-                    )
-                )
+                let tableLine = hasTableLineColumn ? fields.last.flatMap(LogTable.number) : nil
+                runs.append(StoredDelays(label: label, seed: keys.last ?? "", tableLine: tableLine))
             }
             runs[runs.count - 1].histogram.append([UInt64(tau), UInt64(count)])
         }
         return runs
     }
 
-    /// Groups the runs by their line in the table that the command printed. A group holds the seeds of one setting.
-    static func byLine(_ runs: [StoredDelays]) -> [[StoredDelays]] {
-        if runs.allSatisfy({ $0.line != nil }) {
-            return Dictionary(grouping: runs) { $0.line ?? 0 }.sorted { $0.key < $1.key }.map(\.value)
+    /// Groups the seeds of each setting, by `tableLine` if all runs have one. Otherwise a group consists of successive
+    /// runs with the same label and different seeds.
+    static func bySetting(_ runs: [StoredDelays]) -> [[StoredDelays]] {
+        if runs.allSatisfy({ $0.tableLine != nil }) {
+            return Dictionary(grouping: runs) { $0.tableLine ?? 0 }.sorted { $0.key < $1.key }.map(\.value)
         }
-        var lines: [[StoredDelays]] = []
+        var groups: [[StoredDelays]] = []
         for run in runs {
-            if let last = lines.last, last.allSatisfy({ $0.label == run.label && $0.seed != run.seed }) {
-                lines[lines.count - 1].append(run)
+            if let last = groups.last, last.allSatisfy({ $0.label == run.label && $0.seed != run.seed }) {
+                groups[groups.count - 1].append(run)
             } else {
-                lines.append([run])
+                groups.append([run])
             }
         }
-        return lines
+        return groups
     }
 
     fileprivate static func label(_ algorithm: String, _ workers: String) -> String { "\(algorithm) N = \(workers)" }
@@ -98,7 +97,7 @@ private struct StoredRun: Decodable {
 
     init(from decoder: any Decoder) throws {
         var delays = try Stored(from: decoder).delays
-        // A whole record says what its histogram counts only after its migration.
+        // A histogram of merge delays is not one of tau. In an old record, only the decoder of `RunRecord` can tell.
         if (try? RunRecord(from: decoder))?.staleness.counts == .mergeDelay { delays?.histogram = [] }
         self.delays = delays
     }
@@ -114,14 +113,16 @@ private final class Stored: Decodable {
     let counts: StalenessSummary.Counted?
     let histogram: [[UInt64]]?
 
+    /// A key is read from this level if the file has no nested object for it.
     var delays: StoredDelays? {
         let run = settings ?? self
         let summary = staleness ?? self
         guard let histogram = summary.histogram, histogram.allSatisfy({ $0.count == 2 }) else { return nil }
         let isTau = summary.counts != .mergeDelay
-        let others = (varied ?? [:]).filter { !["workers", "algorithm"].contains($0.key) }.map { ", \($0) \($1)" }
+        let otherSettings = (varied ?? [:]).filter { !["workers", "algorithm"].contains($0.key) }
+        let suffix = otherSettings.map { name, value in ", \(name) \(value)" }.sorted().joined()
+        let label = run.algorithm.map { StoredDelays.label($0, "\(run.workers ?? 1)") + suffix } ?? ""
         return StoredDelays(
-            label: run.algorithm.map { StoredDelays.label($0, "\(run.workers ?? 1)") + others.sorted().joined() } ?? "",
-            seed: run.seed.map { "\($0)" } ?? "", line: tableLine, histogram: isTau ? histogram : [])
+            label: label, seed: run.seed.map { "\($0)" } ?? "", tableLine: tableLine, histogram: isTau ? histogram : [])
     }
 }

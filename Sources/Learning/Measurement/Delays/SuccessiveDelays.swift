@@ -7,6 +7,7 @@ package struct SuccessiveDelays: Sendable, BitwiseCopyable {
     /// The last delay; negative if the next one has no predecessor.
     private var last = -1.0
     private var pairs = 0.0
+    /// Sums over the pairs (a, b): of a + b, of a^2 + b^2, and of a b.
     private var sum = 0.0
     private var squares = 0.0
     private var products = 0.0
@@ -37,6 +38,9 @@ package struct SuccessiveDelays: Sendable, BitwiseCopyable {
         guard pairs > 1 else { return nil }
         let mean = total(\.sum) / (2 * pairs)
         let variance = total(\.squares) / (2 * pairs) - mean * mean
-        return variance > 1e-12 * mean * mean ? (total(\.products) / pairs - mean * mean) / variance : nil
+        // A smaller variance is only a rounding error.
+        guard variance > 1e-12 * mean * mean else { return nil }
+        let covariance = total(\.products) / pairs - mean * mean
+        return covariance / variance
     }
 }

@@ -5,6 +5,7 @@ internal import Platform
 /// One line of a log.
 struct LoggedUpdate {
     var worker: Int
+    /// The model's version, which is its number of updates, at the worker's read and just before its write.
     let read: UInt64
     let write: UInt64
 
@@ -55,13 +56,16 @@ struct UpdateLogReader {
         2 * Set(updates.lazy.map(\.write)).count < updates.count
     }
 
+    /// Returns nil for a comment or a header.
     private mutating func read(_ row: LogTable.Row) throws(InputError) -> LoggedUpdate? {
         let fields = row.fields
-        let isWhole = fields.count >= header.count && fields.dropFirst(header.count).allSatisfy(\.isEmpty)
-        let numbers = isWhole && !row.line.isComment ? places.map { LogTable.number(fields[$0]) } : []
+        let hasAllColumns = fields.count >= header.count && fields.dropFirst(header.count).allSatisfy(\.isEmpty)
+        let numbers = hasAllColumns && !row.line.isComment ? places.map { LogTable.number(fields[$0]) } : []
         guard numbers.count == 3, let worker = numbers[0], let read = numbers[1], let write = numbers[2] else {
             // A header can come again if logs were joined with `cat`.
-            if row.hasNames && takeHeader(fields) || row.line.isComment { return nil }
+            if row.hasNames && takeHeader(fields) { return nil }
+            if row.line.isComment { return nil }
+            // Name the faulty field only if another one is a number. Otherwise the whole line has the wrong form.
             guard let bad = numbers.firstIndex(of: nil), numbers.contains(where: { $0 != nil }) else {
                 throw table.refusal(row, expected: header.joined(separator: ","))
             }

@@ -25,7 +25,7 @@ package enum CacheLineProbe {
             for index in 0..<Self.count { unsafe (counters + index).initialize(to: PaddedCounter()) }
         }
 
-        /// Plays one worker's side on each line, and returns the mean time of a turn for each.
+        /// Takes one worker's turns on each line, and returns the mean time of a turn for each.
         func times(firstTurn: UInt64) -> [Double] {
             let counters = unsafe UnsafeMutableRawPointer(pages.pointer).assumingMemoryBound(to: PaddedCounter.self)
             return (0..<Self.count).map { unsafe pass(counters[$0], firstTurn: firstTurn) }
@@ -44,11 +44,11 @@ package enum CacheLineProbe {
         var seconds = [[Double]](repeating: [Double](repeating: 0, count: team.count), count: team.count)
         let rounds = tournament(team.count)
         let start = monotonicNanoseconds()
-        for (done, partners) in rounds.enumerated() {
+        for (finishedRounds, partners) in rounds.enumerated() {
             let elapsedSeconds = Double(monotonicNanoseconds() - start) / 1e9
             // The first rounds say little about the others, so the estimate counts only after a quarter of the time.
-            if done > 0, elapsedSeconds > mostSeconds / 4,
-                elapsedSeconds / Double(done) * Double(rounds.count) > mostSeconds
+            if finishedRounds > 0, elapsedSeconds > mostSeconds / 4,
+                elapsedSeconds / Double(finishedRounds) * Double(rounds.count) > mostSeconds
             {
                 throw InputError(at: .maxSeconds, "is too short for the latencies of \(team.count) CPUs")
             }
@@ -78,12 +78,12 @@ package enum CacheLineProbe {
     /// sits the round out.
     package static func tournament(_ count: Int) -> [[Int]] {
         // Round-robin pairing among an odd number of ranks: in round r, two ranks are partners if their sum is r modulo
-        // `circle`. One rank is left over. If `count` is even, it is paired with the last rank.
-        let circle = count - 1 + count % 2
-        return (0..<circle).map { round in
-            var partners = (0..<circle).map { (round + circle - $0) % circle }
-            if circle < count, let free = partners.indices.first(where: { partners[$0] == $0 }) {
-                partners[free] = circle
+        // `oddCount`. One rank is left over. If `count` is even, it is paired with the last rank.
+        let oddCount = count - 1 + count % 2
+        return (0..<oddCount).map { round in
+            var partners = (0..<oddCount).map { (round + oddCount - $0) % oddCount }
+            if oddCount < count, let free = partners.indices.first(where: { partners[$0] == $0 }) {
+                partners[free] = oddCount
                 partners.append(free)
             }
             return partners
@@ -92,6 +92,7 @@ package enum CacheLineProbe {
 
     /// The median one-way time of each pair, keyed by the pair's lower rank.
     private static func measure(_ partners: [Int], on team: WorkerTeam) throws(InputError) -> [Int: Double] {
+        // The lower rank of each pair owns its lines.
         let lines = try partners.indices.map { rank throws(InputError) in rank < partners[rank] ? try Lines() : nil }
         team.run { rank in lines[rank]?.touch() }
         let medians = Locked<[Int: Double]>([:])
@@ -104,17 +105,20 @@ package enum CacheLineProbe {
         return medians.withLock { $0 }
     }
 
-    /// Plays one worker's side of the exchange: changes the counter at every second turn. Returns the mean time of a
-    /// turn.
+    /// Takes one worker's turns, and returns the mean seconds of a turn. The counter holds the number of the next turn.
+    /// The worker with `firstTurn` 0 takes the even turns, and its partner the odd ones.
     private static func pass(_ counter: borrowing PaddedCounter, firstTurn: UInt64) -> Double {
         // After its second turn a worker knows that its partner has arrived.
-        take(2, turnsOf: counter, from: firstTurn)
+        let warmUpTrips: UInt64 = 2
+        take(warmUpTrips, turnsOf: counter, from: firstTurn)
         let start = monotonicNanoseconds()
-        take(roundTrips, turnsOf: counter, from: firstTurn + 4)
+        take(roundTrips, turnsOf: counter, from: firstTurn + 2 * warmUpTrips)
         return Double(monotonicNanoseconds() - start) / 1e9 / Double(2 * roundTrips)
     }
 
-    /// Waits with compare-and-swap, which moves the line once for each turn. A load and a store would move it twice.
+    /// Takes `count` turns: `first`, `first + 2` and so on.
+    ///
+    /// It waits with compare-and-swap, which moves the line once for each turn. A load and a store would move it twice.
     private static func take(_ count: UInt64, turnsOf counter: borrowing PaddedCounter, from first: UInt64) {
         var turn = first
         var tries = 0

@@ -15,6 +15,8 @@ package struct LineSpan: Codable, Equatable, Sendable {
 
 /// The distance at which most rounds ran, and the next most frequent one. A mean over both would be a speed that never
 /// occurred. A round during which the distance changed belongs to neither state.
+///
+/// The distance of two cores is the time that a cache line takes between them.
 package struct DistanceStates: Equatable, Sendable {
     /// Rounds among which the time of a cache line varied less than twofold.
     package struct State: Equatable, Sendable {
@@ -27,18 +29,20 @@ package struct DistanceStates: Equatable, Sendable {
         /// Whether a round ran in this state.
         package func includes(_ span: LineSpan) -> Bool { span.ends.allSatisfy(range.contains) }
 
+        /// Whether a round began or ended in this state.
         fileprivate func touches(_ span: LineSpan) -> Bool { span.ends.contains(where: range.contains) }
 
-        /// The state that has the most of the `candidates`. Of two such states, it is the nearer one.
+        /// The state that includes the most rounds of `candidates`. In a tie, the shorter distance wins.
         fileprivate init?(among candidates: [Int], of spans: [LineSpan]) {
             var best: (range: Range<Double>, rounds: [Int])?
             var lastTried = 0.0
             // Skipping ranges that begin within a percent keeps thousands of rounds cheap.
-            for least in candidates.flatMap({ spans[$0].ends }).sorted() where least > 1.01 * lastTried {
-                lastTried = least
-                let range = least..<DistanceStates.distinctFactor * least
+            for lowest in candidates.flatMap({ spans[$0].ends }).sorted() where lowest > 1.01 * lastTried {
+                lastTried = lowest
+                let range = lowest..<DistanceStates.distinctFactor * lowest
                 let rounds = candidates.filter { spans[$0].ends.allSatisfy(range.contains) }
-                if rounds.count > best?.rounds.count ?? 0 { best = (range, rounds) }
+                let mostRoundsSoFar = best?.rounds.count ?? 0
+                if rounds.count > mostRoundsSoFar { best = (range, rounds) }
             }
             guard let best else { return nil }
             let times = best.rounds.flatMap { spans[$0].ends }.sorted()

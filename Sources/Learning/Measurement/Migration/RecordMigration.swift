@@ -9,11 +9,11 @@ internal import Platform
 package enum RecordMigration {
     /// Brings one run up to date. The decoder of `RunRecord` calls this, so every reader gets today's shape.
     static func migrate(_ run: inout RunRecord) {
-        stateTraits(of: &run)
+        inferTraits(of: &run)
         markMergeDelay(of: &run)
-        markTurns(of: &run)
+        markSharedCores(of: &run)
         markSampledPoints(of: &run)
-        spreadBytes(of: &run)
+        fillBytesSent(of: &run)
         renameRepeats(of: &run)
         nameDefaultRing(of: &run)
         leaveOutDroppedRows(of: &run)
@@ -26,12 +26,14 @@ package enum RecordMigration {
         completeSpeedUps(of: &runs)
         for index in runs.indices {
             // Until 0.2, an identity held the options as the user had typed them. Such identities cannot be compared.
+            // They lack the key `version`, and are dropped.
             runs[index].identity = runs[index].identity.flatMap { $0["version"] == nil ? nil : respell($0) }
         }
     }
 
-    /// Until 0.5, only the names of the parts showed their traits. New parts do not belong in these lists.
-    private static func stateTraits(of run: inout RunRecord) {
+    /// Until 0.5, a record had no traits, so they follow from the names of its algorithm, collective and codec.
+    /// Newer algorithms do not belong in these lists.
+    private static func inferTraits(of run: inout RunRecord) {
         guard run.traits == nil else { return }
         let algorithm = SettingTree(parsing: run.settings.algorithm).name
         let exchange = run.exchange
@@ -55,8 +57,9 @@ package enum RecordMigration {
     }
 
     /// Before `takesTurns`, only the CPUs of the workers showed that they shared cores.
-    private static func markTurns(of run: inout RunRecord) {
+    private static func markSharedCores(of run: inout RunRecord) {
         let isMeasured = [.exact, .sampled].contains(run.staleness.method)
+        // A run that exchanges no messages has no modelled clock.
         let isNative = run.exchange.map { $0.clock == "native" } ?? true
         guard run.staleness.takesTurns == nil, isMeasured, isNative else { return }
         let cpus = run.settings.cpus.prefix(max(0, run.settings.workers)).compactMap(\.self)
@@ -72,7 +75,7 @@ package enum RecordMigration {
     }
 
     /// Before a point had `bytesSent`, a record had only the mean bytes of an update.
-    private static func spreadBytes(of run: inout RunRecord) {
+    private static func fillBytesSent(of run: inout RunRecord) {
         guard let mean = run.exchange?.bytesPerIteration, mean > 0 else { return }
         for (index, point) in run.points.enumerated() where point.bytesSent == nil {
             run.points[index].bytesSent = Int(exactly: (Double(point.updates) * mean).rounded())
@@ -87,6 +90,7 @@ package enum RecordMigration {
 
     /// Until 0.9, an identity left out the default AllReduce of a modelled network, which was the ring.
     private static func nameDefaultRing(of run: inout RunRecord) {
+        // Only a modelled network has a latency.
         guard let exchange = run.exchange, exchange.latencySeconds != nil, exchange.collective == "ring-allreduce"
         else { return }
         run.identity?[.collective] = exchange.collective
@@ -95,7 +99,7 @@ package enum RecordMigration {
     /// Until 0.9, the samples included dropped gradients, and `appliedShare` gave the share of the others.
     private static func leaveOutDroppedRows(of run: inout RunRecord) {
         guard let share: Double = run.exchange?.figures["appliedShare"] else { return }
-        run.exchange?.figures["appliedShare"] = Double?.none
+        run.exchange?.figures["appliedShare"] = Double?.none  // Removes the key.
         run.samples = UInt64(exactly: (Double(run.samples) * share).rounded()) ?? run.samples
         run.samplesPerSecond *= share
     }
