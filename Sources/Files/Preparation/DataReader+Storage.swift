@@ -6,19 +6,22 @@ package import Platform
 internal import Reporting
 
 extension DataReader {
-    /// Makes the rows dense or sparse as `known` says, and resolves labels that index names.
+    /// Makes the rows dense or sparse, and attaches the names of their classes. `known` says how the training data
+    /// became features; it is nil if there are no training data yet.
     func store(_ file: inout File, of input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws(InputError)
     {
-        let declared = input.declaredLabels?.classes
-        if let declared {
+        // A program that passes an array may declare class names. Each label is then an index into these names.
+        let declaredClasses = input.declaredLabels?.classes
+        if let declaredClasses {
             let labels = file.rows.sparse?.labelSummary() ?? file.rows.dense?.labelSummary()
-            guard labels?.areIndices(of: declared) == true else {
+            guard labels?.areIndices(of: declaredClasses) == true else {
                 throw InputError(
-                    at: input.path, found: "\(declared.count) classes",
+                    at: input.path, found: "\(declaredClasses.count) classes",
                     expected: "at most \(LabelSummary.limit), and one of them for each row")
             }
         }
-        let names = declared ?? file.rows.dense?.classNames
+        // The names that this file's labels index; nil if the labels are plain numbers.
+        let names = declaredClasses ?? file.rows.dense?.classNames
         try convert(&file, of: input, like: known)
         switch file.rows {
         case .dense(let rows):
@@ -26,9 +29,10 @@ extension DataReader {
         case .sparse(let rows):
             file.classes = file.columns.encoding?.classes ?? earlier?.classes
             file.declaresLabels = input.declaredLabels != nil
-            // Numeric labels may be the names of a model's classes. They are class indices only in a converted table.
-            let needsClasses = file.hasLabels && file.classes != nil && file.columns.encoding == nil
-            guard names != nil || needsClasses else { return }
+            // If the model has named classes, a label such as 7 means the class "7". Only the labels of a table, which
+            // has an `encoding`, are class indices already.
+            let numbersNameClasses = file.hasLabels && file.classes != nil && file.columns.encoding == nil
+            guard names != nil || numbersNameClasses else { return }
             if known == nil, let names { file.classes = try ClassNames(fitting: names, positive: plan.positive) }
             file.declaresClasses = true
             do throws(InputError) {
@@ -56,9 +60,9 @@ extension DataReader {
 
     /// Converts between dense and sparse rows, if `known` or the loss needs the other storage.
     private func convert(_ file: inout File, of input: DataInput, like known: ColumnMap?) throws(InputError) {
+        let asSparseArray = file.rows.dense.map { ColumnMap.sparseArray(count: $0.columnCount) }
         // The hinge loss is implemented only for sparse rows.
-        let forHinge = file.rows.dense.map { ColumnMap.sparseArray(count: $0.columnCount) }
-        guard let wanted = known ?? (plan.loss == .hinge ? forHinge : nil) else { return }
+        guard let wanted = known ?? (plan.loss == .hinge ? asSparseArray : nil) else { return }
         switch (file.rows, wanted) {
         case (.dense(let rows), .sparseArray(let count)):
             try Self.require(rows.columnCount, toBe: count, in: file)
@@ -68,12 +72,13 @@ extension DataReader {
             file.rows = .sparse(try rows.asSparse())
         case (.dense(let rows), .denseFeatures(_, let count?)) where input.isArray && rows.columnCount > count:
             file.arrayWidth = rows.columnCount
+            // The round trip through sparse rows drops the columns after the first `count`.
             file.rows = .dense(try rows.asSparse().asDense(columns: count, hasLabels: file.hasLabels))
         case (.sparse(let rows), .dense(let columns, _, _)):
             try Self.require(rows.featureCount, toBe: columns?.count ?? rows.featureCount, in: file)
             file.rows = .dense(try rows.asDense(columns: rows.featureCount, hasLabels: file.hasLabels))
         default:
-            // An array has no names or numbering of its own, so the model keeps those that it has.
+            // The storage is right already. A dense array has no column names, so it still takes the model's.
             guard input.isArray, file.rows.dense != nil else { return }
         }
         file.columns = wanted

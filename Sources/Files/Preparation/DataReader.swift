@@ -7,6 +7,9 @@ package import Platform
 internal import Reporting
 
 /// Reads the training file and later files by the same rules.
+///
+/// A parameter named `known` says how the columns of the training data became features; it is nil if there are no
+/// training data yet. A parameter named `start` is the saved model that the file trains further, if any.
 package final class DataReader {
     /// What a file is read for.
     package enum Purpose {
@@ -24,8 +27,9 @@ package final class DataReader {
         /// How columns became features. Pass it to `read` to give another file the same features.
         package var columns: ColumnMap
         package var hasLabels: Bool
+        /// The groups of rows for `--partition by:COLUMN`.
         var groups: RowGroups?
-        /// Nil unless the file is a table.
+        /// The separator, header and decimal mark; nil unless the file is a table.
         var spelling: TableSpelling?
         /// The classes that the labels of sparse rows stand for; nil if they stand for themselves.
         var classes: ClassNames?
@@ -44,7 +48,8 @@ package final class DataReader {
 
     /// How the training data were read; nil if there are none yet.
     private(set) var earlier: ReadingRules?
-    /// The fields of libffm to keep apart in all files; nil until the first file has decided.
+    /// For libffm text (`FIELD:INDEX:VALUE`), the number of fields that have features of their own. It is 1 if fields
+    /// are ignored, and nil until the first file has decided.
     var fieldCount: Int?
     /// The test file, if `countTestRows` has already opened it. A pipe cannot be opened again.
     private(set) var openedTest: (input: DataInput, sparseRows: SparseDataset?)?
@@ -59,9 +64,10 @@ package final class DataReader {
     /// Adds the plan's options and the spelling of a training file to the `earlier` rules, and returns the result. It
     /// applies to all later files, and is saved with the model.
     func remember(_ input: DataInput, _ spelling: TableSpelling?, classes: ClassNames? = nil) -> ReadingRules {
-        func joined(_ old: [String]?, _ new: [String]?) -> [String]? { new.map { ((old ?? []) + $0).distinct } ?? old }
+        func union(_ old: [String]?, _ new: [String]?) -> [String]? { new.map { ((old ?? []) + $0).distinct } ?? old }
         var rules = earlier ?? ReadingRules()
         rules.addFormat(of: input)
+        // The type of the labels moves from the spelling to `rules.labels`, and their classes are in `rules.classes`.
         var spelling = spelling
         let labels = spelling?.labels.take() ?? input.declaredLabels
         rules.labels = rules.labels ?? labels
@@ -69,16 +75,17 @@ package final class DataReader {
         rules.classes = classes
         rules.fieldCount = fieldCount == 1 ? nil : fieldCount
         rules.encoding = plan.encoding ?? rules.encoding
-        rules.missing = joined(rules.missing, plan.missing)
-        rules.ignored = joined(rules.ignored, plan.ignored)
-        rules.categories = joined(rules.categories, plan.categories)
+        rules.missing = union(rules.missing, plan.missing)
+        rules.ignored = union(rules.ignored, plan.ignored)
+        rules.categories = union(rules.categories, plan.categories)
         if input.format == .npz {
             rules.array = plan.array ?? rules.array
             rules.labelArray = plan.label ?? rules.labelArray
         }
         // A file that happens to have another spelling must not change what the model's earlier files mean.
-        let isGiven = plan.separator != nil || plan.decimal != nil || plan.header != nil || plan.ratingColumns != nil
-        rules.table = isGiven ? spelling ?? rules.table : rules.table ?? spelling
+        let userGaveSpelling =
+            plan.separator != nil || plan.decimal != nil || plan.header != nil || plan.ratingColumns != nil
+        rules.table = userGaveSpelling ? (spelling ?? rules.table) : (rules.table ?? spelling)
         if let literal = spelling?.literalColumns { rules.table?.literalColumns = literal }
         earlier = rules
         return rules
@@ -99,7 +106,8 @@ package final class DataReader {
         }
         var file =
             try input.format.isDense
-            ? columns(of: input, known, purpose, start) : features(of: input, known, purpose, grows: grows(start))
+            ? readTableOrArray(input, known, purpose, start)
+            : readNumberedFeatures(input, known, purpose, addsFeatures: addsFeatures(to: start))
         try store(&file, of: input, like: known, for: purpose)
         if file.hasLabels || purpose == .inspecting || purpose == .predicting { return file }
         let setting: Setting = purpose == .testing ? .testLabel : .label
@@ -109,8 +117,8 @@ package final class DataReader {
                 + (input.isSparseMatrix ? "with the NumPy file of the labels" : "to say where the labels are"))
     }
 
-    /// The labelled rows of a table that has lost its labels when it was read for predicting. Nil if it has no column
-    /// of labels, or no usable ones. The input must have kept its text.
+    /// Reads a table again, and returns only its rows with labels. This is for a `file` that was read for predicting,
+    /// which ignores all labels if one is missing. Nil if there are no usable labels. `input.keepsText` must be set.
     package func labelledRows(of file: File, in input: DataInput, like known: ColumnMap) -> File? {
         guard !file.hasLabels, input.format == .csv, let columns = file.spelling?.columns else { return nil }
         let label = known.label?.lowercased()
@@ -119,7 +127,7 @@ package final class DataReader {
     }
 
     /// Whether a file adds its new features to `start`. Processes with their own files would each add other ones.
-    private func grows(_ start: StartingModel?) -> Bool { start != nil && !plan.hasOwnFile }
+    private func addsFeatures(to start: StartingModel?) -> Bool { start != nil && !plan.hasOwnFile }
 
     /// The column, array or file that has the labels of `input`; nil for the format's default.
     private func label(of input: DataInput, for purpose: Purpose) -> String? {
@@ -148,13 +156,14 @@ package final class DataReader {
     }
 
     /// Reads a file of numbered features. The rows become dense if the model needs that.
-    private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, grows: Bool) throws -> File {
-        let loaded = purpose == .testing ? openedTest.take()?.sparseRows : nil
-        let rows = try loaded ?? sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
+    private func readNumberedFeatures(
+        _ input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, addsFeatures: Bool
+    ) throws -> File {
+        let alreadyRead = purpose == .testing ? openedTest.take()?.sparseRows : nil
+        let rows = try alreadyRead ?? sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
         let hasLabels = !input.isSparseMatrix || input.declaredLabels != nil || label(of: input, for: purpose) != nil
-        if let known, rows.countsFromZero, known.countsFromZero != true, !plan.countsFromZero,
-            purpose == .inspecting || purpose == .predicting
-        {
+        let hasUnexpectedFeatureZero = rows.countsFromZero && known?.countsFromZero != true && !plan.countsFromZero
+        if known != nil, hasUnexpectedFeatureZero, purpose == .inspecting || purpose == .predicting {
             // Counting the whole file from 0 would let one row change the predictions of all others.
             throw InputError(
                 at: input.path, found: "a feature 0",
@@ -162,13 +171,14 @@ package final class DataReader {
                     + "with \(Setting.zeroBased), and if only this file does, add that option here")
         }
         var columns = ColumnMap.features(fromZero: rows.countsFromZero)
-        switch known ?? (becomeDense(rows) ? .denseFeatures(fromZero: rows.countsFromZero, count: nil) : columns) {
-        case .denseFeatures(let fromZero, let count):
+        let allDense = ColumnMap.denseFeatures(fromZero: rows.countsFromZero, count: nil)
+        switch known ?? (shouldBecomeDense(rows) ? allDense : columns) {
+        case .denseFeatures(let fromZero, let modelInputs):
             if rows.countsFromZero && !fromZero && !plan.countsFromZero {
                 throw InputError(
                     at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
             }
-            let count = grows ? count.map { max($0, rows.featureCount) } : count
+            let count = addsFeatures ? modelInputs.map { max($0, rows.featureCount) } : modelInputs
             if purpose == .training, let count, rows.featureCount > count {
                 let new = Quantity.last(rows.featureCount - count, "feature")
                 add(["new, and left out because a network keeps its inputs: \(new)"], on: rows.name)
@@ -178,39 +188,45 @@ package final class DataReader {
             columns = .denseFeatures(fromZero: fromZero, count: dense.columnCount)
             return File(rows: .dense(dense), columns: columns, hasLabels: hasLabels)
         case .sparseTable(let encoding):
-            // A program's matrix with the table's own columns has not been converted, so it lacks their scales.
-            if input.declaredLabels != nil, rows.featureCount == encoding.columns.count {
-                throw InputError(at: input.path, found: "a sparse matrix", expected: "a table, like the training data")
-            }
-            guard rows.featureCount <= encoding.featureCount else {
-                throw InputError(
-                    at: input.path, found: "\(rows.featureCount) features",
-                    expected: "at most \(encoding.featureCount), converted like the table that the model was trained on"
-                )
-            }
-            if rows.featureCount == encoding.columns.count {
-                add(["the model does not know unscaled rows; these must come from data convert --like"], on: rows.name)
-            }
+            try checkConvertedTable(rows, from: input, encoding)
             columns = .sparseTable(encoding)
         case .features, .dense, .sparseArray: break
         }
         return File(rows: .sparse(rows), columns: columns, hasLabels: hasLabels)
     }
 
-    /// Whether a new network gets a dense copy of these rows, whose columns can then be centred. That is so if the copy is
-    /// small, or if the user asks for a scaling.
-    private func becomeDense(_ rows: SparseDataset) -> Bool {
+    /// Checks sparse rows for a model that was trained on a table. They must be a table that `data convert` has encoded
+    /// and scaled with the model's `encoding`.
+    private func checkConvertedTable(_ rows: SparseDataset, from input: DataInput, _ encoding: TableEncoding) throws {
+        let mayBeUnconverted = rows.featureCount == encoding.columns.count
+        let isFromProgram = input.declaredLabels != nil
+        if isFromProgram, mayBeUnconverted {
+            throw InputError(at: input.path, found: "a sparse matrix", expected: "a table, like the training data")
+        }
+        guard rows.featureCount <= encoding.featureCount else {
+            throw InputError(
+                at: input.path, found: "\(rows.featureCount) features",
+                expected: "at most \(encoding.featureCount), converted like the table that the model was trained on")
+        }
+        if mayBeUnconverted {
+            add(["the model does not know unscaled rows; these must come from data convert --like"], on: rows.name)
+        }
+    }
+
+    /// Whether a new network gets a dense copy of these rows, whose columns can then be centred. That is so if the copy
+    /// is small, or if the user asks for a scaling.
+    private func shouldBecomeDense(_ rows: SparseDataset) -> Bool {
         guard plan.hidden != nil, !plan.isSparse, !plan.hasOwnFile else { return false }
-        let isAsked = plan.scaling != nil && plan.scaling != .unscaled
+        let asksForScaling = plan.scaling != nil && plan.scaling != .unscaled
         let isText = plan.scalesAsNeeded && Self.resemblesText(rows)
-        return rows.canBeDense && (isAsked || rows.hasSmallDenseCopy && !isText)
+        return rows.canBeDense && (asksForScaling || (rows.hasSmallDenseCopy && !isText))
     }
 
     /// Whether a row has only a few of many features. Standardising would inflate the rare ones, and a dense step would
     /// mostly multiply zeros. So the default training keeps such rows sparse, however few they are.
     private static func resemblesText(_ rows: SparseDataset) -> Bool {
-        let share = Double(rows.nonzeroCount) / (Double(rows.rowCount) * Double(rows.featureCount))
-        return rows.featureCount >= 1_000 && share < 0.05
+        let density = Double(rows.nonzeroCount) / (Double(rows.rowCount) * Double(rows.featureCount))
+        return rows.featureCount >= 1_000 && density < 0.05
     }
 
     /// Reads a sparse test file before the training rows become dense, so that the memory for both is checked together.
@@ -245,7 +261,7 @@ package final class DataReader {
         options.missing = plan.missing ?? []
         options.needsEveryRow = purpose == .predicting
         options.notesUnusedColumns = purpose == .training
-        options.addsCategories = grows(start)
+        options.addsCategories = addsFeatures(to: start)
         options.groups = purpose == .training ? plan.partition?.groupColumn : nil
         if case .dense(let columns, let inFile, let label) = known {
             options.like = columns
@@ -258,6 +274,7 @@ package final class DataReader {
         reader.hasIntercept = start?.hasIntercept ?? true
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
         if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
+        // There are no training data yet, so the plan and this file determine the features.
         reader.scaling = plan.scaling
         reader.positive = plan.positive
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
@@ -267,12 +284,12 @@ package final class DataReader {
         return try reader.read(input, as: isSparse ? .sparse(hashing: plan.hashedFeatures) : .automatic)
     }
 
-    private func columns(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, _ start: StartingModel?) throws
-        -> File
+    private func readTableOrArray(_ input: DataInput, _ known: ColumnMap?, _ purpose: Purpose, _ start: StartingModel?)
+        throws -> File
     {
         switch try Stage.reading.time({ try table(input, like: known, for: purpose, continuing: start) }) {
-        case .sparse(let table, _, _, let found):
-            add(found, on: table.dataset.name)
+        case .sparse(let table, _, _, let tableNotes):
+            add(tableNotes, on: table.dataset.name)
             return File(
                 rows: .sparse(table.dataset), columns: .sparseTable(table.encoding), hasLabels: table.hasLabels,
                 groups: table.groups, spelling: table.spelling)
@@ -311,5 +328,5 @@ package final class DataReader {
     }
 
     /// Adds notes about a file.
-    package func add(_ found: [String], on file: String) { notes += found.map { "\(file): \($0)" } }
+    package func add(_ newNotes: [String], on file: String) { notes += newNotes.map { "\(file): \($0)" } }
 }

@@ -6,16 +6,19 @@ internal import Platform
 internal import Training
 
 /// What a model had learned before this run.
+///
+/// A linear model saves the curvature of its loss, which says how firmly its rows determine each weight. Further
+/// training uses the curvature to avoid forgetting these rows.
 struct EarlierKnowledge {
-    /// The curvature from the earlier rows of a linear model, for dense rows and for sparse ones. Both are nil for a new
-    /// model, and if the saved one has none.
+    /// The saved curvature of a model for dense rows; nil if there is none.
     let moments: InputMoments?
+    /// The saved curvature of a model for sparse rows; nil if there is none.
     let curvature: FeatureCurvature?
     /// The dense inputs that had no effect so far; nil for a new model, in which no input has had an effect yet.
     let unusedInputs: Set<Int>?
 
-    /// The curvatures from which a `Blend` is made: that of the earlier rows, and that of `rows` if the loss had a
-    /// curvature of 1.
+    /// The two curvatures by which a `Blend` weighs the saved model against the new `rows`; nil if none was saved. For
+    /// the new rows, the second derivative of the loss is taken as 1.
     func curvatures(before rows: StoredRows) throws(InputError) -> Continuation.Curvatures? {
         switch rows {
         case .sparse(let rows):
@@ -25,10 +28,10 @@ struct EarlierKnowledge {
             guard let moments else { return nil }
             let count = Double(rows.rowCount)
             let columns = rows.columnStatistics()
-            let new = FeatureCurvature(
+            let ofNewRows = FeatureCurvature(
                 total: count, features: Array(0..<UInt32(columns.count)), sums: columns.map { Float(count * $0.mean) },
                 squares: columns.map { Float(count * ($0.mean * $0.mean + $0.deviation * $0.deviation)) })
-            return moments.withoutCorrelations.map { ($0, new) }
+            return moments.withoutCorrelations.map { ($0, ofNewRows) }
         }
     }
 
@@ -38,14 +41,15 @@ struct EarlierKnowledge {
         model.parameters = problem.withoutConstantInputs(model.parameters, among: candidates)
     }
 
-    /// The moments of all dense rows so far. The rows of `problem` count `weight` times. Without saved moments, the
-    /// earlier rows are taken to resemble these, and `allRows` is the number of both.
+    /// The saved moments plus those of the dense rows of `problem`, which count `weight` times. Without saved moments,
+    /// the rows of `problem` stand in for all `allRows` rows, earlier and new.
     func moments(adding problem: DenseProblem, at parameters: [Float], allRows: Int, weight: Int) throws(InputError)
         -> InputMoments?
     {
         if weight == 0, let moments { return moments }
         let rowCount = moments == nil ? allRows : weight * problem.rowCount
-        return try InputMoments(of: problem, at: parameters, rowCount: rowCount).map { moments?.adding($0) ?? $0 }
+        guard let ofNewRows = try InputMoments(of: problem, at: parameters, rowCount: rowCount) else { return nil }
+        return moments?.adding(ofNewRows) ?? ofNewRows
     }
 
     /// Like `moments(adding:)`, for the sparse `rows` of `problem`.
@@ -53,9 +57,9 @@ struct EarlierKnowledge {
         adding rows: SparseDataset, of problem: any MinibatchProblem, at parameters: [Float], allRows: Int, weight: Int
     ) throws(InputError) -> FeatureCurvature? {
         if weight == 0, let curvature { return curvature }
-        guard let mean = try problem.meanCurvature(at: parameters) else { return nil }
-        let times = curvature == nil ? Double(allRows) / Double(rows.rowCount) : Double(weight)
-        let ofNewRows = try FeatureCurvature(of: rows).scaled(by: mean * times)
+        guard let secondDerivative = try problem.meanCurvature(at: parameters) else { return nil }
+        let rowWeight = curvature == nil ? Double(allRows) / Double(rows.rowCount) : Double(weight)
+        let ofNewRows = try FeatureCurvature(of: rows).scaled(by: secondDerivative * rowWeight)
         let all = curvature?.adding(ofNewRows) ?? ofNewRows
         // The squares of huge unscaled values can overflow.
         return all.isValid(featureCount: rows.featureCount) ? all : nil

@@ -9,8 +9,8 @@ internal import Platform
 package enum FinishedModel {
     static func path(beside path: String) -> String { path + ".finished" }
 
-    /// Copies the model in the regular file at `path`, unless that is unfinished itself. Returns the path of the last
-    /// finished model; nil if there is none.
+    /// Copies the model at `path` to `PATH.finished`, unless it comes from an interrupted or diverged run. Returns the
+    /// path of the last finished model; nil if there is none.
     package static func keep(_ path: String) throws -> String? {
         guard SavedModel.isModel(path) else { return nil }
         let copy = Self.path(beside: path)
@@ -19,12 +19,12 @@ package enum FinishedModel {
         do {
             if try SavedModel(contentsOf: path).history?.unfinished != nil { return hasCopy ? copy : nil }
         } catch {
-            // Either file may be the last finished model, so neither may be replaced.
+            // The model is unreadable. It or the copy may be the last finished model, so neither may be replaced.
             if hasCopy { throw error }
         }
         let source = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
         unsafe unlink(copy)
-        // A second name for the file takes no time and no space, but not every file system has links.
+        // A hard link takes no time and no space, but not every file system has them.
         if unsafe link(source, copy) != 0, (try? files.copyItem(atPath: source, toPath: copy)) == nil {
             throw InputError(at: copy, "cannot be written, so the finished model stays in \(path)")
         }

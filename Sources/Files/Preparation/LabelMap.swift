@@ -13,6 +13,7 @@ package struct LabelMap: Codable, Sendable {
     /// Whether all labels but `positive` are negative. Otherwise only `classes` may occur.
     var joinsLabels = false
 
+    /// Whether any class has a name that is not a number.
     package var areTexts: Bool { classes.contains { Label(parsing: $0) == nil } }
 
     /// Returns the rows with their labels converted to targets. Throws if a label does not suit the loss or the
@@ -32,7 +33,8 @@ package struct LabelMap: Codable, Sendable {
                 let found = try rows.binaryClasses(rule, needsPositive: false)
                 // Also accept a file whose labels are already merged into the model's two labels, because other
                 // programs need the file in that form.
-                if !found.positive.isEmpty || found.negative != labels { return .sparse(try rows.binary(found)) }
+                let isAlreadyMerged = found.positive.isEmpty && found.negative == labels
+                if !isAlreadyMerged { return .sparse(try rows.binary(found)) }
             }
             return .sparse(try rows.binary(positive: .model(positive: labels[1], negative: labels[0])))
         }
@@ -59,19 +61,13 @@ extension LabelMap {
                 joinsLabels = classes.count > 2 || positive.count > 1
                 classes = try classes.twoClasses(positive: positive)
             }
-            try requireTwo(classes, in: rows.name)
+            try requireAtMostTwo(classes, in: rows.name)
+            // Dense rows always train a softmax. With two classes, that is logistic regression.
             loss = .softmax
         case .sparse(let rows) where loss == .softmax: classes = try rows.distinctClasses().map(\.text)
         case .sparse(let rows):
-            try requireTwo(texts ?? [], in: rows.name)
-            var rule = try Self.rule(positive, file.classes) ?? Self.usualRule(for: rows)
-            // A program expects its own two labels back, so naming one of them only chooses their order.
-            if file.declaresLabels, case .labels(let named) = rule,
-                case .model(let larger, let smaller) = Self.usualRule(for: rows),
-                named == [larger] || named == [smaller]
-            {
-                rule = .model(positive: named[0], negative: named == [larger] ? smaller : larger)
-            }
+            try requireAtMostTwo(texts ?? [], in: rows.name)
+            let rule = try Self.binaryRule(positive, for: rows, of: file)
             let labels = try rows.binaryClasses(rule).modelLabels
             classes = [labels.negative.text, labels.positive.text]
             if case .labels(let named) = rule {
@@ -90,17 +86,32 @@ extension LabelMap {
         throw InputError(at: .positive, "needs a binary model; this one has \(classes.count) classes")
     }
 
-    /// The rule that selects the positive class of sparse rows. If they have named `classes`, their labels are the
-    /// numbers of these.
+    /// The rule that selects the `positive` labels in sparse rows; nil if the user has named none. If the rows have
+    /// named `classes`, their labels are the indices of these.
     package static func rule(_ positive: [String]?, _ classes: ClassNames?) throws(InputError) -> PositiveRule? {
         guard let positive else { return nil }
         guard let names = classes?.names else { return try PositiveRule(parsing: positive.joined(separator: ",")) }
+        // If the reader has already merged these labels, they form class 1.
         let places = classes?.positive == positive ? [1] : names.places(ofLabels: positive)
         guard places.count == 1, let place = places[0] else {
             throw InputError(
                 at: "\(Setting.positive)", unknown: positive.joined(separator: ","), expected: names, as: "a label: ")
         }
         return .model(positive: Label(place), negative: Label(1 - place))
+    }
+
+    /// The rule for a new binary model: the user's `positive` labels, or else the default.
+    private static func binaryRule(_ positive: [String]?, for rows: SparseDataset, of file: DataReader.File)
+        throws(InputError) -> PositiveRule
+    {
+        let chosen = try rule(positive, file.classes) ?? usualRule(for: rows)
+        guard file.declaresLabels, case .labels(let named) = chosen,
+            case .model(let larger, let smaller) = usualRule(for: rows)
+        else { return chosen }
+        // A program that passes two labels expects them back, so naming one of them only chooses their order.
+        if named == [larger] { return .model(positive: named[0], negative: smaller) }
+        if named == [smaller] { return .model(positive: named[0], negative: larger) }
+        return chosen
     }
 
     /// The default rule. If the labels are two whole numbers, the larger one is positive.
@@ -117,18 +128,19 @@ extension LabelMap {
         guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
         if file.declaresClasses { return counts.count <= 2 ? .logistic : .softmax }
         guard let table = file.columns.encoding else {
-            // A few whole numbers that rarely repeat could be classes or quantities. Choose the logistic loss on
-            // purpose: it fails with an error that lists the labels, so that the user decides.
+            // The file is no table. A few whole numbers that rarely repeat could be classes or quantities. Choose the
+            // logistic loss on purpose: it fails with an error that lists the labels, so that the user decides.
             let isUnclear = counts.count <= 10 && 2 * counts.count > rows.rowCount && counts.allSatisfy(\.label.isWhole)
             if counts.count <= 2 || isUnclear { return .logistic }
             return rows.hasManyClasses ? .softmax : .squared
         }
         guard table.classNames != nil || labels.areClassesOfTable(rowCount: rows.rowCount) else { return .squared }
-        let isBinary = [-1, 0].contains { negative in counts.allSatisfy { [negative, 1].contains($0.label.value) } }
+        func allLabels(areIn values: [Double]) -> Bool { counts.allSatisfy { values.contains($0.label.value) } }
+        let isBinary = allLabels(areIn: [-1, 1]) || allLabels(areIn: [0, 1])
         return isBinary ? .logistic : .softmax
     }
 
-    private func requireTwo(_ names: [String], in file: String) throws(InputError) {
+    private func requireAtMostTwo(_ names: [String], in file: String) throws(InputError) {
         if loss == .softmax || names.count <= 2 { return }
         throw InputError(
             at: file, found: "\(names.count) classes",

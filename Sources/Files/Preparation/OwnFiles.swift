@@ -8,9 +8,11 @@ internal import Objectives
 internal import Platform
 internal import Reporting
 
-/// The training files of all processes. If the path has no `%d`, all read the same file, and nothing is exchanged.
+/// The training files of all processes. A `%d` in the path stands for the number of the process, so that each reads its
+/// own file. Without it, all read the same file, and nothing is exchanged.
 struct OwnFiles {
     private let reader: DataReader
+    /// Nil if all read the same file. `group.share` is an all-gather: it returns the message of every process.
     private let group: ProcessGroup?
 
     init(_ reader: DataReader) {
@@ -32,21 +34,27 @@ struct OwnFiles {
     func read(_ input: DataInput, continuing start: StartingModel?) throws -> DataReader.File {
         let known = start?.preparation?.columns
         guard let group else { return try reader.read(input, like: known, for: .training, continuing: start) }
-        if input.format.isDense {
-            var leadersFile: DataReader.File?
-            let columns = try agreed {
-                let file = try reader.read(input, like: known, for: .training, continuing: start)
-                if known == nil, file.columns.encoding != nil, reader.plan.hashedFeatures == nil {
-                    throw InputError(
-                        at: input.path,
-                        "becomes sparse rows; add \(Setting.hash), so that the codes of all processes get the same features"
-                    )
-                }
-                leadersFile = file
-                return file.columns
+        guard input.format.isDense else { return try readSparse(input, like: known, group) }
+        // Only process 0 runs the closure. The others read their files afterwards, with its columns.
+        var leadersFile: DataReader.File?
+        let columns = try agreed {
+            let file = try reader.read(input, like: known, for: .training, continuing: start)
+            if known == nil, file.columns.encoding != nil, reader.plan.hashedFeatures == nil {
+                throw InputError(
+                    at: input.path,
+                    "becomes sparse rows; add \(Setting.hash), so that the codes of all processes get the same features"
+                )
             }
-            return try leadersFile ?? reader.read(input, like: columns, for: .training)
+            leadersFile = file
+            return file.columns
         }
+        return try leadersFile ?? reader.read(input, like: columns, for: .training)
+    }
+
+    /// Reads numbered features. The processes agree on the number of libffm fields, on whether features count from 0,
+    /// and on the number of features. A process that has guessed one of the first two differently reads its file again.
+    private func readSparse(_ input: DataInput, like known: ColumnMap?, _ group: ProcessGroup) throws -> DataReader.File
+    {
         var file = try reader.read(input, like: known, for: .training)
         let fieldCount = try group.share(ControlMessage(reader.fieldCount ?? 1)).map { $0.first(Int.self) }.max()
         if fieldCount != reader.fieldCount {
@@ -76,6 +84,7 @@ struct OwnFiles {
         if case .distinct(let counts) = own.labelSummary() {
             message.add(all: counts.map(\.label.value))
         } else {
+            // An empty list means that there are too many distinct labels for classes.
             message.add(all: [Double]())
         }
         let all = try group.share(message).map { message in
@@ -84,6 +93,7 @@ struct OwnFiles {
         }
         if all.contains(where: \.isEmpty) { return nil }
         let rows = Set(all.joined()).map { (label: Float($0), features: [(UInt32, Float)]()) }
+        // Each label occurs twice, because labels count as classes only with at least two rows per class on average.
         let union = try SparseDataset(name: reader.plan.path ?? "", rows: rows + rows)
         return DataReader.File(rows: .sparse(union), columns: file.columns, hasLabels: true, classes: file.classes)
     }

@@ -11,8 +11,8 @@ extension PreparedData: TrainingRows {
     package var lossName: String? { preparation.loss.rawValue }
 
     package var networkRecord: RunRecord.Network? {
-        let ofSparseRows = (problem as? SparseNetworkProblem)?.network.perceptron
-        guard let network = (problem as? DenseProblem)?.network ?? ofSparseRows else { return nil }
+        let sparseNetwork = (problem as? SparseNetworkProblem)?.network.perceptron
+        guard let network = (problem as? DenseProblem)?.network ?? sparseNetwork else { return nil }
         return RunRecord.Network(
             inputs: network.inputs, hidden: network.hidden, outputs: network.outputs,
             activation: network.hidden.isEmpty ? nil : network.activation.rawValue, loss: network.loss.rawValue,
@@ -26,7 +26,7 @@ extension PreparedData: TrainingRows {
             return "\(title ?? baseName(data.name).printable): \(Quantity.grouped(data.rows)) rows"
                 + (train.sparse == nil ? "" : ", \(Quantity.grouped(data.features)) features, \(perRow) per row")
         }
-        let title = holdOut.map {
+        let heldOutTitle = holdOut.map {
             switch $0 {
             case .every(let k): "one row in \(k)"
             case .share(let share): "\(Quantity.number(100 * share))% of the rows"
@@ -34,7 +34,7 @@ extension PreparedData: TrainingRows {
         }
         var text = "train  " + line(problem.summary.train)
         if let rows = train.dense { text += ", \(Quantity.grouped(rows.columnCount)) columns (\(rows.columns.kinds))" }
-        if let test = problem.summary.test { text += "\ntest   " + line(test, title: title) }
+        if let test = problem.summary.test { text += "\ntest   " + line(test, title: heldOutTitle) }
         if let model = networkRecord {
             let widths = ([model.inputs] + model.hidden + [model.outputs]).map { "\($0)" }.joined(separator: "-")
             text += "\nmodel  " + [widths, model.activation, model.loss].compactMap(\.self).joined(separator: ", ")

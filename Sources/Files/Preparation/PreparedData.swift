@@ -23,6 +23,7 @@ package struct PreparedData {
     /// Notes for the user about the data, one sentence each.
     package let notes: [String]
     package let format: DataFormat?
+    /// "an array" or "a sparse matrix", for errors; nil for text.
     private let kindOfArray: String?
     package let groups: RowGroups?
     package let continuation: Continuation?
@@ -34,7 +35,9 @@ package struct PreparedData {
     let holdOut: HoldOut?
     /// The scales of a saved model that were widened for these rows.
     let scaleChanges: [ScaleChange]
+    /// The history to save if the run is interrupted or diverges.
     private let unfinishedHistory: TrainingHistory
+    /// The curvature and the unused inputs of `start`; nil if each process reads its own file.
     private let knowledge: EarlierKnowledge?
     /// The features of sparse rows that have never varied. A model with intercepts is saved without them.
     private let constants: ConstantFeatures?
@@ -51,8 +54,8 @@ package struct PreparedData {
         try self.init(input, DataReader(plan, team: team), like: nil)
     }
 
-    /// If there is a model to `start` from, the rows are prepared as its training rows were. Only its scales may widen,
-    /// and it may gain features.
+    /// Reads, labels, splits and scales the rows, and builds the problem. If there is a `saved` model, the rows are
+    /// prepared as its training rows were, except that its scales may widen and it may gain features.
     init(_ input: DataInput, _ reader: DataReader, like saved: StartingModel?) throws {
         let begin = monotonicNanoseconds()
         let plan = reader.plan
@@ -60,22 +63,27 @@ package struct PreparedData {
         var file = try files.read(input, continuing: saved)
         let start = try saved?.grown(to: file.columns, at: file.rows.name)
         self.start = start
-        let known = start?.preparation
+        let savedPreparation = start?.preparation
         var reading = reader.remember(input, file.spelling, classes: file.columns.encoding == nil ? file.classes : nil)
         try start?.giveFeatures(to: &file, of: input, reader)
-        let union = try files.allLabels(of: file)
+
+        // Turn the labels into targets, and read or hold out the test rows.
+        let labelsOfAllFiles = try files.allLabels(of: file)
         let labels = try files.agreed {
-            try known?.labels.naming(plan.positive, in: union ?? file)
-                ?? LabelMap(fitting: union ?? file, loss: plan.loss, positive: plan.positive)
+            try savedPreparation?.labels.naming(plan.positive, in: labelsOfAllFiles ?? file)
+                ?? LabelMap(fitting: labelsOfAllFiles ?? file, loss: plan.loss, positive: plan.positive)
         }
         var train = try labels.applied(to: file.rows)
-        let isNumbered = !input.isSparseMatrix || start != nil
-        var test = try Self.readTest(like: &file, isNumbered: isNumbered, reader).map(labels.applied)
+        let hasFixedNumbering = !input.isSparseMatrix || start != nil
+        var test = try Self.readTest(like: &file, hasFixedNumbering: hasFixedNumbering, reader).map(labels.applied)
         holdOut = test == nil ? plan.holdOut : nil
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
         // Here and after scaling, free the earlier copy of the rows before the next one is made.
         file.rows = train
-        if start == nil { try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass() }
+        if start == nil {
+            let targetsOfAllFiles = try labelsOfAllFiles.map { try labels.applied(to: $0.rows) }
+            try (targetsOfAllFiles ?? train).refuseOneClass()
+        }
         if labels.loss != .squared, let holdOut, let note = test?.note(onClassesHeldOutBy: holdOut, from: train) {
             reader.notes.append(note)
         }
@@ -84,23 +92,23 @@ package struct PreparedData {
             file.groups = try RowGroups(column: column, floats: rows.values(ofColumn: column))
         }
 
+        // Fit the scales, and record what the model must save about its rows.
         let scales = try files.agreed {
-            try known?.scales.widened(to: train, file.columns, unused: start?.unusedInputs ?? [], reader)
+            try savedPreparation?.scales.widened(to: train, file.columns, unused: start?.unusedInputs ?? [], reader)
                 ?? Scales(fitting: train, file.columns, loss: labels.loss, reader)
         }
-        if start == nil, train.sparse != nil {
-            let ofTable = file.columns.encoding.map { plan.scaling ?? ($0.hasLogarithms ? .logarithmic : .byKind) }
-            reading.scaling = ofTable ?? (scales.scaling == .unscaled ? nil : scales.scaling)
-        }
+        if start == nil, train.sparse != nil { reading.scaling = Self.scalingToSave(file.columns, scales, plan) }
         let fileHistory = try files.history(of: train)
         unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: fileHistory)
         let preparation = DataPreparation(
             columns: file.columns, labels: labels, scales: scales,
-            history: start == nil ? fileHistory : fileHistory.following(known?.history), reading: reading)
+            history: start == nil ? fileHistory : fileHistory.following(savedPreparation?.history), reading: reading)
         self.preparation = preparation
-        scaleChanges = known.map(preparation.scaleChanges) ?? []
+
+        // Adapt what a saved model knows to the widened scales, and then scale the rows.
+        scaleChanges = savedPreparation.map(preparation.scaleChanges) ?? []
         let moments = start?.moments(after: scaleChanges, for: train)
-        let newShare = start?.newShare(of: train)
+        let newFeatureShare = start?.newShare(of: train)
         let unused = start?.unusedInputs
         let earlier = EarlierKnowledge(
             moments: moments, curvature: start?.curvature(after: scaleChanges), unusedInputs: unused)
@@ -112,17 +120,22 @@ package struct PreparedData {
         file.rows = train
         test = try test.map(scales.applied)
         let curvatures = try knowledge?.curvatures(before: train)
-        continuation = newShare.map {
+        // The share is nil for a new model, which continues nothing.
+        continuation = newFeatureShare.map {
             Continuation(
-                on: fileHistory, after: known?.history, newShare: $0, isFactorisation: false, moments: moments,
-                curvatures: curvatures)
+                on: fileHistory, after: savedPreparation?.history, newShare: $0, isFactorisation: false,
+                moments: moments, curvatures: curvatures)
         }
+
+        // Find the features that the model cannot learn, because they never vary or never occur.
         if !plan.hasOwnFile, let rows = train.sparse {
             constants = start == nil ? ConstantFeatures(of: rows) : start?.constants?.remaining(in: rows)
         } else {
             constants = nil
         }
-        if let constants, let rows = test?.sparse, plan.intercept ?? start?.hasIntercept ?? true {
+        let hasIntercept = plan.intercept ?? start?.hasIntercept ?? true
+        if let constants, let rows = test?.sparse, hasIntercept {
+            // Give the test rows the constant values, so that the run evaluates what the saved model will predict.
             test = .sparse(try constants.imposed(on: rows))
         }
         let isNewNetwork = plan.hidden != nil && start == nil
@@ -137,13 +150,20 @@ package struct PreparedData {
         readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
     }
 
-    /// Reads the test file, if there is one. `isNumbered` says whether the numbering of the training features is
-    /// already fixed. If not, the test file decides whether features count from 0.
-    private static func readTest(like train: inout DataReader.File, isNumbered: Bool, _ reader: DataReader) throws
-        -> StoredRows?
+    /// The scaling that a new model for sparse rows saves in its reading rules; nil for unscaled numbered features.
+    private static func scalingToSave(_ columns: ColumnMap, _ scales: Scales, _ plan: DataPlan) -> ColumnScaling? {
+        guard let table = columns.encoding else { return scales.scaling == .unscaled ? nil : scales.scaling }
+        return plan.scaling ?? (table.hasLogarithms ? .logarithmic : .byKind)
+    }
+
+    /// Reads the test file, if there is one. Unless the training file `hasFixedNumbering`, the test file decides
+    /// whether features count from 0.
+    private static func readTest(like train: inout DataReader.File, hasFixedNumbering: Bool, _ reader: DataReader)
+        throws -> StoredRows?
     {
         guard let path = try reader.plan.testPath() else { return nil }
         guard case .features = train.columns, let rows = train.rows.sparse else {
+            // The training rows are dense, or come from a table or an array.
             let input = try reader.openedTest?.input ?? reader.plan.openUnchecked(path, after: reader.earlier)
             let test = try reader.read(input, like: train.columns, for: .testing)
             if let rows = train.rows.dense { try reader.checkWidth(of: test, features: rows.columnCount) }
@@ -152,7 +172,7 @@ package struct PreparedData {
         let input = try DataInput(path, format: .libsvm, encoding: reader.plan.encoding, earlier: reader.earlier)
         let test = try reader.read(input, like: train.columns, for: .testing)
         try reader.checkWidth(of: test, features: rows.featureCount)
-        if isNumbered { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }
+        if hasFixedNumbering { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }
         return test.rows
     }
 
@@ -192,6 +212,7 @@ package struct PreparedData {
             if !intercept, preparation.scales.features?.hasOffsets == true {
                 throw InputError(at: .noIntercept, "cannot share centred rows; add \(Setting.standardise) none")
             }
+            // `LossKind` has every loss but the softmax.
             guard let loss = LossKind(rawValue: labels.loss.rawValue) else {
                 return try SoftmaxProblem(l2: l2, intercept: intercept, train: train, test: test?.sparse)
             }
@@ -221,7 +242,8 @@ package struct PreparedData {
 
     package mutating func remember(_ result: TrainingResult) {
         savedOptimizerState = result.optimizerState
-        guard let length = result.pilotedLength, continuation?.weight != 0 else { return }
+        // The length of a run is the sum of its step sizes per row.
+        guard let length = result.pilotedLength, rowWeight != 0 else { return }
         preparation.history?.add(length: length, ofRows: problem.rowCount)
     }
 
@@ -232,20 +254,28 @@ package struct PreparedData {
 
     package var copiesForSaving: Int {
         guard train.sparse != nil, !(problem is SparseNetworkProblem) else { return 2 }
-        let isBalanced = preparation.loss == .softmax && preparation.labels.classes.count == 2
-        return 1 + [constants != nil, preparation.scales.features != nil, isBalanced].count { $0 }
+        // Each of three steps copies a linear model: removing constant features, folding the scales into the weights,
+        // and shifting the two weights of a two-class softmax to a sum of 0.
+        let isTwoClassSoftmax = preparation.loss == .softmax && preparation.labels.classes.count == 2
+        return 1 + [constants != nil, preparation.scales.features != nil, isTwoClassSoftmax].count { $0 }
     }
 
     package func writeForPredicting(_ parameters: [Float], to path: String) throws {
         try write(parameters, to: path, option: "the model", withCurvature: false)
     }
 
+    /// The number of these rows and of the saved model's rows together.
+    private var allRows: Int { continuation?.allRows ?? problem.rowCount }
+    /// How many times these rows count in the saved curvature; 0 if counting them again would outweigh other files.
+    private var rowWeight: Int { continuation?.weight ?? 1 }
+
+    /// Saves the model. `withCurvature` adds the curvature of the loss, which only further training needs. A model of
+    /// an unfinished run keeps the curvature that it started with.
     private func write(_ parameters: [Float], to path: String, option: String, withCurvature: Bool) throws {
         let scales = preparation.scales.features
         var parameters = parameters
+        // The metadata of a model for sparse rows.
         var trailer = preparation.trailer
-        let allRows = continuation?.allRows ?? problem.rowCount
-        let weight = continuation?.weight ?? 1
         let isFinished = preparation.history?.unfinished == nil
         func removeConstants(outputs: Int) {
             constants?.moveIntoIntercepts(of: &parameters, features: problem.summary.train.features, outputs: outputs)
@@ -255,7 +285,7 @@ package struct PreparedData {
             trailer.curvature = knowledge?.curvature
         } else if withCurvature, let rows = train.sparse {
             trailer.curvature = try knowledge?.curvature(
-                adding: rows, of: problem, at: parameters, allRows: allRows, weight: weight)
+                adding: rows, of: problem, at: parameters, allRows: allRows, weight: rowWeight)
         }
         let file: ModelFile
         switch problem {
@@ -274,7 +304,7 @@ package struct PreparedData {
                 model.notes[InputMoments.key] = knowledge?.moments?.json
             } else if withCurvature {
                 model.notes[InputMoments.key] = try knowledge?.moments(
-                    adding: problem, at: model.parameters, allRows: allRows, weight: weight)?.json
+                    adding: problem, at: model.parameters, allRows: allRows, weight: rowWeight)?.json
             }
             model.optimizerState = savedOptimizerState
             return try model.write(to: path, option: option)
@@ -291,6 +321,7 @@ package struct PreparedData {
             return try model.write(to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }
+        // Only linear and softmax models of sparse rows get here. Their file is LIBLINEAR text, and then the trailer.
         trailer.details.interceptRemainders = file.interceptRemainders
         trailer.optimizerState = savedOptimizerState
         var text = file.text

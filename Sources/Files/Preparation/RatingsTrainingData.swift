@@ -15,6 +15,7 @@ struct RatingsTrainingData: TrainingRows {
     /// The lowest and the highest rating of all files so far.
     private let range: ClosedRange<Float>?
     private var history: TrainingHistory
+    /// The history to save if the run is interrupted or diverges.
     private let unfinishedHistory: TrainingHistory
     private let reading: ReadingRules
     /// The users and items that the file adds to a saved model; nil for a new model.
@@ -32,7 +33,7 @@ struct RatingsTrainingData: TrainingRows {
     /// `input`. Without `--factors`, the number of factors comes from `saved`, or is 16 if there is no model.
     init(_ input: DataInput, _ reader: DataReader, like saved: StartingModel?) throws(InputError) {
         let model = saved?.ratings
-        let start = monotonicNanoseconds()
+        let startNanoseconds = monotonicNanoseconds()
         let plan = reader.plan
         if let loss = plan.loss, loss != .squared {
             throw InputError(at: .objective, found: loss.rawValue, expected: "squared, the only loss for ratings")
@@ -43,30 +44,30 @@ struct RatingsTrainingData: TrainingRows {
             plan.test == nil ? plan.holdOut : nil, seed: plan.seed, after: model.map { ($0.users, $0.items) })
         train = trainingPart
         if let path = plan.test {
-            let file = try plan.openUnchecked(path, as: .ratings, after: reading)
-            test = try reader.ratings(file, like: (trainingPart.users, trainingPart.items)).dataset
+            let testInput = try plan.openUnchecked(path, as: .ratings, after: reading)
+            test = try reader.ratings(testInput, like: (trainingPart.users, trainingPart.items)).dataset
         } else {
             test = heldOut
         }
-        let bounds = [trainingPart.range, model?.range].compactMap(\.self).flatMap { [$0.lowerBound, $0.upperBound] }
-            .sorted()
+        let ranges = [trainingPart.range, model?.range].compactMap(\.self)
+        let bounds = ranges.flatMap { [$0.lowerBound, $0.upperBound] }.sorted()
         range = bounds.isEmpty ? nil : bounds[0]...bounds[bounds.count - 1]
         let fileHistory = TrainingHistory(
             rows: trainingPart.rowCount, fingerprint: try trainingPart.fingerprint(\.checksum))
         unfinishedHistory = StartingModel.unfinishedHistory(from: saved, on: fileHistory)
         if let model {
-            let found = trainingPart.growth(users: model.shape.users, items: model.shape.items)
-            growth = found
+            let added = trainingPart.growth(users: model.shape.users, items: model.shape.items)
+            growth = added
             history = fileHistory.following(model.history)
             continuation = Continuation(
-                on: fileHistory, after: model.history, newShare: found.newShare, isFactorisation: true)
+                on: fileHistory, after: model.history, newShare: added.newShare, isFactorisation: true)
         } else {
             growth = nil
             history = fileHistory
             continuation = nil
         }
         ratingsProblem = try Self.problem(train, test, within: range, plan, like: model)
-        readSeconds = Double(monotonicNanoseconds() - start) / 1e9
+        readSeconds = Double(monotonicNanoseconds() - startNanoseconds) / 1e9
         notes = reader.notes + Self.notes(on: train, test)
     }
 
@@ -75,9 +76,9 @@ struct RatingsTrainingData: TrainingRows {
         like model: RatingsModel?
     ) throws(InputError) -> RatingsProblem {
         var problem = try RatingsProblem(
-            factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
-            test: test)
+            factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train, test: test)
         if let model {
+            // Keep the mean and deviation of the model's first ratings. A model without a history lacks the deviation.
             problem = try problem.keepingScale(
                 of: model.shape, range: model.range, knowsDeviation: model.history != nil)
         }
@@ -123,6 +124,7 @@ struct RatingsTrainingData: TrainingRows {
     /// Returns the initial parameters of a run that continues `model`. `seed` initialises the factors that start at
     /// random.
     func start(from model: RatingsModel, seed: UInt64) -> [Float] {
+        // `linked` has the new users and items that share a rating with one of the model's.
         let saved = model.parameters(in: savedShape, linked: growth?.linked ?? ([], []), seed: seed)
         return savedShape.converting(saved, to: ratingsProblem.shape)
     }
@@ -145,6 +147,7 @@ struct RatingsTrainingData: TrainingRows {
 
     func describe() -> String {
         let shape = ratingsProblem.shape
+        // A saved model may have users and items that this file lacks.
         let absent = growth?.absent ?? (users: 0, items: 0)
         var text = "train  \(baseName(train.name).printable): \(Quantity.grouped(train.rowCount)) ratings by "
         text += "\(Quantity.grouped(shape.users - absent.users)) users of "

@@ -19,8 +19,9 @@ extension SavedModel {
                 + "\(featureCount) features"
         }
         let used = rows.features(ofFirst: Self.sampledNonzeros)
-        let isOneWider = (fromZero || isArray) && used.max() == featureCount && !rows.usesFirstFeature
-        guard isOneWider || knowsOnlyNeighbours(of: used) else { return nil }
+        // The model has the features 0..<featureCount. Rows that use 1...featureCount probably count from 1.
+        let endsOneTooLate = (fromZero || isArray) && used.max() == featureCount && !rows.usesFirstFeature
+        guard endsOneTooLate || knowsOnlyNeighbours(of: used) else { return nil }
         return "the numbering may differ by one from that of the model's features; a file that counts from 0 but has "
             + "no feature 0 needs \(Setting.zeroBased), also in training"
     }
@@ -29,7 +30,7 @@ extension SavedModel {
     private func knowsOnlyNeighbours(of features: Set<Int>) -> Bool {
         let weights = weights
         let known = 0..<featureCount
-        // The weights of a feature's first output tell whether it was trained.
+        // A feature counts as untrained if the weight of its first output is 0.
         let stride = if case .softmax(let model) = self { model.labels.count } else { 1 }
         func untrained(shift: Int) -> Double {
             Double(features.count { !known.contains($0 + shift) || weights[($0 + shift) * stride] == 0 })
@@ -37,8 +38,9 @@ extension SavedModel {
         let untrainedAsGiven = untrained(shift: 0)
         guard 2 * untrainedAsGiven > Double(features.count) else { return false }
         let untrainedIfMoved = min(untrained(shift: -1), untrained(shift: 1))
-        // The difference must exceed three standard deviations of the two counts.
-        return untrainedAsGiven - untrainedIfMoved
-            > max(0.2 * untrainedAsGiven, 3 * (untrainedAsGiven + untrainedIfMoved).squareRoot())
+        // The variance of the difference of two Poisson counts is their sum.
+        let deviation = (untrainedAsGiven + untrainedIfMoved).squareRoot()
+        // Moving must remove more than a fifth of the untrained features, and more than chance would.
+        return untrainedAsGiven - untrainedIfMoved > max(0.2 * untrainedAsGiven, 3 * deviation)
     }
 }

@@ -35,10 +35,12 @@ extension Scales {
             targets = loss == .squared ? Standardisation(fittingLabelsOf: rows) : nil
         case .sparse(let rows):
             if columns.encoding != nil {
+                // A table has scaled its numeric columns while it was read. Only `.all` also scales the categories.
                 if scaling != .all { scaling = .unscaled }
             } else if scaling == .logarithmic {
                 throw InputError(at: .standardise, "log needs a table or dense rows: weights cannot absorb a logarithm")
             } else if plan.scaling == nil, columns.countsFromZero != nil {
+                // Only a file of numbered features has `countsFromZero`.
                 scaling = try Self.usualScaling(of: rows, reader)
             }
             // The squared loss standardises the labels of sparse rows, tables included, only for a neural network.
@@ -63,7 +65,7 @@ extension Scales {
             } else if let warning = try rows.largeFeatureWarning() {
                 reader.notes.append(warning)
             }
-        case .sparse: break
+        case .sparse: break  // The scales of a table were widened while it was read.
         }
         return widened
     }
@@ -71,17 +73,16 @@ extension Scales {
     /// The default scaling of a sparse file. It is usually none, because the file's author has probably scaled the
     /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
-        // The first weights of a neural network suit inputs of about 1.
-        // Features count as large if the mean square of the nonzeros exceeds 100.
-        if reader.plan.hidden != nil, rows.meanRowNormSquared * Double(rows.rowCount) > 100 * Double(rows.nonzeroCount)
-        {
+        let isNetwork = reader.plan.hidden != nil
+        // The initial weights of a neural network suit inputs of about 1. Features count as large if the mean square of
+        // the nonzeros exceeds 100.
+        if isNetwork, rows.meanRowNormSquared * Double(rows.rowCount) > 100 * Double(rows.nonzeroCount) {
             reader.add(["the features are large for a neural network, so they are standardised"], on: rows.name)
             return .byKind
         }
         let warning = try rows.scaleWarning()
-        guard reader.plan.scalesAsNeeded || reader.plan.hidden != nil,
-            try warning != nil || rows.hasMixedUnits()
-        else {
+        let mayScale = reader.plan.scalesAsNeeded || isNetwork
+        guard mayScale, try warning != nil || rows.hasMixedUnits() else {
             if let warning { reader.notes.append(warning) }
             return .unscaled
         }

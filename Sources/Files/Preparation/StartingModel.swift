@@ -14,13 +14,14 @@ internal import Training
 /// and items are added. Scales widen if values are out of range, and the parameters make up for that.
 package struct StartingModel {
     package let path: String
-    /// The path of the unfinished model that this one stands in for.
+    /// The path of the unfinished model that this one stands in for: see `retrying`.
     private var replaced: String?
     private var model: SavedModel
     /// How the model's training rows were prepared; nil for ratings.
     private(set) var preparation: DataPreparation?
+    /// The sparse features that never varied in the model's rows.
     private(set) var constants: ConstantFeatures?
-    /// The curvature that its rows gave a linear model, on dense rows and on sparse ones.
+    /// The curvature of a linear model's loss on its earlier rows: `moments` if they were dense, else `curvature`.
     private var moments: InputMoments?
     private var curvature: FeatureCurvature?
     /// In the layout of `sparseWeights`, or of the model.
@@ -32,7 +33,7 @@ package struct StartingModel {
     private var sparseWeights: SparseWeights?
 
     /// The parameters of a model for sparse rows: `outputs` weights for each feature, and then the intercepts or the
-    /// dense part.
+    /// rest of a network. For a network, `outputs` is the width of the first layer.
     private typealias SparseWeights = (parameters: [Float], features: Int, outputs: Int)
 
     /// How the model's training data were read.
@@ -40,8 +41,8 @@ package struct StartingModel {
 
     package init(_ path: String) throws(InputError) { try self.init(SavedModel(contentsOf: path), at: path) }
 
-    /// Reads the model at `path`. If its run was adding a file and has not finished, returns the kept model from which
-    /// that run began. The defaults weigh a file against the earlier ones, and would otherwise count a part of it twice.
+    /// Reads the model at `path`. If its last run was adding a file and did not finish, returns the copy of the model
+    /// from which that run began. Otherwise a second attempt would count a part of that file twice.
     package static func retrying(_ path: String) throws(InputError) -> StartingModel {
         let model = try SavedModel(contentsOf: path)
         let copy = FinishedModel.path(beside: path)
@@ -70,11 +71,11 @@ package struct StartingModel {
     /// The history of a model whose run from `start` on `file` does not finish.
     static func unfinishedHistory(from start: StartingModel?, on file: TrainingHistory) -> TrainingHistory {
         let earlier = start?.model.history
-        // More epochs on the only file keep their progress.
-        let weighed = earlier?.hasOnly(file) == true ? nil : start
+        // A retry goes back to `start`, unless the model knows only this file. More epochs on it keep their progress.
+        let retryFrom = earlier?.hasOnly(file) == true ? nil : start
         return TrainingHistory(
             unfinishedAfter: earlier, isNewModel: start == nil,
-            start: weighed.map { RunIdentity.checksum(of: $0.model.weights) })
+            start: retryFrom.map { RunIdentity.checksum(of: $0.model.weights) })
     }
 
     private init(_ model: SavedModel, at path: String) throws(InputError) {
@@ -94,6 +95,7 @@ package struct StartingModel {
             sparseWeights = (parameters, model.weights.count, 1)
         case .softmax(let model): sparseWeights = (model.parameters, model.features, model.labels.count)
         case .dense(let model) where model.trailer != nil:
+            // `.dense` is the file format of all networks. Only a network for sparse rows has a trailer.
             let network = try SparseNetwork(model.network)
             sparseWeights = (network.parameters(fromDense: model.parameters), network.features, network.width)
         case .dense(let model) where model.network.hidden.isEmpty:
@@ -109,14 +111,14 @@ package struct StartingModel {
         guard let old = preparation?.columns.featureCounts,
             let growth = FeatureGrowth(from: old, to: columns.featureCounts)
         else { return self }
-        let width = sparseWeights?.outputs ?? network?.layers[0].outputs ?? 1
-        try MemoryEstimate.requireRoomForModel(of: growth.count * width, copies: 3, at: name)
+        let weightsPerFeature = sparseWeights?.outputs ?? network?.layers[0].outputs ?? 1
+        try MemoryEstimate.requireRoomForModel(of: growth.count * weightsPerFeature, copies: 3, at: name)
         var grown = self
         grown.preparation?.scales.inputs = preparation?.scales.inputs?.grown(by: growth)
         grown.preparation?.scales.features = preparation?.scales.features?.grown(by: growth)
         if let parameters = sparseWeights?.parameters {
-            func spread(_ values: [Float]) -> [Float] { growth.spread(values, width: width, filling: 0) }
-            grown.sparseWeights = (spread(parameters), growth.count, width)
+            func spread(_ values: [Float]) -> [Float] { growth.spread(values, width: weightsPerFeature, filling: 0) }
+            grown.sparseWeights = (spread(parameters), growth.count, weightsPerFeature)
             grown.optimizerState = optimizerState?.rearranged(by: spread)
             grown.constants = constants?.grown(by: growth)
             grown.curvature?.features = growth.places(of: curvature?.features ?? [])
@@ -132,7 +134,9 @@ package struct StartingModel {
 
     /// Throws if the model is for another kind of data than `input`.
     package func check(_ input: DataInput) throws(InputError) {
-        guard preparation?.columns.accepts(input) ?? (input.format == .ratings) else {
+        // Only a model for ratings has no preparation.
+        let isAccepted = preparation?.columns.accepts(input) ?? (input.format == .ratings)
+        guard isAccepted else {
             if let kind = input.kindOfArray {
                 throw InputError(at: input.path, found: kind, expected: "a table, like the data of the model \(path)")
             }
@@ -147,12 +151,12 @@ package struct StartingModel {
                     "sparse rows"
                 }
             throw InputError(
-                at: place, found: "a model for \(modelKind)",
+                at: errorPlace, found: "a model for \(modelKind)",
                 expected: "a model for \(dataKind), because the data have the format \(input.format.rawValue)")
         }
     }
 
-    private var place: String { "\(Setting.modelIn) \(path)" }
+    private var errorPlace: String { "\(Setting.modelIn) \(path)" }
 
     var network: MultilayerPerceptron? { if case .dense(let model) = model { model.network } else { nil } }
 
@@ -164,23 +168,25 @@ package struct StartingModel {
 
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
-    /// The curvature that its rows gave a linear model on dense rows, for inputs whose scales have had these `changes`
-    /// to suit the next `rows`.
+    /// The saved curvature of a linear model for dense rows, converted to the scales after `changes`. `rows` are the
+    /// new training rows.
     func moments(after changes: [ScaleChange], for rows: StoredRows) -> InputMoments? {
         guard var moments else { return nil }
         for change in changes { moments.rescale(change.feature, shift: change.shift, stretch: change.stretch) }
-        guard case let unused = unusedInputs, !unused.isEmpty, let statistics = rows.dense?.columnStatistics(),
-            statistics.count == network?.inputs
+        let unused = unusedInputs
+        guard !unused.isEmpty, let statistics = rows.dense?.columnStatistics(), statistics.count == network?.inputs
         else { return moments }
         // An input that is still constant must stay without effect. If one begins to vary, the earlier rows lie at its
         // old value. A value far from all new ones probably was a placeholder, as in an empty column.
-        for input in unused where statistics[input].deviation == 0 || !(abs(moments.mean(of: input)) <= 6) {
-            moments.clear(input)
+        let largestScaledValue = 6.0
+        for input in unused {
+            let isStillConstant = statistics[input].deviation == 0
+            if isStillConstant || !(abs(moments.mean(of: input)) <= largestScaledValue) { moments.clear(input) }
         }
         return moments
     }
 
-    /// The curvature that its rows gave a linear model on sparse rows, whose scales have had these `changes`.
+    /// The saved curvature of a linear model for sparse rows, converted to the scales after `changes`.
     func curvature(after changes: [ScaleChange]) -> FeatureCurvature? {
         var changed = curvature
         changed?.rescale(Dictionary(uniqueKeysWithValues: changes.map { ($0.feature, ($0.shift, $0.stretch)) }))
@@ -209,7 +215,7 @@ package struct StartingModel {
         let keepsScales = (rows as? PreparedData)?.scaleChanges.isEmpty == true && preparation?.scales.features == nil
         let keepsSize = sparseWeights.map { $0.parameters.count == count } ?? true
         if keepsScales && keepsSize { return }
-        try MemoryEstimate.requireRoomForModel(of: count, copies: runs + 2, at: place)
+        try MemoryEstimate.requireRoomForModel(of: count, copies: runs + 2, at: errorPlace)
     }
 
     /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items
@@ -219,16 +225,17 @@ package struct StartingModel {
         if case .dense(let model) = model, sparseWeights == nil { return model.parameters(after: changes) }
         if let ratings { return (rows as? RatingsTrainingData)?.start(from: ratings, seed: seed) ?? [] }
         guard let (saved, features, outputs) = sparseWeights else { return [] }
-        let plain = withNewFeatures(saved, of: rows)
-        let added = plain.count - saved.count
+        let extended = withNewFeatures(saved, of: rows)
+        let added = extended.count - saved.count
         let remainders = model.trailer?.details.interceptRemainders
-        // Only linear models are saved with their scales folded in.
-        let folded = network == nil ? preparation?.scales.features : nil
-        var scaled = folded?.unfolded(plain, outputs: outputs, remainders: remainders) ?? plain
-        let intercepts = hasIntercept ? features * outputs + added : scaled.count - outputs
+        // A linear model is saved with its scales folded into the weights, but training needs weights for scaled rows.
+        let foldedScales = network == nil ? preparation?.scales.features : nil
+        var scaled = foldedScales?.unfolded(extended, outputs: outputs, remainders: remainders) ?? extended
+        // A model without intercepts has no centred features, so `compensate` does not use this index for it.
+        let firstBias = hasIntercept ? features * outputs + added : scaled.count - outputs
         for change in changes {
             for output in 0..<outputs {
-                change.compensate(in: &scaled, weight: change.feature * outputs + output, bias: intercepts + output)
+                change.compensate(in: &scaled, weight: change.feature * outputs + output, bias: firstBias + output)
             }
         }
         return scaled
@@ -252,11 +259,9 @@ package struct StartingModel {
 
     /// Throws if the options ask for another kind of model, such as another loss or other hidden layers.
     package func check(_ data: DataPlan) throws(InputError) {
-        func require(_ condition: Bool, _ found: String, _ expected: String) throws(InputError) {
-            if !condition { throw InputError(at: place, found: found, expected: expected) }
-        }
-        func kind(_ loss: ModelLoss?) -> ModelLoss? { network == nil ? loss : loss?.onDenseRows }
-        if let modelLoss = kind(preparation?.loss), let loss = kind(data.loss) {
+        // A network trains the logistic loss as a softmax of two classes.
+        func asTrained(_ loss: ModelLoss?) -> ModelLoss? { network == nil ? loss : loss?.onDenseRows }
+        if let modelLoss = asTrained(preparation?.loss), let loss = asTrained(data.loss) {
             try require(modelLoss == loss, "a model with \(modelLoss) loss", "\(loss), as \(Setting.objective) says")
         }
         if let asked = data.scaling, let scaling, asked != scaling {
@@ -264,18 +269,31 @@ package struct StartingModel {
                 at: .standardise,
                 "cannot be combined with \(Setting.modelIn) unless it is \(scaling.rawValue), as in the model")
         }
+        try checkSparseOptions(of: data)
+        try checkShape(of: data)
+    }
+
+    private func require(_ condition: Bool, _ found: String, _ expected: String) throws(InputError) {
+        if !condition { throw InputError(at: errorPlace, found: found, expected: expected) }
+    }
+
+    private func checkSparseOptions(of data: DataPlan) throws(InputError) {
         let table = preparation?.columns.encoding
         let isSparseNetwork = network != nil && sparseWeights != nil
-        try require(
-            !data.isSparse || table != nil || isSparseNetwork || network == nil && data.hidden != nil,
-            "a model for dense rows",
-            "sparse rows, as \(Setting.sparse) says")
+        // `checkShape` refuses a linear model in this case, with a better message.
+        let lacksRequestedLayers = network == nil && data.hidden != nil
+        let allowsSparse = table != nil || isSparseNetwork || lacksRequestedLayers
+        try require(!data.isSparse || allowsSparse, "a model for dense rows", "sparse rows, as \(Setting.sparse) says")
         if let asked = data.hashedFeatures {
             try require(
                 table?.hashedFeatures == asked,
                 table?.hashedFeatures.map { "a model with \($0) hashed features" } ?? "a model without hashing",
                 "\(asked) hashed features, as \(Setting.hash) says")
         }
+    }
+
+    /// Throws if the options ask for other layers, another intercept or another number of factors.
+    private func checkShape(of data: DataPlan) throws(InputError) {
         switch model {
         case .linear, .softmax:
             try require(data.hidden == nil, "a model without hidden layers", "a network, as \(Setting.hidden) says")
@@ -289,8 +307,7 @@ package struct StartingModel {
         case .ratings(let model):
             try require(
                 data.factors == nil || data.factors == model.shape.factors,
-                "a model with \(model.shape.factors) factors",
-                "\(data.factors ?? 0), as \(Setting.factors) says")
+                "a model with \(model.shape.factors) factors", "\(data.factors ?? 0), as \(Setting.factors) says")
         case .dense(let model):
             let (hidden, activation) = try data.layers(like: model.network)
             let modelWidths = model.network.hidden.map(String.init).joined(separator: ",")
@@ -314,7 +331,7 @@ package struct StartingModel {
         let outputs = rows.networkRecord?.outputs ?? 0
         if inputs == network.inputs && outputs == network.outputs { return }
         throw InputError(
-            at: place, found: "a model with \(network.inputs) inputs and \(network.outputs) outputs",
+            at: errorPlace, found: "a model with \(network.inputs) inputs and \(network.outputs) outputs",
             expected: "\(inputs) inputs and \(outputs) outputs, like the data")
     }
 
@@ -325,9 +342,9 @@ package struct StartingModel {
     func newShare(of rows: StoredRows) -> Double {
         if let rows = rows.dense { return newShare(ofDense: rows) }
         guard let rows = rows.sparse, case (var weights, let features, let outputs)? = sparseWeights else { return 0 }
-        // Constant features have weights of 0, but are not new.
+        // A weight of 0 marks an untrained feature. Constant features also have 0 but are not new, so the copy gets 1.
         for feature in constants?.features ?? [] where feature < features { weights[feature * outputs] = 1 }
-        // Another program may have set trained weights to 0, as an L1 penalty does.
+        // Without a full history, zeros prove nothing: another program may have set them, as an L1 penalty does.
         let hasFullHistory = preparation?.history != nil && preparation?.history?.isPartial != true
         let count = rows.nonzeroCount(beyond: features, orZeroIn: hasFullHistory ? weights : nil, outputs: outputs)
         return Double(count) / Double(max(1, rows.nonzeroCount))
@@ -337,12 +354,13 @@ package struct StartingModel {
         guard rows.columnCount == network?.inputs else { return 0 }
         func isIndicator(_ input: Int) -> Bool { if case .indicator = rows.columns[input].kind { true } else { false } }
         // An unfinished run may have added categories that none of the model's rows had.
-        let absent = rows.columns.indices.filter { isIndicator($0) && moments?.mean(of: $0) == 0 }
-        if absent.isEmpty && addedInputs.isEmpty { return 0 }
+        let unseenCategories = rows.columns.indices.filter { isIndicator($0) && moments?.mean(of: $0) == 0 }
+        if unseenCategories.isEmpty && addedInputs.isEmpty { return 0 }
         let statistics = rows.columnStatistics()
-        let nonzeros = statistics.indices.map { isIndicator($0) ? statistics[$0].mean : 1 }
-        let new = Set(addedInputs).union(absent.filter { statistics[$0].deviation > 0 })
-        return new.sorted().reduce(0) { $0 + nonzeros[$1] } / max(1, nonzeros.reduce(0, +))
+        // The mean of a 0/1 indicator is the share of rows in which it is nonzero. Other columns count in every row.
+        let nonzerosPerRow = statistics.indices.map { isIndicator($0) ? statistics[$0].mean : 1 }
+        let newInputs = Set(addedInputs).union(unseenCategories.filter { statistics[$0].deviation > 0 })
+        return newInputs.sorted().reduce(0) { $0 + nonzerosPerRow[$1] } / max(1, nonzerosPerRow.reduce(0, +))
     }
 
     /// Widens sparse rows to all features of the model. Throws if the file numbers its features differently from the
@@ -380,6 +398,8 @@ package struct StartingModel {
         if file.columns.encoding == nil { file.columns = columns }
     }
 
+    /// Throws if the file and the model disagree on whether features count from 0 or from 1. `fromZero` and `count`
+    /// describe the model's features.
     private func checkNumbering(of rows: SparseDataset, fromZero: Bool, count: Int, _ reader: DataReader)
         throws(InputError)
     {

@@ -43,8 +43,8 @@ package enum StoredRows: Sendable {
         guard let testCounts = rowsByLabel, let trainCounts = train.rowsByLabel else { return nil }
         let allCounts = testCounts.merging(trainCounts, uniquingKeysWith: +)
         let share = Double(testCounts.values.reduce(0, +)) / Double(allCounts.values.reduce(0, +))
-        // Chance hardly ever moves a count by five standard deviations.
-        let uneven = allCounts.count { label, rows in
+        // In a random split, a class's number of test rows is binomial, and hardly ever five standard deviations off.
+        let unevenClasses = allCounts.count { label, rows in
             let deviation = (share * (1 - share) * Double(rows)).squareRoot()
             return abs(Double(testCounts[label] ?? 0) - share * Double(rows)) > 5 * deviation
         }
@@ -54,17 +54,20 @@ package enum StoredRows: Sendable {
             effect = "takes all rows of \(allCounts.count - trainCounts.count) \(ofAll), so the model cannot learn them"
         } else if allCounts.count > testCounts.count {
             effect = "takes no row of \(allCounts.count - testCounts.count) \(ofAll), so the test leaves them out"
-        } else if uneven > 0 {
-            effect = "takes far too many or too few rows of \(uneven) \(ofAll), so the test is biased"
+        } else if unevenClasses > 0 {
+            effect = "takes far too many or too few rows of \(unevenClasses) \(ofAll), so the test is biased"
         } else {
             return nil
         }
         // A random choice would not help a class with very few rows.
         let remedy =
-            if case .every = holdOut, uneven > 0 { "; \(Setting.holdOut) 20% holds out rows at random" } else { "" }
+            if case .every = holdOut, unevenClasses > 0 { "; \(Setting.holdOut) 20% holds out rows at random" } else {
+                ""
+            }
         return "\(name): \(Setting.holdOut) \(effect)\(remedy)"
     }
 
+    /// Nil if there are no labels, or too many to be classes.
     private var rowsByLabel: [String: Int]? {
         guard case .distinct(let counts) = sparse?.labelSummary() ?? dense?.labelSummary() else { return nil }
         return Dictionary(counts.map { ($0.label.text, $0.rows) }, uniquingKeysWith: +)

@@ -17,7 +17,8 @@ package protocol TrainingRows {
     /// Whether the model may be a classifier, and so have an accuracy.
     var mayPredictClasses: Bool { get }
     var readSeconds: Double { get }
-    /// Returns the lines to print before the run: the data, the model, and how the data were read.
+    /// Returns the lines to print before the run: `describe()`, and which CPUs read the data in what time. `reader` is
+    /// the noun for those that read: "worker" or "thread".
     func description(placement: Placement, reader: String) -> String
     /// Returns a line for each data set. The model gets a line too if it has more parameters than the data have
     /// features. Each line ends with a newline.
@@ -34,15 +35,15 @@ package protocol TrainingRows {
     /// The same rows with the model that `plan` or `start` describes. The loss stays the same. Throws if the
     /// plan does not suit the rows.
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
-    /// The same rows for saving the model of a run that has not finished. That model does not claim to know them.
+    /// A copy for saving the model of an interrupted or diverged run. The saved history then leaves out these rows.
     var unfinished: Self { get }
-    /// The optimizer that a saved model names: see `TrainingHistory.optimizer`.
+    /// The name of the run's optimizer, which is saved with the model; nil for plain SGD.
     var savedOptimizer: String? { get set }
     /// Takes from `result` what further training needs, to save it with the model. Default: does nothing.
     mutating func remember(_ result: TrainingResult)
     /// How many arrays of the parameters exist while the model is saved. Default: the result and one copy.
     var copiesForSaving: Int { get }
-    /// Saves the model with these parameters.
+    /// Saves the model with these parameters. `option` names the file in errors.
     func write(_ parameters: [Float], to path: String, option: String) throws
     /// Like `write`, but may leave out what only further training needs.
     func writeForPredicting(_ parameters: [Float], to path: String) throws
@@ -88,8 +89,7 @@ extension TrainingRows {
         guard let asked else { return max(1, min(64, rowCount / workers)) }
         guard (1...rowCount).contains(asked) else {
             throw InputError(
-                at: .batchSize, found: "\(asked)",
-                expected: "1 to \(rowCount), the number of rows in \(name)")
+                at: .batchSize, found: "\(asked)", expected: "1 to \(rowCount), the number of rows in \(name)")
         }
         return asked
     }

@@ -1,17 +1,18 @@
-// Computes the AUC of many scores on all cores. The coordinator uses it.
+// Computes the area under the ROC curve (AUC) on all cores. The coordinator uses it.
 
 internal import Kernels
 internal import Platform
 
-/// The AUC of a softmax of the classes 0 and 1, from the two scores of each row; nil if a score is not finite.
+/// The AUC of a softmax of the classes 0 and 1; nil if a score is not finite. `pairs` has the two scores of each row,
+/// and rows are ranked by their difference.
 func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {
-    guard Blocks.allSatisfy(of: pairs.count, { pairs[$0].allSatisfy(\.isFinite) }) else { return nil }
+    guard Blocks.allSatisfy(of: pairs.count, { block in pairs[block].allSatisfy(\.isFinite) }) else { return nil }
     return areaUnderROC(rows: classes.count) { RankKey(score: pairs[2 * $0 + 1] - pairs[2 * $0], label: classes[$0]) }
 }
 
-/// The AUC of the rows `0..<rows`. `key` is called on several threads at once.
+/// The AUC of the rows `0..<rows`; nil if one class is missing. `key` is called on several threads at once.
 package func areaUnderROC(rows: Int, key: (Int) -> RankKey) -> Double? {
-    let count = max(1, min(256, rows / 4_096))
+    let count = max(1, min(256, rows / ScoreBuckets.rowsPerTask))
     return areaUnderROC(parts: (0..<count).map { rows * $0 / count..<rows * ($0 + 1) / count }, key: key)
 }
 
@@ -60,12 +61,13 @@ private struct PairCounts {
         var start = 0
         while start < words.count {
             var end = start
-            var tied = 0
+            // Collect the rows with the same score. The lowest bit of a word is the class, and the rest is the score.
+            var tiedPositives = 0
             while end < words.count && words[end] >> 1 == words[start] >> 1 {
-                tied += Int(words[end] & 1)
+                tiedPositives += Int(words[end] & 1)
                 end += 1
             }
-            append(higher: PairCounts(tiedPositives: tied, tiedNegatives: end - start - tied))
+            append(higher: PairCounts(tiedPositives: tiedPositives, tiedNegatives: end - start - tiedPositives))
             start = end
         }
     }
@@ -89,32 +91,38 @@ private struct PairCounts {
 private struct ScoreBuckets {
     /// Fewer rows are sorted on one thread, without buckets.
     static let fewestRows = 1 << 15
+    static let rowsPerTask = 4_096
+    /// With two buckets for each bound, the number of a bucket then fits a byte.
+    private static let mostBounds = 128
+    private static let rowsPerBound = 8_192
+    private static let samplesPerBound = 16
 
     private let parts: [Range<Int>]
     /// The bounds between buckets, in ascending order. Their number is a power of two, and the last one exceeds all
     /// scores.
     private let bounds: [UInt64]
-    /// The number of parts that one task handles.
-    private let length: Int
+    private let partsPerTask: Int
 
     init(parts: [Range<Int>], rows: Int, key: (Int) -> RankKey) {
         self.parts = parts
         var count = 4
-        while count < 128 && count * 8_192 < rows { count *= 2 }
+        while count < Self.mostBounds && count * Self.rowsPerBound < rows { count *= 2 }
+        // The `count` bounds are quantiles of a sample of the scores.
         let filled = parts.filter { !$0.isEmpty }
-        let samplesPerPart = (16 * count + filled.count - 1) / filled.count
+        let samplesPerPart = (Self.samplesPerBound * count + filled.count - 1) / filled.count
         let sample = filled.flatMap { part in
             (0..<samplesPerPart).map { key(part.lowerBound + $0 * part.count / samplesPerPart).score }
         }
         .sorted()
         bounds = (1..<count).map { sample[$0 * sample.count / count] } + [.max]
-        length = max(1, 4_096 * parts.count / rows)
+        partsPerTask = max(1, Self.rowsPerTask * parts.count / rows)
     }
 
     /// Counts the pairs of all rows: finds each row's bucket, groups the keys by bucket, and sorts each bucket.
     func pairs(key: (Int) -> RankKey) -> PairCounts {
-        let tasks = Blocks.map(of: parts.count, length: length) { classify(parts[$0], key) }
-        // `starts` says where each task writes its keys of each bucket, and `ends` has the boundaries of the buckets.
+        let tasks = Blocks.map(of: parts.count, length: partsPerTask) { classify(parts[$0], key) }
+        // Only the even buckets need sorting, so only their keys are collected in `words`. `starts` says where each
+        // task writes its keys below each bound. Those of all tasks are at `ends[bound]..<ends[bound + 1]`.
         var starts = [Int](repeating: 0, count: tasks.count * bounds.count)
         var ends = [0]
         var next = 0
@@ -127,8 +135,8 @@ private struct ScoreBuckets {
         }
         let words = unsafe [UInt64](uninitialised: next) { buffer, initialised in
             let words = unsafe buffer
-            Blocks.forEach(of: parts.count, length: length) { [starts] taskParts in
-                let task = taskParts.lowerBound / length
+            Blocks.forEach(of: parts.count, length: partsPerTask) { [starts] taskParts in
+                let task = taskParts.lowerBound / partsPerTask
                 var places = Array(starts[task * bounds.count..<(task + 1) * bounds.count])
                 for (row, bucket) in zip(parts[taskParts].joined(), tasks[task].buckets) where bucket & 1 == 0 {
                     unsafe words.initializeElement(at: places[Int(bucket / 2)], to: key(row).word)
@@ -141,8 +149,9 @@ private struct ScoreBuckets {
             let bound = block.lowerBound
             var keys = Array(words[ends[bound]..<ends[bound + 1]])
             var counts = PairCounts(sorting: &keys)
-            let tied = [0, 1].map { bit in tasks.indices.reduce(0) { $0 + tasks[$1].tied[2 * bound + bit] } }
-            counts.append(higher: PairCounts(tiedPositives: tied[1], tiedNegatives: tied[0]))
+            let negatives = tasks.indices.reduce(0) { $0 + tasks[$1].tied[2 * bound] }
+            let positives = tasks.indices.reduce(0) { $0 + tasks[$1].tied[2 * bound + 1] }
+            counts.append(higher: PairCounts(tiedPositives: positives, tiedNegatives: negatives))
             return counts
         }
         return byBound.reduce(into: PairCounts()) { $0.append(higher: $1) }
@@ -164,7 +173,9 @@ private struct ScoreBuckets {
                 var bound = 0
                 var step = bounds.count / 2
                 while step > 0 {
-                    bound &+= step & (Int(truncatingIfNeeded: bounds[bound &+ step &- 1] &- key.score) &>> 63)
+                    // All ones if the difference is negative, and otherwise 0.
+                    let isBelowMask = Int(truncatingIfNeeded: bounds[bound &+ step &- 1] &- key.score) &>> 63
+                    bound &+= step & isBelowMask
                     step &>>= 1
                 }
                 let isTied = bounds[bound] == key.score

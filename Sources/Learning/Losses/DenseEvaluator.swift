@@ -17,11 +17,12 @@ package import Platform
     private let rows: LabelledRows
     private let team: WorkerTeam
     private let workspaces: [any DenseWorkspace]
-    private var gradients: PageBuffer<Float>
+    /// One gradient for each of the slices that are computed at the same time.
+    private var partialGradients: PageBuffer<Float>
     /// The sum of squared differences between the targets and the means of their columns.
     private let targetSumOfSquares: Double
 
-    /// The number of partial gradients that fit into the budget, from 1 to 16. Small data sets use fewer.
+    /// The number of partial gradients of 4-byte floats that fit the budget, from 1 to 16. Small data sets use fewer.
     private static func gradientCount(parameters: Int) -> Int { max(1, min(16, gradientBudget / (4 * parameters))) }
 
     /// Evaluates `objective` on `rows`, whose memory must stay valid while the evaluator exists. `name` is for
@@ -39,7 +40,7 @@ package import Platform
         var workspaces: [any DenseWorkspace] = []
         for _ in 0..<team.count { workspaces.append(try objective.makeWorkspace(maximumRows: Self.blockRows)) }
         self.workspaces = workspaces
-        gradients = try PageBuffer(count: 0)
+        partialGradients = try PageBuffer(count: 0)
         targetSumOfSquares = unsafe Self.sumOfSquaresAboutMeans(rows, in: [0..<rows.rowCount])
     }
 
@@ -55,9 +56,11 @@ package import Platform
         for sums in partial.withLock({ $0 }) { total += sums }
         let count = Double(slices.reduce(0) { $0 + $1.count })
         let squares = onSample ? unsafe Self.sumOfSquaresAboutMeans(rows, in: slices) : targetSumOfSquares
+        // `right` counts the correct classes, and is nil for regression. There, the loss is half the squared error.
+        let hasR2 = total.right == nil && squares > 0
         var result = Evaluation(
             loss: total.loss / count, accuracy: total.right.map { Double($0) / count }, auc: nil,
-            r2: total.right == nil && squares > 0 ? 1 - 2 * total.loss / squares : nil)
+            r2: hasR2 ? 1 - 2 * total.loss / squares : nil)
         if onSample { result.sampledRows = Int(count) }
         return result
     }
@@ -67,6 +70,7 @@ package import Platform
         var result = evaluate(parameters, onSample: figures.contains(.sample))
         guard figures.contains(.auc), objective.predictionsPerRow == 2, result.accuracy != nil else { return result }
         let slices = figures.contains(.sample) ? slices().map(SampledRows.head) : slices()
+        // Gather the two scores and the class of each evaluated row. `starts` says where each slice begins.
         let starts = slices.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
         let count = starts[slices.count]
         let pairs = unsafe [Float](uninitialised: 2 * count) { buffer, initialised in
@@ -97,7 +101,7 @@ package import Platform
     package func layOutGradient() throws(InputError) {
         let count = objective.parameterCount
         let blocks = unsafe (rows.rowCount + Self.blockRows - 1) / Self.blockRows
-        try gradients.resize(to: min(Self.gradientCount(parameters: count), blocks) * count)
+        try partialGradients.resize(to: min(Self.gradientCount(parameters: count), blocks) * count)
     }
 
     /// Writes the gradient of the objective, penalty included, to `gradient`, which must have `parameterCount`
@@ -107,9 +111,10 @@ package import Platform
         precondition(gradient.count == count, "\(gradient.count) coordinates for \(count)")
         let slicesAtOnce = Self.gradientCount(parameters: count)
         let rowCount = unsafe rows.rowCount
-        let all = slices(atMost: max(slicesAtOnce, (rowCount + Self.mostRowsInFloat - 1) / Self.mostRowsInFloat))
+        let slicesForPrecision = (rowCount + Self.mostRowsInFloat - 1) / Self.mostRowsInFloat
+        let all = slices(atMost: max(slicesAtOnce, slicesForPrecision))
         try layOutGradient()
-        let partial = unsafe gradients.pointer
+        let partial = unsafe partialGradients.pointer
         let target = unsafe SendablePointer(partial)
         for j in 0..<count { gradient[j] = 0 }
         for first in stride(from: 0, to: all.count, by: slicesAtOnce) {
@@ -130,7 +135,8 @@ package import Platform
         }
     }
 
-    /// Runs `body` once for each slice. The workers share the slices.
+    /// Divides the slices among the workers. `body` gets the index of a slice, the parameters, the worker's workspace
+    /// and all rows.
     private func forEachSlice(
         _ slices: [Range<Int>], _ parameters: Span<Float>,
         _ body: @Sendable (Int, Span<Float>, any DenseWorkspace, LabelledRows) -> Void
@@ -149,7 +155,7 @@ package import Platform
         }
     }
 
-    /// Divides all rows into at most `limit` slices, which begin at block boundaries.
+    /// Divides all rows into at most `limit` slices, which begin at multiples of `blockRows`.
     private func slices(atMost limit: Int = 256) -> [Range<Int>] {
         let rowCount = unsafe rows.rowCount
         let blocks = (rowCount + Self.blockRows - 1) / Self.blockRows
@@ -158,6 +164,7 @@ package import Platform
         return (0..<count).map { start(of: $0)..<start(of: $0 + 1) }
     }
 
+    /// The denominator of R2: the sum of (target - mean of its column)^2 over the rows of `slices`.
     private static func sumOfSquaresAboutMeans(_ rows: LabelledRows, in slices: [Range<Int>]) -> Double {
         guard let labels = unsafe rows.labels else { return 0 }
         let width = unsafe rows.labelsPerRow
@@ -166,6 +173,7 @@ package import Platform
                 $0..<min(slice.upperBound, $0 + blockRows)
             }
         }
+        /// Sums `term` over all rows on all cores, in a fixed order.
         func total(_ term: (_ row: Int) -> Double) -> Double {
             Blocks.sum(of: pieces.count, length: Blocks.usualLength / blockRows) { block in
                 block.reduce(0.0) { sum, k in pieces[k].reduce(sum) { $0 + term($1) } }

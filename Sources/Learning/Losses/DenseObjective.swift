@@ -1,8 +1,8 @@
 public import DataRows
 package import Platform
 
-/// A loss over rows plus a penalty: f(x) = (1/M) sum_m F(x; row m) + penalty(x). This is equation 1.1 of the book, for
-/// dense models.
+/// The objective of a dense model: the mean loss F over M rows plus a penalty, f(x) = (1/M) sum_m F(x; row m) +
+/// penalty(x). This is equation 1.1 of the book.
 ///
 /// x is a flat vector of `parameterCount` floats, which collectives and codecs can exchange.
 package protocol DenseObjective: Sendable {
@@ -73,7 +73,7 @@ package struct DenseSums: Sendable, Equatable {
     // Sendable: the memory is never written while a view exists.
 
     @usableFromInline package let values: DenseNumbers
-    /// The rows if they are packed; `values` is then unused.
+    /// The rows if they are packed, with category numbers instead of one-hot columns. `values` is then unused.
     @usableFromInline var packed: PackedRows?
     @usableFromInline package let rowCount: Int
     /// Number of features in a row.

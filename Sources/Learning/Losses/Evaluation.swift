@@ -46,7 +46,7 @@ public struct EvaluationFigures: OptionSet, Sendable {
 /// A sample of rows. An evaluation divides the rows into up to 256 parts, and the sample takes the first eighth of
 /// each. The sample therefore represents all labels even if the rows are sorted by label.
 package enum SampledRows {
-    /// The sample has one eighth of the rows.
+    /// The sample has one row out of this many.
     package static let of = 8
 
     /// The first rows of `part`; at least one, unless the part is empty.

@@ -36,6 +36,7 @@ extension SparseDataset {
         try binary(binaryClasses(rule))
     }
 
+    /// The same rows with the label +1 for `classes.positive`, and -1 for all other labels.
     package func binary(_ classes: BinaryClasses) throws(InputError) -> SparseDataset {
         withLabels(try signs(positive: classes.positive), classes: classes)
     }
@@ -47,11 +48,12 @@ extension SparseDataset {
         func refusal(_ expected: String) -> InputError {
             InputError(at: name, found: "labels \(summary.brief)", expected: expected)
         }
+        // The distinct labels of the rows; nil if there are too many to be classes.
         let found: Set<Label>?
         if case .distinct(let counts) = summary { found = Set(counts.map(\.label)) } else { found = nil }
         let conventions: [(positive: Label, negative: Label)] = [(1, -1), (1, 0)]
         /// Returns the classes for the first of `pairs` that covers all labels in the data; nil if none does.
-        func fitting(_ pairs: [(positive: Label, negative: Label)]) -> BinaryClasses? {
+        func firstMatch(_ pairs: [(positive: Label, negative: Label)]) -> BinaryClasses? {
             guard let found, let pair = pairs.first(where: { found.isSubset(of: [$0.positive, $0.negative]) }) else {
                 return nil
             }
@@ -62,13 +64,13 @@ extension SparseDataset {
 
         switch rule {
         case .conventional:
-            if let classes = fitting(conventions) { return classes }
+            if let classes = firstMatch(conventions) { return classes }
             throw refusal(
                 "-1/+1 or 0/1; \(Setting.positive) chooses the positive labels, \(Setting.objective) squared fits real values"
             )
         case .model(let positive, let negative):
             let isConventional = conventions.contains { $0 == (positive, negative) }
-            if let classes = fitting([(positive, negative)] + (isConventional ? conventions : [])) { return classes }
+            if let classes = firstMatch([(positive, negative)] + (isConventional ? conventions : [])) { return classes }
             let labels = [positive, negative].map(\.text)
             throw refusal("the model's labels \(labels[0]) and \(labels[1])")
         case .labels(let positive):
@@ -104,7 +106,7 @@ extension SparseDataset {
             let ascending = positive.sorted()
             return try labels.mapped { ascending.place(of: $0) == nil ? -1 : 1 }
         }
-        // Avoid a branch here, because the processor would mispredict it on random labels.
+        // Compute `label == only ? 1 : -1` without a branch, which the processor would mispredict on random labels.
         let only = positive[0]
         return try labels.mapped { label in
             let isPositive = (label.value == only.value ? 1 : 0) & (label.remainder == only.remainder ? 1 : 0)

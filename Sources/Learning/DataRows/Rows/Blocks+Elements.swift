@@ -3,7 +3,8 @@
 public import Platform
 public import Synchronization
 
-// These helpers are inlinable, so that the compiler can inline the closures of other modules into the loops.
+// `Blocks` cuts a loop over `0..<count` into blocks of `length` indices, and runs them on all cores. These helpers
+// are inlinable, so that the compiler can inline the closures of other modules into the loops.
 extension Blocks {
     /// A block length for loops that take 10 nanoseconds or more for each element, such as searches in a hash table.
     package static let shortLength = 1 << 12

@@ -15,7 +15,7 @@ package enum Checksum {
     /// The checksum of an array.
     package static func of(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
         if bytes.count <= blockBytes { return unsafe bytes.isEmpty ? 0 : ofBlock(0, bytes) }
-        let blocks = Blocks.map(of: bytes.count, length: 4 * blockBytes) { part in
+        let partSums = Blocks.map(of: bytes.count, length: 4 * blockBytes) { part in
             var sum: UInt64 = 0
             for begin in stride(from: part.lowerBound, to: part.upperBound, by: blockBytes) {
                 let block = begin..<min(part.upperBound, begin + blockBytes)
@@ -23,7 +23,7 @@ package enum Checksum {
             }
             return sum
         }
-        return blocks.reduce(0, &+)
+        return partSums.reduce(0, &+)
     }
 
     /// The contribution of block `number` to the checksum of its array.
@@ -41,6 +41,7 @@ package enum Checksum {
             b = unsafe (b ^ words.loadUnaligned(fromByteOffset: 32, as: SIMD4<UInt64>.self)) &* factors
             position &+= 64
         }
+        // Mix in the length, the bytes after the last full 64, and the eight lanes.
         var sum = UInt64(bytes.count)
         for k in position..<bytes.count { unsafe sum = (sum ^ UInt64(bytes[k])) &* factor }
         for lane in 0..<8 {

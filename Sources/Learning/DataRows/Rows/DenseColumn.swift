@@ -16,7 +16,7 @@ package struct DenseColumn: Codable, Sendable, Equatable {
     package let kind: Kind
     /// Whether the day comes first in dates such as `1/2/2024`; nil if the column has no such dates.
     package private(set) var isDayFirst: Bool?
-    /// True if the numbers stand for dates or times.
+    /// True if the numbers stand for dates or times; otherwise nil.
     package private(set) var hasDates: Bool?
     /// The first of the 100 years for which years of two digits stand; nil for 1969.
     package private(set) var firstYear: Int?

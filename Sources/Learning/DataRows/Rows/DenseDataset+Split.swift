@@ -26,6 +26,7 @@ extension DenseDataset {
     package func split(holdingOutEvery k: Int) throws(InputError) -> (train: DenseDataset, test: DenseDataset) {
         try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
         let held = rowCount / k
+        // Each closure maps a row of the copy to a row of the file. Training skips one row after every k - 1.
         return (
             try copy(rowCount - held) { $0 + $0 / (k - 1) },
             try copy(held) { ($0 + 1) * k - 1 }
@@ -63,8 +64,8 @@ package func heldOut(_ share: Double, of count: Int, name: String, seed: UInt64)
         var stream = start.skipping(words: rows.lowerBound)
         for row in rows { unsafe draws[row] = UInt32(stream.next(upperBound: UInt64(count - row))) }
     }
-    // Selection sampling. The draws above ran in parallel, but this step depends on how many earlier rows were held
-    // out.
+    // Selection sampling: a row is held out with the probability `stillToHoldOut` / remaining rows. The draws above ran
+    // in parallel, but this step depends on how many earlier rows were held out.
     var stillToHoldOut = UInt32(wanted)
     return draws.map { draw in
         let isHeld = draw < stillToHoldOut

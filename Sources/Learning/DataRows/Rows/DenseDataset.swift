@@ -71,10 +71,11 @@ package final class DenseDataset: Sendable {
 
     /// The stored numbers of each row: one for each column, or for each field of `packing`.
     package let values: DenseValues
+    /// How stored category numbers expand to one-hot columns; nil if the rows are not packed in this way.
     package let packing: PackedColumns?
     package let labels: LabelPages
-    /// If the rows are packed (see `PackedColumns`), their expanded matrix. It is created when `rows` is first used.
-    private let matrix = Locked<DenseValues?>(nil)
+    /// If the rows are packed, their expanded matrix. It is created when `rows` is first used.
+    private let cachedMatrix = Locked<DenseValues?>(nil)
 
     package init(
         name: String, columns: [DenseColumn], labelName: String?, classNames: [String]?, values: DenseValues,
@@ -90,9 +91,10 @@ package final class DenseDataset: Sendable {
         self.fileColumns = fileColumns
         self.groups = groups
         rowCount = labels.count
+        let valuesPerRow = packing?.fields.count ?? columns.count
+        let expandedWidth = packing?.width ?? columns.count
         precondition(
-            values.count == rowCount * (packing?.fields.count ?? columns.count)
-                && packing?.width ?? columns.count == columns.count,
+            values.count == rowCount * valuesPerRow && expandedWidth == columns.count,
             "\(values.count) values for \(rowCount) rows of \(columns.count)")
     }
 
@@ -116,24 +118,21 @@ package final class DenseDataset: Sendable {
         }
         self.init(
             name: name, columns: columns, labelName: "label", classNames: classNames,
-            values: .floats(ValuePages(values)),
-            labels: LabelPages(labels))
+            values: .floats(ValuePages(values)), labels: LabelPages(labels))
     }
 
     /// The same rows with new values. The number of values must not change.
     package func with(values: DenseValues, packing: PackedColumns? = nil) -> DenseDataset {
         DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,
-            packing: packing,
-            labels: labels, fileColumns: fileColumns, groups: groups)
+            packing: packing, labels: labels, fileColumns: fileColumns, groups: groups)
     }
 
     /// The same rows with other labels, one for each row. They index `classNames`, unless it is nil.
     package func with(labels: LabelPages, classNames: [String]?) -> DenseDataset {
         DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,
-            packing: packing,
-            labels: labels, fileColumns: fileColumns, groups: groups)
+            packing: packing, labels: labels, fileColumns: fileColumns, groups: groups)
     }
 
     /// The number of values that are stored for a row.
@@ -157,7 +156,8 @@ package final class DenseDataset: Sendable {
     /// - Precondition: `isNarrow`.
     package var rows: DenseRows {
         let numbers: DenseNumbers
-        let values = packing == nil || !isNarrow ? values : wholeMatrix
+        let needsExpanding = packing != nil && isNarrow
+        let values = needsExpanding ? expandedMatrix : values
         switch values {
         case .bytes(let pages, let divisor): unsafe numbers = .bytes(pages.buffer.pointer, divisor: divisor)
         case .floats(let pages): unsafe numbers = .floats(pages.buffer.pointer)
@@ -167,8 +167,8 @@ package final class DenseDataset: Sendable {
             values: numbers, labels: labels.buffer.pointer, rowCount: rowCount, columnCount: columnCount)
     }
 
-    private var wholeMatrix: DenseValues {
-        matrix.withLock { matrix in
+    private var expandedMatrix: DenseValues {
+        cachedMatrix.withLock { matrix in
             if let matrix { return matrix }
             do throws(InputError) {
                 let values = try unpacked()
@@ -187,13 +187,13 @@ package final class DenseDataset: Sendable {
         let count = rowCount * columnCount
         defer { withExtendedLifetime(self) {} }
         if let packed = unsafe packedRows {
-            let sum = Blocks.sum(of: rowCount, length: max(Blocks.shortLength, Self.squaresPerBlock / columnCount)) {
-                rows in
+            let rowsPerBlock = max(Blocks.shortLength, Self.squaresPerBlock / columnCount)
+            let sum = Blocks.sum(of: rowCount, length: rowsPerBlock) { rows in
                 unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: columnCount) { buffer in
-                    let row = buffer.baseAddress!
-                    return rows.reduce(0.0) { sum, number in
-                        unsafe packed.expand(number, into: row)
-                        return unsafe sum + sumOfSquares(row, count: columnCount)
+                    let expanded = buffer.baseAddress!
+                    return rows.reduce(0.0) { sum, row in
+                        unsafe packed.expand(row, into: expanded)
+                        return unsafe sum + sumOfSquares(expanded, count: columnCount)
                     }
                 }
             }
@@ -213,6 +213,7 @@ package final class DenseDataset: Sendable {
         }
     }
 
+    /// The number of values that one parallel task squares and sums.
     private static let squaresPerBlock = 1 << 18
 
     /// Bytes of all arrays.

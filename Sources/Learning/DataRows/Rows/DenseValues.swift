@@ -81,6 +81,7 @@ public import Platform
         }
     }
 
+    /// Moves ranges of values to their NUMA nodes.
     func bind(_ ranges: NodeRanges) {
         switch self {
         case .bytes(let pages, _): pages.buffer.bind(ranges)

@@ -21,15 +21,15 @@ public import Platform
         let buffer = try PageBuffer<Float>(count: values.count)
         let doubles = unsafe values.pointer
         let floats = unsafe buffer.pointer
-        let rounded = Blocks.sum(of: values.count) { rows in
-            var rounded = 0
+        let inexactCount = Blocks.sum(of: values.count) { rows in
+            var inexact = 0
             for row in rows {
                 unsafe floats[row] = Float(doubles[row])
-                unsafe rounded &+= Double(floats[row]) == doubles[row] ? 0 : 1
+                unsafe inexact &+= Double(floats[row]) == doubles[row] ? 0 : 1
             }
-            return rounded
+            return inexact
         }
-        if rounded == 0 && remainders.isEmpty {
+        if inexactCount == 0 && remainders.isEmpty {
             self.init(buffer)
             return
         }
@@ -78,7 +78,7 @@ public import Platform
             ?? UnsafeBufferPointer(start: nil, count: 0)
     }
 
-    /// Bytes of memory.
+    /// Bytes of memory: a Float for each label, and for exact labels also a Double and perhaps an Int16.
     var byteCount: Int { 4 * count + (exact.map { 8 * count + 2 * $0.remainders.count } ?? 0) }
 
     /// A copy of `count` labels: label k of the copy is label `row(k)` of the original. `row` is called on several

@@ -38,7 +38,7 @@ extension LabelSummary {
         for block in Blocks.map(of: labels.count, length: Self.blockRows, { unsafe Self.counts(view, $0) }) {
             counts.merge(block, uniquingKeysWith: +)
             if counts.count > Self.limit {
-                unsafe self = Self.range(view, count: labels.count)
+                unsafe self = Self.realSummary(view, count: labels.count)
                 return
             }
         }
@@ -64,17 +64,18 @@ extension LabelSummary {
         return counts
     }
 
-    private static func range(_ labels: LabelView, count: Int) -> LabelSummary {
+    /// The `.real` summary of `count` labels: their minimum, maximum and mean.
+    private static func realSummary(_ labels: LabelView, count: Int) -> LabelSummary {
         let blocks = Blocks.map(of: count) { rows in
             let first = unsafe labels[rows.lowerBound]
-            var extremes = (least: first, greatest: first, sum: 0.0)
+            var running = (least: first, greatest: first, sum: 0.0)
             for row in rows {
                 let label = unsafe labels[row]
-                extremes.least = min(extremes.least, label)
-                extremes.greatest = max(extremes.greatest, label)
-                extremes.sum += label.value
+                running.least = min(running.least, label)
+                running.greatest = max(running.greatest, label)
+                running.sum += label.value
             }
-            return extremes
+            return running
         }
         return .real(
             minimum: blocks.map(\.least).min()!, maximum: blocks.map(\.greatest).max()!,
@@ -105,13 +106,13 @@ extension LabelSummary {
     /// - There are at least two rows per label on average.
     package func areClasses(few: Int, first: ClosedRange<Double>, rowCount: Int) -> Bool {
         guard case .distinct(let counts) = self, let least = counts.first?.label, let greatest = counts.last?.label
-        else {
-            return false
-        }
+        else { return false }
         if counts.count <= few { return true }
         let range = greatest.value - least.value + 1
-        return counts.count <= 100 && first.contains(least.value) && 10 * Double(counts.count) >= 9 * range
-            && 2 * counts.count <= rowCount && counts.allSatisfy { $0.label.isWhole }
+        let hasFewGaps = 10 * Double(counts.count) >= 9 * range
+        let labelsRepeat = 2 * counts.count <= rowCount
+        return counts.count <= 100 && first.contains(least.value) && hasFewGaps && labelsRepeat
+            && counts.allSatisfy { $0.label.isWhole }
     }
 }
 

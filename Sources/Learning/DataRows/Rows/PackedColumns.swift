@@ -12,6 +12,7 @@ package import Platform
     /// The matrix columns that one stored number expands to: a single column, or the one-hot indicators of its
     /// categories.
     package struct Field: Equatable {
+        /// The field's first column in the matrix.
         package let first: Int
         /// The number of indicators; nil if the stored number is itself the value of the column.
         package let categories: Int?
@@ -23,13 +24,14 @@ package import Platform
     package let fields: [Field]
     /// The number of columns in the matrix.
     package let width: Int
-    /// Three values for each indicator column: for a row with another category, for a row with this category, and for a
-    /// row whose category is missing.
-    private let floats: PageBuffer<Float>
+    /// Three sections of `width` values, each indexed by column. They hold an indicator's value in a row with another
+    /// category (off), in a row with its category (on), and in a row whose category is missing.
+    private let indicatorValues: PageBuffer<Float>
     /// Two numbers for each field: its first column, and its number of categories, or -1 if it has no indicators.
-    private let places: PageBuffer<Int32>
+    private let fieldLayout: PageBuffer<Int32>
 
-    /// Creates indicators with the values 0 and 1, and NaN if the category is missing.
+    /// Creates indicators with the values 0 and 1, and NaN if the category is missing. `categories` has each field's
+    /// number of categories, or nil for a numeric field.
     package convenience init(categories: [Int?]) throws(InputError) {
         try self.init(categories: categories, off: { _ in 0 }, on: { _ in 1 }, missing: { _ in .nan })
     }
@@ -43,15 +45,15 @@ package import Platform
             return Field(first: width, categories: count)
         }
         self.width = width
-        floats = try PageBuffer(count: 3 * width)
-        places = try PageBuffer(count: 2 * categories.count)
+        indicatorValues = try PageBuffer(count: 3 * width)
+        fieldLayout = try PageBuffer(count: 2 * categories.count)
         for (k, field) in fields.enumerated() {
-            unsafe places.pointer[2 * k] = Int32(field.first)
-            unsafe places.pointer[2 * k + 1] = Int32(field.categories ?? -1)
+            unsafe fieldLayout.pointer[2 * k] = Int32(field.first)
+            unsafe fieldLayout.pointer[2 * k + 1] = Int32(field.categories ?? -1)
             for column in field.indicators {
-                unsafe floats.pointer[column] = off(column)
-                unsafe floats.pointer[width + column] = on(column)
-                unsafe floats.pointer[2 * width + column] = missing(column)
+                unsafe indicatorValues.pointer[column] = off(column)
+                unsafe indicatorValues.pointer[width + column] = on(column)
+                unsafe indicatorValues.pointer[2 * width + column] = missing(column)
             }
         }
     }
@@ -68,7 +70,7 @@ package import Platform
     /// category number that the row stores, or NaN if it is missing.
     package func indicator(_ column: Int, _ category: Int, of value: Double) -> Double {
         let section = if value.isNaN { 2 } else if Int(value) == category { 1 } else { 0 }
-        return unsafe Double(floats.pointer[section * width + column])
+        return unsafe Double(indicatorValues.pointer[section * width + column])
     }
 
     /// Whether the full matrix would take much more memory than the packed rows.
@@ -76,8 +78,8 @@ package import Platform
 
     func rows(of values: UnsafePointer<Float>) -> PackedRows {
         unsafe PackedRows(
-            values: values, floats: UnsafePointer(floats.pointer), places: UnsafePointer(places.pointer),
-            fieldCount: fields.count, width: width)
+            values: values, indicatorValues: UnsafePointer(indicatorValues.pointer),
+            fieldLayout: UnsafePointer(fieldLayout.pointer), fieldCount: fields.count, width: width)
     }
 }
 
@@ -86,8 +88,8 @@ package import Platform
     // Sendable: the pages behind the pointers are never written once the data set is built.
 
     fileprivate let values: UnsafePointer<Float>
-    fileprivate let floats: UnsafePointer<Float>
-    fileprivate let places: UnsafePointer<Int32>
+    fileprivate let indicatorValues: UnsafePointer<Float>
+    fileprivate let fieldLayout: UnsafePointer<Int32>
     fileprivate let fieldCount: Int
     fileprivate let width: Int
 
@@ -95,18 +97,18 @@ package import Platform
     package func expand(_ row: Int, into target: UnsafeMutablePointer<Float>) {
         // Start with all indicators off. Then each field sets its value, turns one indicator on, or, if it is NaN,
         // marks all its indicators as missing.
-        unsafe memcpy(target, floats, 4 * width)
+        unsafe memcpy(target, indicatorValues, 4 * width)
         let source = unsafe values + row * fieldCount
         for k in unsafe 0..<fieldCount {
             let value = unsafe source[k]
-            let first = unsafe Int(places[2 * k])
-            let categories = unsafe Int(places[2 * k + 1])
+            let first = unsafe Int(fieldLayout[2 * k])
+            let categories = unsafe Int(fieldLayout[2 * k + 1])
             if categories < 0 {
                 unsafe target[first] = value
             } else if value >= 0 {
-                unsafe target[first + Int(value)] = floats[width + first + Int(value)]
-            } else if value != value {
-                unsafe memcpy(target + first, floats + 2 * width + first, 4 * categories)
+                unsafe target[first + Int(value)] = indicatorValues[width + first + Int(value)]
+            } else if value != value {  // NaN
+                unsafe memcpy(target + first, indicatorValues + 2 * width + first, 4 * categories)
             }
         }
     }
@@ -133,6 +135,7 @@ extension DenseDataset {
     package func value(_ row: Int, _ column: Int) -> Float {
         precondition(isNarrow && row >= 0 && row < rowCount, "row \(row) of \(rowCount)")
         guard let packing else { return unsafe rows.value(row, column) }
+        // The field of a column is the last one that begins at or before it.
         let k = packing.fields.partitioningIndex { $0.first > column } - 1
         let value = values[row * packing.fields.count + k]
         let field = packing.fields[k]
@@ -171,11 +174,11 @@ extension DenseDataset {
 
 extension Array {
     /// The first index whose element satisfies the condition. All elements after it must satisfy the condition, too.
-    @inlinable package func partitioningIndex(where isBehind: (Element) -> Bool) -> Int {
+    @inlinable package func partitioningIndex(where condition: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2
-            if isBehind(self[middle]) { high = middle } else { low = middle + 1 }
+            if condition(self[middle]) { high = middle } else { low = middle + 1 }
         }
         return low
     }

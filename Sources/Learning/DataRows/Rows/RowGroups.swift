@@ -35,14 +35,16 @@ package struct RowGroups: Sendable {
             try Self.check(distinct.count + (hasMissing ? 1 : 0), in: column)
         }
         let sorted = distinct.sorted()
-        let places = Dictionary(uniqueKeysWithValues: zip(sorted, UInt32(0)...))
+        let groupOfValue = Dictionary(uniqueKeysWithValues: zip(sorted, UInt32(0)...))
         // Print a value as a Float if it is one. Otherwise 0.1 would appear as 0.10000000149011612.
-        let texts = sorted.map { number in
-            Float(exactly: number.value).flatMap { number.isWhole ? nil : "\($0)" } ?? number.text
+        let texts = sorted.map { number -> String in
+            guard !number.isWhole, let float = Float(exactly: number.value) else { return number.text }
+            return "\(float)"
         }
+        let missingGroup = UInt32(sorted.count)
         self.init(
             column: column, values: texts + (hasMissing ? [nil] : []),
-            ofRow: (0..<rowCount).map { places[number($0)] ?? UInt32(sorted.count) })
+            ofRow: (0..<rowCount).map { groupOfValue[number($0)] ?? missingGroup })
     }
 
     /// Groups rows by a column of floats. Throws if there are more than `limit` distinct values, or if they are so
@@ -79,13 +81,14 @@ package struct RowGroups: Sendable {
     /// Returns the groups for a selection of `count` rows, whose row k is row `row(k)` of the original. Groups that
     /// become empty are dropped.
     func copy(_ count: Int, row: (Int) -> Int) -> RowGroups {
-        let chosen = (0..<count).map { Int(ofRow[row($0)]) }
+        let oldGroupOfRow = (0..<count).map { Int(ofRow[row($0)]) }
         var hasRows = [Bool](repeating: false, count: values.count)
-        for group in chosen { hasRows[group] = true }
+        for group in oldGroupOfRow { hasRows[group] = true }
         let kept = values.indices.filter { hasRows[$0] }
-        var places = [UInt32](repeating: 0, count: values.count)
-        for (place, group) in kept.enumerated() { places[group] = UInt32(place) }
-        var copy = RowGroups(column: column, values: kept.map { values[$0] }, ofRow: chosen.map { places[$0] })
+        var newGroups = [UInt32](repeating: 0, count: values.count)
+        for (place, group) in kept.enumerated() { newGroups[group] = UInt32(place) }
+        var copy = RowGroups(
+            column: column, values: kept.map { values[$0] }, ofRow: oldGroupOfRow.map { newGroups[$0] })
         copy.heldOutValues = values.count - kept.count
         return copy
     }

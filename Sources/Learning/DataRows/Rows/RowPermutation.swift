@@ -5,8 +5,8 @@ internal import Kernels
 /// A random permutation of the rows 0 ..< count. It takes no memory and can be inverted, so workers can share the work
 /// of applying it.
 ///
-/// In a large data set, groups of four adjacent rows stay together. Copying a group is almost as fast as copying one
-/// row, and a block of 64 rows still comes from 16 places. Rows after the last whole group keep their place.
+/// From 2^16 rows on, groups of four adjacent rows stay together. Copying a group is almost as fast as copying one
+/// row, and any 64 consecutive positions still mix 16 groups. Rows after the last whole group keep their position.
 ///
 /// A Feistel network (Luby and Rackoff 1988) permutes the cells of a nearly square table with at least one cell per
 /// group. In the rare case that the result is a spare cell, the network is applied again until the result is a group.
@@ -15,11 +15,13 @@ package struct RowPermutation: Sendable, Equatable {
     /// The number of adjacent rows that stay together. It is a power of 2, and `shift` is its logarithm.
     package var groupLength: Int { 1 << shift }
     private let shift: Int
+    /// The number of whole groups.
     private let groups: Int
     /// The size of the table that the Feistel network permutes. Each round shifts a cell along one axis by a hash of
     /// its position on the other axis.
     private let height: UInt32
     private let width: UInt32
+    /// One key for each of the six rounds. The last two are unused.
     private let keys: SIMD8<UInt64>
 
     /// The permutation of `count` rows for `seed`. A worker that does not share the rows with others also passes its
@@ -46,10 +48,12 @@ package struct RowPermutation: Sendable, Equatable {
             }
             cell = y &* width &+ x
         } while cell >= groups
-        return Int(cell) &<< shift | place & (groupLength &- 1)
+        let offsetInGroup = place & (groupLength &- 1)
+        return (Int(cell) &<< shift) | offsetInGroup
     }
 
-    /// The position of a row in the random order.
+    /// The position of a row in the random order. It undoes the rounds of the subscript, last one first: adding
+    /// `width - hash` subtracts the hash modulo `width`.
     package func place(ofRow row: Int) -> Int {
         var cell = UInt32(truncatingIfNeeded: row &>> shift)
         if cell >= groups { return row }
@@ -61,7 +65,8 @@ package struct RowPermutation: Sendable, Equatable {
             }
             cell = y &* width &+ x
         } while cell >= groups
-        return Int(cell) &<< shift | row & (groupLength &- 1)
+        let offsetInGroup = row & (groupLength &- 1)
+        return (Int(cell) &<< shift) | offsetInGroup
     }
 
     /// Returns (`a` + `b`) modulo `limit`. It requires `a` < `limit` and `b` <= `limit`, with both at most 2^16.

@@ -36,17 +36,20 @@ extension SparseDataset {
     /// A copy of the rows with the indices `chosen`, in that order.
     package func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {
         let from = unsafe rows
-        let length = blockRows
-        // The index of the first nonzero of each block of the copy, followed by the number of all nonzeros.
-        let starts = Blocks.starts(of: chosen.count, length: length) { places in
+        let rowsPerBlock = blockRows
+        // Blocks of rows are copied in parallel. `starts` has the index of each block's first nonzero in the copy,
+        // followed by the number of all nonzeros.
+        let starts = Blocks.starts(of: chosen.count, length: rowsPerBlock) { places in
             places.reduce(0) { unsafe $0 + from.rowOffsets[chosen[$1] + 1] - from.rowOffsets[chosen[$1]] }
         }
-        try MemoryEstimate.requireRoomForCopy(of: starts[starts.count - 1] + chosen.count, bytes: 8, at: name)
+        let copiedNonzeros = starts[starts.count - 1]
+        // A nonzero (index and value) and a row offset both take 8 bytes.
+        try MemoryEstimate.requireRoomForCopy(of: copiedNonzeros + chosen.count, bytes: 8, at: name)
         let offsets = try PageBuffer<Int>(count: chosen.count + 1)
-        let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
+        let indices = try PageBuffer<UInt32>(count: copiedNonzeros, hugePages: true)
         let values = try PageBuffer<Float>(count: indices.count, hugePages: true)
-        Blocks.forEach(of: chosen.count, length: length) { places in
-            var next = starts[places.lowerBound / length]
+        Blocks.forEach(of: chosen.count, length: rowsPerBlock) { places in
+            var next = starts[places.lowerBound / rowsPerBlock]
             for place in places {
                 let start = unsafe from.rowOffsets[chosen[place]]
                 let end = unsafe from.rowOffsets[chosen[place] + 1]

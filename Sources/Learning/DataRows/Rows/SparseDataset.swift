@@ -87,30 +87,31 @@ package final class SparseDataset: Sendable {
         let labels = try PageBuffer<Float>(count: rows.count)
         var next = 0
         // One more than the largest feature so far.
-        var seen = 0
+        var neededFeatures = 0
         unsafe rowOffsets.pointer[0] = 0
         for (r, row) in rows.enumerated() {
-            var least = 0
+            var leastAllowed = 0
             for (index, value) in row.features {
-                guard Int(index) >= least else {
+                guard Int(index) >= leastAllowed else {
                     throw InputError(
-                        at: "\(name), row \(r)", found: "feature \(index) after \(least - 1)",
+                        at: "\(name), row \(r)", found: "feature \(index) after \(leastAllowed - 1)",
                         expected: "ascending features")
                 }
-                least = Int(index) + 1
+                leastAllowed = Int(index) + 1
                 unsafe indices.pointer[next] = index
                 unsafe values.pointer[next] = value
                 next += 1
             }
-            seen = max(seen, least)
+            neededFeatures = max(neededFeatures, leastAllowed)
             unsafe labels.pointer[r] = row.label
             unsafe rowOffsets.pointer[r + 1] = next
         }
-        if let featureCount, seen > featureCount {
-            throw InputError(at: name, found: "feature \(seen - 1)", expected: "features below \(featureCount)")
+        if let featureCount, neededFeatures > featureCount {
+            throw InputError(
+                at: name, found: "feature \(neededFeatures - 1)", expected: "features below \(featureCount)")
         }
         self.init(
-            name: name, featureCount: featureCount ?? seen,
+            name: name, featureCount: featureCount ?? neededFeatures,
             nonzeros: NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values),
             labels: LabelPages(labels))
     }
@@ -131,7 +132,7 @@ package final class SparseDataset: Sendable {
     /// The number of rows per task in a parallel pass, chosen so that a task has about `Blocks.usualLength` nonzeros.
     package var blockRows: Int { max(1, Blocks.usualLength / (1 + nonzeroCount / max(1, rowCount))) }
 
-    /// Bytes of all arrays.
+    /// Bytes of all arrays: 8 for each nonzero, 8 for each of the `rowCount + 1` offsets, and the labels.
     package var byteCount: Int { nonzeroCount * 8 + rowCount * 8 + 8 + labels.byteCount }
 
     /// The label of a row. For tests and reports; hot loops use `rows`.
@@ -167,8 +168,7 @@ package final class SparseDataset: Sendable {
     func withLabels(_ labels: LabelPages, classes: BinaryClasses) -> SparseDataset {
         SparseDataset(
             name: name, featureCount: featureCount, countsFromZero: countsFromZero, classes: classes,
-            nonzeros: nonzeros,
-            labels: labels, permutation: permutation)
+            nonzeros: nonzeros, labels: labels, permutation: permutation)
     }
 }
 
@@ -180,12 +180,12 @@ package final class NonzeroPages: Sendable {
     let rowOffsets: PageBuffer<Int>
     let indices: PageBuffer<UInt32>
     let values: PageBuffer<Float>
-    private let squares = Locked<Double?>(nil)
-    private let longest = Locked<Int?>(nil)
+    private let cachedSumOfSquares = Locked<Double?>(nil)
+    private let cachedLongestRow = Locked<Int?>(nil)
 
     /// The largest number of nonzeros in a row. It is computed once, since the buffers of each worker depend on it.
     var longestRow: Int {
-        longest.once {
+        cachedLongestRow.once {
             let offsets = unsafe rowOffsets.pointer
             let blocks = Blocks.map(of: rowOffsets.count - 1) { rows in
                 rows.reduce(0) { unsafe max($0, offsets[$1 + 1] - offsets[$1]) }
@@ -196,7 +196,7 @@ package final class NonzeroPages: Sendable {
 
     /// The sum of the squares of all values. It is computed once, since several step sizes depend on it.
     var sumOfSquares: Double {
-        squares.once {
+        cachedSumOfSquares.once {
             Blocks.sum(of: values.count, length: Self.blockValues) {
                 unsafe Kernels.sumOfSquares(values.pointer + $0.lowerBound, count: $0.count)
             }

@@ -29,6 +29,7 @@ package final class AliasTable: Sendable {
         // Every cell starts with probability 1. That is right for cells that the loop below never reaches, because
         // their weight is 1 up to rounding.
         for i in weights.indices { unsafe cells[i] = Cell(keeps: 1, alias: i) }
+        // Fill up the cell of a weight below 1 with what it lacks, taken from a weight of at least 1.
         while let donor = large.last, let cell = small.popLast() {
             unsafe cells[cell] = Cell(keeps: weights[cell], alias: donor)
             weights[donor] -= 1 - weights[cell]

@@ -54,15 +54,18 @@ extension HashedRows {
         return chosen.train.isEmpty || chosen.held.isEmpty ? nil : chosen
     }
 
+    /// The hash of a row's group decides whether the row is sampled, and the hash of its key whether it is held out.
+    /// Without `groups`, the key serves as the group.
     private func choose(_ share: Double, keys: Keys, groups: Keys?) -> ChosenRows {
         func hash(_ key: UInt64) -> UInt64 { scrambled(scrambled(key &+ Checksum.factor)) }
-        // The upper 32 bits of a hash decide whether a row is sampled, and the lowest two whether it is held out.
+        // Sampling uses the upper 32 bits of a hash. Holding out uses the lowest two, which are 0 in one case of four.
         let limit = UInt64(min(1, share) * 0x1p32)
         let blocks = Blocks.map(of: rowCount, length: 2_048) { rows in
             let rowKeys = keys(rows)
             var train = [Int]()
             var held = [Int]()
-            for (offset, group) in (groups?(rows) ?? rowKeys).enumerated() where hash(group) >> 32 < limit {
+            let groupKeys = groups?(rows) ?? rowKeys
+            for (offset, group) in groupKeys.enumerated() where hash(group) >> 32 < limit {
                 let row = rows.lowerBound + offset
                 if hash(rowKeys[offset]) & 3 == 0 { held.append(row) } else { train.append(row) }
             }
@@ -72,6 +75,7 @@ extension HashedRows {
     }
 }
 
+/// Multiplies by a large odd constant, and folds the 128-bit product in half.
 @inline(__always) private func scrambled(_ word: UInt64) -> UInt64 {
     let product = word.multipliedFullWidth(by: Checksum.factor)
     return product.high ^ product.low

@@ -18,12 +18,12 @@ package struct RatingsSample {
     package let relativeDensity: Double
 
     /// Samples all ratings of about `share` of the users, or of the items if there are more items than users. Returns
-    /// nil if the training or the held-out part would be empty.
+    /// nil if the training or the held-out part would be empty. `isShuffled` puts the training part in a random order.
     package init?(of data: RatingsDataset, share: Double, isShuffled: Bool) throws(InputError) {
         let isByUser = data.users.count >= data.items.count
-        let chosen = data.choose(share: share) { rows in rows.map { UInt64(isByUser ? data[$0].user : data[$0].item) } }
-        guard let chosen else { return nil }
-        func used(below limit: Int, _ number: (Rating) -> UInt32) throws(InputError) -> UsedNumbers {
+        func groupKey(ofRow row: Int) -> UInt64 { UInt64(isByUser ? data[row].user : data[row].item) }
+        guard let chosen = data.choose(share: share, groups: { $0.map(groupKey) }) else { return nil }
+        func usedNumbers(below limit: Int, _ number: (Rating) -> UInt32) throws(InputError) -> UsedNumbers {
             try UsedNumbers(below: limit) { marker in
                 for part in [chosen.train, chosen.held] {
                     Blocks.forEach(of: part.count, length: Self.ratingsPerBlock) { block in
@@ -32,8 +32,8 @@ package struct RatingsSample {
                 }
             }
         }
-        let users = try used(below: data.users.count) { $0.user }
-        let items = try used(below: data.items.count) { $0.item }
+        let users = try usedNumbers(below: data.users.count) { $0.user }
+        let items = try usedNumbers(below: data.items.count) { $0.item }
         train = try Self.copy(isShuffled ? chosen.shuffledTrain : chosen.train, of: data, users, items)
         held = try Self.copy(chosen.held, of: data, users, items)
         userCount = users.count

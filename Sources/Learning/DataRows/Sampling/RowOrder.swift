@@ -29,13 +29,14 @@ public enum RowOrder: String, CaseIterable, Codable, Sendable {
     /// The number of consecutive rows that stay together when `workers` divide `rowCount` rows. It is 1 if whole blocks
     /// would give a worker twice the rows of another, or no rows.
     package func rowsPerBlock(dividing rowCount: Int, among workers: Int) -> Int {
-        // Shares differ by less than two blocks, so large ones are about equal.
+        // The workers' shares differ by less than two blocks, so shares of four or more blocks are close enough.
         if rowsPerBlock == 1 || rowCount / workers >= 4 * rowsPerBlock { return rowsPerBlock }
-        // The first worker has the fewest blocks and the last one the most, but its last block may be short.
+        // The first worker has the fewest blocks and the last one the most. But its last block may be short, so the
+        // worker before it may have more rows.
         let shares = [0, max(0, workers - 2), workers - 1].map {
             Partition(rowCount: rowCount, blockLength: rowsPerBlock, rank: $0, workers: workers).rowCount
         }
-        return shares.allSatisfy { share in shares.allSatisfy { share < 2 * $0 } } ? rowsPerBlock : 1
+        return (shares.max()! < 2 * shares.min()!) ? rowsPerBlock : 1
     }
 }
 
@@ -44,7 +45,7 @@ public enum OrderVariant: String, CaseIterable, Sendable {
     /// A new permutation in epochs 0, 2, 4, …; the next epoch visits it backwards (Rajput et al. 2022).
     case flipFlop = "flip-flop"
     /// Independent draws with probabilities p_i proportional to the norms of the rows. The gradient of row i has the
-    /// weight 1 / (M p_i), so that its expectation is the full gradient.
+    /// weight 1 / (M p_i) for M rows, so that its expectation is the full gradient.
     case importance
 
     /// The `RowOrder` on which this variation is based.
@@ -66,21 +67,23 @@ package struct Partition: Sendable, Equatable {
     package init(rowCount: Int, blockLength: Int, rank: Int, workers: Int) {
         precondition(rank >= 0 && rank < workers, "rank \(rank) of \(workers)")
         let blockCount = (rowCount + blockLength - 1) / blockLength
-        // The data is dealt out in rounds, in each of which every worker gets one chunk.
+        // The blocks are dealt out in rounds. In each round, every worker gets one chunk, in the order of the ranks.
+        // With several rounds, a chunk has at least four blocks.
         let rounds = max(1, min(Self.chunksPerWorker, blockCount / (4 * workers)))
         // The last workers take one block more, because they also have the last block of the data, which may be short.
-        let (share, rest) = blockCount.quotientAndRemainder(dividingBy: workers)
-        let smaller = workers - rest
+        let (share, extraBlocks) = blockCount.quotientAndRemainder(dividingBy: workers)
+        let firstLargeRank = workers - extraBlocks
         /// The total number of blocks in the first `round` chunks of the first `ranks` workers.
-        func blocks(of ranks: Int, before round: Int) -> Int {
-            let smallRanks = min(ranks, smaller)
-            let largeRanks = max(0, ranks - smaller)
+        func blocks(ofFirst ranks: Int, before round: Int) -> Int {
+            let smallRanks = min(ranks, firstLargeRank)
+            let largeRanks = max(0, ranks - firstLargeRank)
             return smallRanks * (share * round / rounds) + largeRanks * ((share + 1) * round / rounds)
         }
         chunks = (0..<rounds).map { round in
             func start(of rank: Int) -> Int {
-                let before = blocks(of: workers, before: round) - blocks(of: rank, before: round)
-                return min(rowCount, (before + blocks(of: rank, before: round + 1)) * blockLength)
+                let inEarlierRounds = blocks(ofFirst: workers, before: round)
+                let ofLowerRanks = blocks(ofFirst: rank, before: round + 1) - blocks(ofFirst: rank, before: round)
+                return min(rowCount, (inEarlierRounds + ofLowerRanks) * blockLength)
             }
             return start(of: rank)..<start(of: rank + 1)
         }
@@ -99,7 +102,7 @@ package struct Partition: Sendable, Equatable {
     /// The rows to visit. With replacement, only their number matters.
     package let partition: Partition
     /// The weight of this worker's mean gradient. With these weights, the mean over the workers is the mean over all
-    /// rows. The weight is the worker's share of the rows times N, or 1 if all workers draw from all rows.
+    /// rows. It is the worker's share of the rows times the number of workers, or 1 if all workers draw from all rows.
     package let weight: Double
     package let order: RowOrder
     /// The number of consecutive rows in a block; the last block may be shorter. It is 1 for `shuffleOnce`, because the
@@ -123,8 +126,10 @@ package struct Partition: Sendable, Equatable {
     /// epoch.
     package var distribution: AliasTable?
     private let buffer: PageBuffer<UInt32>
-    /// For `shuffleOnce`: the random order of the rows, and the schedule of its blocks.
-    private let shuffled: (rows: RowPermutation, blocks: RowSchedule)?
+    /// A fixed random order of the rows, and the schedule by which each epoch visits blocks of that order.
+    private typealias FixedShuffle = (rows: RowPermutation, blocks: RowSchedule)
+    /// Nil unless the order is `shuffleOnce`.
+    private let fixedShuffle: FixedShuffle?
     private let seed: UInt64
     private let rank: Int
 
@@ -143,16 +148,16 @@ package struct Partition: Sendable, Equatable {
     ) throws(InputError) {
         let partition = Partition(rowCount: rowCount, blockLength: rowsPerBlock, rank: rank, workers: workers)
         let share = Double(partition.rowCount) * Double(workers) / Double(max(1, rowCount))
+        var fixedShuffle: FixedShuffle?
+        if order == .shuffleOnce {
+            let rows = RowPermutation(count: rowCount, seed: seed)
+            let blocks = try RowSchedule(
+                .blocks, rowCount: rowCount, rank: rank, workers: workers, seed: seed, rowsPerBlock: rowsPerBlock)
+            fixedShuffle = (rows, blocks)
+        }
         try self.init(
             order, rowCount: rowCount, partition, weight: order == .withReplacement ? 1 : share, rank: rank, seed: seed,
-            rowsPerBlock: rowsPerBlock,
-            shuffled: order == .shuffleOnce
-                ? (
-                    RowPermutation(count: rowCount, seed: seed),
-                    RowSchedule(
-                        .blocks, rowCount: rowCount, rank: rank, workers: workers, seed: seed,
-                        rowsPerBlock: rowsPerBlock)
-                ) : nil)
+            rowsPerBlock: rowsPerBlock, fixedShuffle: fixedShuffle)
     }
 
     /// The schedule of worker `rank` for `rowCount` rows that no other worker shares.
@@ -160,18 +165,20 @@ package struct Partition: Sendable, Equatable {
         _ order: RowOrder, ownRows rowCount: Int, weight: Double, rank: Int, seed: UInt64
     ) throws(InputError) {
         let all = Partition(rowCount: rowCount, blockLength: order.rowsPerBlock, rank: 0, workers: 1)
+        var fixedShuffle: FixedShuffle?
+        if order == .shuffleOnce {
+            let rows = RowPermutation(count: rowCount, seed: seed, rank: rank)
+            let blocks = try RowSchedule(.blocks, ownRows: rowCount, weight: weight, rank: rank, seed: seed)
+            fixedShuffle = (rows, blocks)
+        }
         try self.init(
             order, rowCount: rowCount, all, weight: weight, rank: rank, seed: seed, rowsPerBlock: order.rowsPerBlock,
-            shuffled: order == .shuffleOnce
-                ? (
-                    RowPermutation(count: rowCount, seed: seed, rank: rank),
-                    RowSchedule(.blocks, ownRows: rowCount, weight: weight, rank: rank, seed: seed)
-                ) : nil)
+            fixedShuffle: fixedShuffle)
     }
 
     private init(
         _ order: RowOrder, rowCount: Int, _ partition: Partition, weight: Double, rank: Int, seed: UInt64,
-        rowsPerBlock: Int, shuffled: (rows: RowPermutation, blocks: RowSchedule)?
+        rowsPerBlock: Int, fixedShuffle: FixedShuffle?
     ) throws(InputError) {
         precondition(rowCount <= Int(UInt32.max), "row \(rowCount) does not fit 32 bits")
         self.order = order
@@ -182,7 +189,7 @@ package struct Partition: Sendable, Equatable {
         self.rank = rank
         let blockLength = order == .shuffleOnce ? 1 : rowsPerBlock
         self.blockLength = blockLength
-        self.shuffled = shuffled
+        self.fixedShuffle = fixedShuffle
         blockCount = partition.chunks.reduce(0) { $0 + ($1.count + blockLength - 1) / blockLength }
         buffer = try PageBuffer(count: blockCount)
         unsafe startPointer = buffer.pointer
@@ -196,16 +203,16 @@ package struct Partition: Sendable, Equatable {
     /// Determines the order of an epoch.
     package func prepare(epoch: Int) {
         var stream = RandomStream(seed: seed, for: .rowOrder, rank: UInt32(rank), step: UInt64(epoch))
-        if let (rows, blocks) = shuffled {
-            prepare(epoch: epoch, rows, by: blocks)
+        if let (rows, blocks) = fixedShuffle {
+            prepareShuffleOnce(epoch: epoch, rows, by: blocks)
             if reshufflesRows { shuffleBlocks(&stream) }
             return
         }
         let starts = unsafe startPointer
         if reversesOddEpochs && !epoch.isMultiple(of: 2) {
             prepare(epoch: epoch - 1)
-            var order = unsafe UnsafeMutableBufferPointer(start: starts, count: blockCount)
-            return unsafe order.reverse()
+            var visited = unsafe UnsafeMutableBufferPointer(start: starts, count: blockCount)
+            return unsafe visited.reverse()
         }
         if let distribution {
             for i in 0..<blockCount { unsafe starts[i] = UInt32(distribution.draw(&stream)) }
@@ -225,6 +232,7 @@ package struct Partition: Sendable, Equatable {
         guard order != .sequential, blockCount > 0 else { return }
         shuffleBlocks(&stream)
         guard blockLength > 1 else { return }
+        // Draw the position of the first row, and then walk to the block that contains it.
         beginning = (0, Int(stream.next(upperBound: UInt64(partition.rowCount))))
         while case let rows = rowCount(inBlocks: beginning.block..<beginning.block + 1), beginning.row >= rows {
             beginning = (beginning.block + 1, beginning.row - rows)
@@ -241,7 +249,7 @@ package struct Partition: Sendable, Equatable {
 
     /// Prepares a `shuffleOnce` epoch. `blocks` gives the positions to visit, and the permutation `rows` maps each
     /// position to a row.
-    private func prepare(epoch: Int, _ rows: RowPermutation, by blocks: RowSchedule) {
+    private func prepareShuffleOnce(epoch: Int, _ rows: RowPermutation, by blocks: RowSchedule) {
         blocks.prepare(epoch: epoch)
         var next = 0
         for block in 0..<blocks.blockCount {
@@ -249,6 +257,7 @@ package struct Partition: Sendable, Equatable {
             if block == blocks.beginning.block { beginning = (next + blocks.beginning.row, 0) }
             var row = 0
             for place in first..<min(first + blocks.blockLength, rowCount) {
+                // The permutation keeps groups of adjacent rows together, so only a group's first row is computed.
                 let continuesGroup = place > first && place & (rows.groupLength - 1) != 0
                 row = continuesGroup ? row + 1 : rows[place]
                 unsafe startPointer[next] = UInt32(row)
@@ -258,7 +267,7 @@ package struct Partition: Sendable, Equatable {
     }
 
     /// The rows of the partition, which each epoch visits unless rows are drawn with replacement.
-    package var ownRows: [Int] { partition.chunks.joined().map { shuffled?.rows[$0] ?? $0 } }
+    package var ownRows: [Int] { partition.chunks.joined().map { fixedShuffle?.rows[$0] ?? $0 } }
 
     /// The number of rows in some blocks of the prepared order.
     package func rowCount(inBlocks blocks: Range<Int>) -> Int {

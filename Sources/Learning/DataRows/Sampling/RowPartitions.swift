@@ -26,7 +26,7 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
         try self.init(parsing: text, at: place, forms: Self.forms)
     }
 
-    /// The same, with the list of forms that an error shows.
+    /// Parses `text`. An error lists `forms` as the accepted ones.
     init(parsing text: String, at place: String, forms: String) throws(InputError) {
         let words = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         switch (words[0], words.count) {
@@ -62,9 +62,12 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
 
 /// The rows of each worker. They are disjoint and together contain all rows.
 public final class RowPartitions: Sendable {
+    /// A sort key in the upper 32 bits, and the index of a row in the lower 32.
+    private typealias KeyedRow = UInt64
+
     /// Row indices, grouped by worker and ascending within each group.
     private let rows: [UInt32]
-    /// Where the rows of each worker begin in `rows`, and the end.
+    /// Where the rows of each worker begin in `rows`, followed by the number of all rows.
     private let starts: [Int]
     /// Whether each worker is weighted by its number of rows. Otherwise each has the weight 1.
     private let weighsByRows: Bool
@@ -89,6 +92,7 @@ public final class RowPartitions: Sendable {
 
     /// Gives each group its own worker.
     package init(_ groups: RowGroups, weighsByRows: Bool = true) {
+        // A counting sort of the rows by their group.
         var counts = [Int](repeating: 0, count: groups.count)
         for group in groups.ofRow { counts[Int(group)] += 1 }
         starts = counts.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1) }
@@ -122,8 +126,7 @@ public final class RowPartitions: Sendable {
             )
         }
         var stream = RandomStream(seed: seed, for: .partition)
-        // The upper half of each word is the key to sort by, and the lower half is the row.
-        var order = (0..<rowCount).map { row in
+        var order: [KeyedRow] = (0..<rowCount).map { row in
             let key: UInt32 =
                 if partitioning == .iid {
                     UInt32(stream.next() >> 32)
@@ -135,7 +138,7 @@ public final class RowPartitions: Sendable {
             return UInt64(key) << 32 | UInt64(row)
         }
         order.sort()
-        let shares: [[UInt64]]
+        let shares: [[KeyedRow]]
         switch partitioning {
         case .iid, .consecutive, .sorted, .column:
             let cuts = (0...workers).map {
@@ -145,10 +148,9 @@ public final class RowPartitions: Sendable {
         case .dirichlet(let alpha):
             if let target = values.first(where: { $0 != $0.rounded() }) {
                 throw InputError(
-                    at: .partition, found: "\(partitioning) of labels such as \(target)",
-                    expected: "class labels")
+                    at: .partition, found: "\(partitioning) of labels such as \(target)", expected: "class labels")
             }
-            shares = Self.dealt(order, to: workers, alpha: alpha, isEven: !rule.hasUnequalSizes, &stream)
+            shares = Self.dirichletShares(order, among: workers, alpha: alpha, isEven: !rule.hasUnequalSizes, &stream)
         }
         rows = shares.flatMap { $0.map { UInt32(truncatingIfNeeded: $0) }.sorted() }
         starts = shares.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
@@ -175,48 +177,48 @@ public final class RowPartitions: Sendable {
     private static func sortable(_ value: Float) -> UInt32 {
         // Adding 0 makes -0 equal to 0.
         let bits = (value + 0).bitPattern
+        // Flip all bits of a negative float, and only the sign bit of others.
         return bits >> 31 == 1 ? ~bits : bits | 1 << 31
     }
 
     /// The start of `worker`'s rows in `order`. This is the boundary of an even split, moved to the nearest change of
     /// value if that change is less than a quarter of a partition away.
-    private static func cut(_ worker: Int, of workers: Int, in order: [UInt64]) -> Int {
+    private static func cut(_ worker: Int, of workers: Int, in order: [KeyedRow]) -> Int {
         let even = worker * order.count / workers
         if even == 0 || even == order.count { return even }
-        let value = order[even] >> 32
-        let first = place(of: value << 32, in: order)
-        let end = place(of: (value + 1) << 32, in: order)
+        let key = order[even] >> 32
+        let first = firstIndex(fromKey: key, in: order)
+        let end = firstIndex(fromKey: key + 1, in: order)
         let nearest = even - first <= end - even ? first : end
         return 4 * abs(nearest - even) < order.count / workers ? nearest : even
     }
 
-    /// Returns the number of elements of the sorted array `order` that are less than `word`.
-    private static func place(of word: UInt64, in order: [UInt64]) -> Int {
-        var (low, high) = (0, order.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if order[middle] < word { low = middle + 1 } else { high = middle }
-        }
-        return low
+    /// The first index in the sorted array `order` whose key is at least `key`; `order.count` if there is none.
+    private static func firstIndex(fromKey key: UInt64, in order: [KeyedRow]) -> Int {
+        order.partitioningIndex { $0 >= key << 32 }
     }
 
-    /// Divides each class among the workers in random shares. With `isEven`, no worker gets more than 1/N of all rows.
-    private static func dealt(
-        _ order: [UInt64], to workers: Int, alpha: Double, isEven: Bool, _ stream: inout RandomStream
-    ) -> [[UInt64]] {
-        var shares = [[UInt64]](repeating: [], count: workers)
+    /// Divides each class among the workers in random shares. The keys of `order` are the classes. With `isEven`, no
+    /// worker gets more than 1/N of all rows.
+    private static func dirichletShares(
+        _ order: [KeyedRow], among workers: Int, alpha: Double, isEven: Bool, _ stream: inout RandomStream
+    ) -> [[KeyedRow]] {
+        var shares = [[KeyedRow]](repeating: [], count: workers)
+        // How many more rows each worker may take.
         var room = (0..<workers).map {
             isEven ? ($0 + 1) * order.count / workers - $0 * order.count / workers : order.count
         }
         var begin = 0
         while begin < order.count {
-            let end = place(of: (order[begin] >> 32 + 1) << 32, in: order)
+            // Shuffle the rows of the next class.
+            let end = firstIndex(fromKey: (order[begin] >> 32) + 1, in: order)
             var rows = Array(order[begin..<end])
             for i in stride(from: rows.count - 1, to: 0, by: -1) {
                 rows.swapAt(i, Int(stream.next(upperBound: UInt64(i + 1))))
             }
-            let weights = room.map { _ in stream.nextLogGamma(shape: alpha) }
-            for (worker, count) in counts(of: rows.count, room, weights).enumerated() {
+            // Independent Gamma(alpha) draws, divided by their sum, follow the Dirichlet distribution.
+            let logWeights = room.map { _ in stream.nextLogGamma(shape: alpha) }
+            for (worker, count) in apportion(rows.count, room, logWeights).enumerated() {
                 shares[worker] += rows.suffix(count)
                 rows.removeLast(count)
                 room[worker] -= count
@@ -229,7 +231,7 @@ public final class RowPartitions: Sendable {
 
     /// Gives one random row to each worker that has none. The rows are taken in turn from the workers with more than
     /// `mean` rows.
-    private static func fillEmpty(_ shares: inout [[UInt64]], mean: Int, _ stream: inout RandomStream) {
+    private static func fillEmpty(_ shares: inout [[KeyedRow]], mean: Int, _ stream: inout RandomStream) {
         var donors: [Int] = []
         for worker in shares.indices where shares[worker].isEmpty {
             if donors.isEmpty { donors = shares.indices.filter { shares[$0].count > mean } }
@@ -240,22 +242,23 @@ public final class RowPartitions: Sendable {
         }
     }
 
-    /// Divides `count` rows among the workers in proportion to their weights. `weights` holds the logarithms of the
-    /// weights. No worker gets more rows than its `room`; the excess goes to the other workers.
-    private static func counts(of count: Int, _ room: [Int], _ weights: [Double]) -> [Int] {
+    /// Divides `count` rows among the workers in proportion to exp(`logWeights`). No worker gets more rows than its
+    /// `room`; the excess goes to the other workers.
+    private static func apportion(_ count: Int, _ room: [Int], _ logWeights: [Double]) -> [Int] {
         var counts = [Int](repeating: 0, count: room.count)
         var unassigned = count
-        let heaviestFirst = room.indices.sorted { weights[$0] > weights[$1] }
+        let heaviestFirst = room.indices.sorted { logWeights[$0] > logWeights[$1] }
         while unassigned > 0 {
             let withRoom = heaviestFirst.filter { counts[$0] < room[$0] }
-            // For each worker: (its weight + all smaller weights) / its weight. Ratios are used because the smallest
-            // weights would underflow to 0.
-            var sums = [Double](repeating: 1, count: withRoom.count)
+            // Each worker in turn takes `unassigned` / divisor rows. Its divisor is (its weight + all smaller weights)
+            // / its weight. Ratios are used because the smallest weights would underflow to 0.
+            var divisors = [Double](repeating: 1, count: withRoom.count)
             for k in withRoom.indices.dropLast().reversed() {
-                sums[k] += sums[k + 1] * exp(weights[withRoom[k + 1]] - weights[withRoom[k]])
+                divisors[k] += divisors[k + 1] * exp(logWeights[withRoom[k + 1]] - logWeights[withRoom[k]])
             }
             for (k, worker) in withRoom.enumerated() {
-                let taken = min(room[worker] - counts[worker], Int((Double(unassigned) / sums[k]).rounded()))
+                let fairShare = Int((Double(unassigned) / divisors[k]).rounded())
+                let taken = min(room[worker] - counts[worker], fairShare)
                 counts[worker] += taken
                 unassigned -= taken
             }

@@ -17,7 +17,7 @@ package struct SparseSample {
     package let nonzerosByRows: [Int]
 
     /// Samples about `share` of the rows, as `HashedRows.sample` does. Returns nil if the training or the held-out part
-    /// would be empty.
+    /// would be empty. `isShuffled` puts the training part in a random order.
     package init?(of data: SparseDataset, share: Double, isShuffled: Bool) throws(InputError) {
         guard let chosen = data.choose(share: share) else { return nil }
         let train = try data.copy(isShuffled ? chosen.shuffledTrain : chosen.train)
@@ -25,18 +25,20 @@ package struct SparseSample {
         let used = try UsedNumbers(below: data.featureCount) { marker in
             for part in [train, held] { part.forEachIndex { marker.mark($0) } }
         }
+        // Renumber the features of the training rows, and count the rows that have each.
         let counts = try PageBuffer<UInt16>(count: used.count + 1)
-        let rows = unsafe UnsafeMutableRawPointer(counts.pointer).assumingMemoryBound(to: Atomic<UInt16>.self)
+        let atomicCounts = unsafe UnsafeMutableRawPointer(counts.pointer).assumingMemoryBound(to: Atomic<UInt16>.self)
         train.forEachIndex { index in
             index = used[index]
             // Relaxed ordering suffices: the counts are read only after the loop. Counting stops at `enoughRows`, which
             // avoids contention on frequent features.
-            if unsafe rows[Int(index)].load(ordering: .relaxed) < Self.enoughRows {
-                unsafe rows[Int(index)].wrappingAdd(1, ordering: .relaxed)
+            if unsafe atomicCounts[Int(index)].load(ordering: .relaxed) < Self.enoughRows {
+                unsafe atomicCounts[Int(index)].wrappingAdd(1, ordering: .relaxed)
             }
         }
+        // Renumber the features of the held-out rows, and build the histogram in parallel blocks.
         let indices = unsafe held.nonzeros.indices.pointer
-        let blocks = Blocks.map(of: held.nonzeroCount, length: SparseDataset.indicesPerBlock) { block in
+        let histograms = Blocks.map(of: held.nonzeroCount, length: SparseDataset.indicesPerBlock) { block in
             var histogram = [Int](repeating: 0, count: Self.enoughRows + 1)
             for k in block {
                 unsafe indices[k] = used[indices[k]]
@@ -44,9 +46,9 @@ package struct SparseSample {
             }
             return histogram
         }
-        nonzerosByRows = (0...Self.enoughRows).map { count in blocks.reduce(0) { $0 + $1[count] } }
-        self.train = train.narrowed(to: max(1, used.count))
-        self.held = held.narrowed(to: max(1, used.count))
+        nonzerosByRows = (0...Self.enoughRows).map { count in histograms.reduce(0) { $0 + $1[count] } }
+        self.train = train.with(featureCount: max(1, used.count))
+        self.held = held.with(featureCount: max(1, used.count))
     }
 
     /// The factor by which the sample must grow until rare features hardly matter.
@@ -60,6 +62,7 @@ package struct SparseSample {
         var allowed = min(held.nonzeroCount / 10, held.rowCount / 2)
         for rows in 0..<Self.enoughRows {
             allowed -= nonzerosByRows[rows]
+            // Features that occur in `rows` rows exceed the limit, so the sample must grow until they have enough.
             if allowed < 0 { return Double(Self.enoughRows) / Double(rows) }
         }
         return 1
@@ -78,7 +81,7 @@ extension SparseDataset {
         }
     }
 
-    fileprivate func narrowed(to count: Int) -> SparseDataset {
+    fileprivate func with(featureCount count: Int) -> SparseDataset {
         SparseDataset(
             name: name, featureCount: count, classes: classes, classLabels: classLabels, nonzeros: nonzeros,
             labels: labels)

@@ -24,7 +24,7 @@ struct UsedNumbers: ~Copyable {
 
     private let words: PageBuffer<UInt64>
     /// For each word of the bit set, the number of set bits in all earlier words.
-    private let earlier: PageBuffer<UInt32>
+    private let usedBefore: PageBuffer<UInt32>
     /// How many numbers are used.
     let count: Int
 
@@ -33,10 +33,11 @@ struct UsedNumbers: ~Copyable {
         let wordCount = limit / 64 + 1
         let length = Self.wordsPerBlock
         let words = try PageBuffer<UInt64>(count: wordCount)
-        let earlier = try PageBuffer<UInt32>(count: wordCount)
+        let usedBefore = try PageBuffer<UInt32>(count: wordCount)
         let bits = unsafe words.pointer
-        let sums = unsafe earlier.pointer
+        let sums = unsafe usedBefore.pointer
         markAll(unsafe Marker(words: UnsafeMutableRawPointer(bits).assumingMemoryBound(to: Atomic<UInt64>.self)))
+        // A parallel prefix sum: count the bits of each block of words, and then sum within the blocks.
         let counts = Blocks.map(of: wordCount, length: length) { block in
             block.reduce(0) { unsafe $0 + bits[$1].nonzeroBitCount }
         }
@@ -48,14 +49,14 @@ struct UsedNumbers: ~Copyable {
             }
         }
         self.words = words
-        self.earlier = earlier
+        self.usedBefore = usedBefore
         count = counts.reduce(0, +)
     }
 
-    /// Maps a used number to its new number, which is below `count`.
+    /// The new number of a used `number`: how many smaller numbers are used.
     @inline(__always) subscript(number: UInt32) -> UInt32 {
         let word = Int(number >> 6)
-        let lower = unsafe words.pointer[word] & (UInt64(1) &<< (number & 63) &- 1)
-        return unsafe earlier.pointer[word] &+ UInt32(truncatingIfNeeded: lower.nonzeroBitCount)
+        let lowerBits = unsafe words.pointer[word] & ((UInt64(1) &<< (number & 63)) &- 1)
+        return unsafe usedBefore.pointer[word] &+ UInt32(truncatingIfNeeded: lowerBits.nonzeroBitCount)
     }
 }

@@ -9,6 +9,7 @@ package struct FeatureMoments {
     /// precision.
     fileprivate let origin: Double
     package fileprivate(set) var count = 0
+    /// The sums of value - `origin`, and of its square.
     fileprivate var sum = 0.0
     fileprivate var squares = 0.0
 
@@ -25,6 +26,7 @@ package struct FeatureMoments {
     /// The standard deviation, zeros included; nil if all rows have the same value.
     package func deviation(rows: Int) -> Double? {
         let share = Double(count) / Double(rows)
+        // The variance of a mixture: the variance within the nonzeros, plus that between them and the zeros.
         let variance = share * (nonzeroVariance + (1 - share) * nonzeroMean * nonzeroMean)
         return variance > 0 ? variance.squareRoot() : nil
     }
@@ -33,8 +35,9 @@ package struct FeatureMoments {
     package static func all(of data: SparseDataset) throws(InputError) -> [FeatureMoments] {
         let tiles = NonzeroTiles(data)
         let features = data.featureCount
-        // `table` has an entry for each band of rows and each feature. The entry is 0 until the feature is seen, and
-        // then 1 + the index of its moments in `moments`.
+        // The tiles are summed in parallel. Each is a range of features within a range of rows, which is called a band.
+        // `table` has an entry for each band and feature. The entry is 0 until the feature is seen, and then 1 + its
+        // index in the tile's `moments`.
         let table = try PageBuffer<UInt32>(count: tiles.bands * features)
         let byTile = unsafe tiles.map { tile in
             let places = unsafe table.pointer + tile.band * features
@@ -69,6 +72,7 @@ package struct FeatureMoments {
         return (Array(byFeature.values), (data.rowCount + step - 1) / step)
     }
 
+    /// The moments of both sets of values. Each distance d of `later` becomes d + shift from this origin.
     private func joined(with later: FeatureMoments) -> FeatureMoments {
         let shift = later.origin - origin
         var both = self

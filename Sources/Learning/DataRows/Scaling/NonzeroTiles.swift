@@ -30,23 +30,27 @@ package struct NonzeroTiles {
 
     /// The maximum number of feature ranges. Each range needs a search in every row, so more ranges gain little.
     private static let mostRanges = 32
+    private static let mostBands = 256
 
     private let data: SparseDataset
     package let bands: Int
-    /// Where each range of features begins, and the end of the last.
+    /// Where each range of features begins, followed by the number of features.
     private let bounds: [Int]
 
     package init(_ data: SparseDataset) {
         self.data = data
-        let blocks = data.nonzeroCount / NonzeroPages.blockValues
+        // The number of tasks that have enough nonzeros to be worth a thread.
+        let tasks = data.nonzeroCount / NonzeroPages.blockValues
         // Limit the bands so that adding up their sums costs at most 1/256 of the pass.
-        bands = max(1, min(256, blocks, data.rowCount, data.nonzeroCount / 256 / max(1, data.featureCount)))
-        let ranges = blocks < 2 ? 1 : max(1, min(Self.mostRanges, Blocks.threadCount / bands, blocks / bands))
+        let affordableBands = data.nonzeroCount / 256 / max(1, data.featureCount)
+        bands = max(1, min(Self.mostBands, tasks, data.rowCount, affordableBands))
+        let threadsPerBand = tasks < 2 ? 1 : Blocks.threadCount / bands
+        let ranges = max(1, min(Self.mostRanges, threadsPerBand, tasks / bands))
         // Cut the features at the quantiles of a sample, so that the ranges have similar numbers of nonzeros. The
         // sample size is a prime, to avoid aliasing with the length of the rows.
-        let size = ranges == 1 ? 0 : 1_021
-        let sample = (0..<size).map { unsafe Int(data.rows.indices[$0 * data.nonzeroCount / size]) }.sorted()
-        bounds = [0] + (1..<ranges).map { sample[$0 * size / ranges] } + [data.featureCount]
+        let samples = ranges == 1 ? 0 : 1_021
+        let sample = (0..<samples).map { unsafe Int(data.rows.indices[$0 * data.nonzeroCount / samples]) }.sorted()
+        bounds = [0] + (1..<ranges).map { sample[$0 * samples / ranges] } + [data.featureCount]
     }
 
     /// The results of `body` for all tiles: band by band, and within a band by ascending features.
@@ -55,8 +59,8 @@ package struct NonzeroTiles {
         let rows = unsafe data.rows
         let count = data.rowCount
         let ranges = bounds.count - 1
-        return Blocks.map(of: bands * ranges, length: 1) { number in
-            let (band, range) = number.lowerBound.quotientAndRemainder(dividingBy: ranges)
+        return Blocks.map(of: bands * ranges, length: 1) { oneTile in
+            let (band, range) = oneTile.lowerBound.quotientAndRemainder(dividingBy: ranges)
             return unsafe body(
                 Tile(
                     data: rows, band: band, rows: count * band / bands..<count * (band + 1) / bands,
@@ -76,13 +80,13 @@ extension SparseDataset {
         // Pad the sums of each band, so that bands share no cache line.
         let width = tiles.bands == 1 ? features : features + 32
         var sums = try PageBuffer<Sum>(count: tiles.bands * width)
-        let first = unsafe sums.pointer
+        let allSums = unsafe sums.pointer
         _ = unsafe tiles.map { tile in
-            let bandSums = unsafe first + tile.band * width
+            let bandSums = unsafe allSums + tile.band * width
             unsafe tile.visit { unsafe add(&bandSums[$0], $1) }
         }
         for band in 1..<tiles.bands {
-            for feature in 0..<features { unsafe join(&first[feature], first[band * width + feature]) }
+            for feature in 0..<features { unsafe join(&allSums[feature], allSums[band * width + feature]) }
         }
         if tiles.bands > 1 { try sums.resize(to: features) }
         return sums

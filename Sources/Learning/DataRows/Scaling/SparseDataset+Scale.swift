@@ -7,6 +7,9 @@ extension SparseDataset {
     /// A feature counts as large if its maximum magnitude is at least this many times the median feature's maximum.
     private static let largeRatio: Float = 100
 
+    /// With far more features than nonzeros, per-feature tables would cost more than the data set itself.
+    private var canAffordFeatureTables: Bool { featureCount / 16 <= nonzeroCount }
+
     /// A warning for the user if one feature is far larger than the others; nil if none is.
     ///
     /// Large values require a small step size. The weights of all other features then hardly change.
@@ -16,8 +19,7 @@ extension SparseDataset {
 
     /// The `scaleWarning` without the advice to standardise, which a saved model cannot follow.
     package func largeFeatureWarning() throws(InputError) -> String? {
-        // With far more features than nonzeros, per-feature tables would cost more than the data set itself.
-        guard featureCount > 1, featureCount / 16 <= nonzeroCount else { return nil }
+        guard featureCount > 1, canAffordFeatureTables else { return nil }
         // In most data all magnitudes are within `largeRatio` of each other, so the per-feature pass can be skipped.
         let values = unsafe rows.values
         let ranges = Blocks.map(of: nonzeroCount, length: NonzeroPages.blockValues) {
@@ -39,18 +41,20 @@ extension SparseDataset {
             + "divide its values by \(greatest.short)"
     }
 
-    /// Whether the features look like measurements in different units, judging by a sample of the rows.
+    /// Whether the features look like measurements in different units, judging by a sample of 256 rows or so.
     ///
-    /// Two conditions must hold. First, most values belong to common features, which nearly every row has. Second, the
+    /// Two conditions must hold. First, most values belong to common features, which 90% of the rows have. Second, the
     /// magnitudes of the common features span a factor of at least 10. The magnitudes compared are each feature's root
     /// mean square and standard deviation, and 1 for the intercept.
     package func hasMixedUnits() throws(InputError) -> Bool {
-        guard featureCount / 16 <= nonzeroCount else { return false }
+        guard canAffordFeatureTables else { return false }
         let (all, rows) = FeatureMoments.sample(of: self, every: max(1, rowCount / 256))
         let measured = all.filter { !$0.isIndicator }
         let common = measured.filter { 10 * $0.count >= 9 * rows }
         // This excludes bag-of-words data, in which most values belong to rare words.
-        guard 2 * common.reduce(0, { $0 + $1.count }) > measured.reduce(0, { $0 + $1.count }) else { return false }
+        let commonValues = common.reduce(0) { $0 + $1.count }
+        let measuredValues = measured.reduce(0) { $0 + $1.count }
+        guard 2 * commonValues > measuredValues else { return false }
         let sizes: [Double] = common.map(\.size) + common.compactMap { $0.deviation(rows: rows) } + [1]
         return sizes.max()! >= 10 * sizes.min()!
     }
@@ -80,6 +84,7 @@ private struct FeatureSizes: ~Copyable {
     /// Positive floats are ordered like their bit patterns, so counting finds the median byte by byte, without a sort.
     var medianMaximum: Float {
         let all = unsafe UnsafeBufferPointer(start: sizes.pointer, count: sizes.count)
+        // The bytes of the median that are known, and its rank among the maxima that begin with them (nil at first).
         var leadingBytes: UInt64 = 0
         var rank: Int?
         for shift in [24, 16, 8, 0] {
@@ -87,7 +92,7 @@ private struct FeatureSizes: ~Copyable {
                 var counts = [Int](repeating: 0, count: 256)
                 for feature in features {
                     let bits = unsafe UInt64(all[feature].maximum.bitPattern)
-                    if bits > 0 && bits >> (shift + 8) == leadingBytes { counts[Int(bits >> shift & 255)] += 1 }
+                    if bits > 0 && bits >> (shift + 8) == leadingBytes { counts[Int((bits >> shift) & 255)] += 1 }
                 }
                 return counts
             }

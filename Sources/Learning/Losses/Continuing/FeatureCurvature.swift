@@ -5,16 +5,16 @@ package import Platform
 
 /// The curvature of the summed loss of some rows, as if their features were uncorrelated.
 ///
-/// All rows of a file and all outputs have one weight c, the mean second derivative of the loss. If an output's
+/// All rows of a file and all outputs share one factor c, the mean second derivative of the loss. If an output's
 /// weights change by dw and its intercept by db, the loss grows by about
 ///
-///     (total (db + sums . dw / total)^2 + sum_j scatter_j dw_j^2) / 2.
+///     (total * (db + dot(sums, dw) / total)^2 + sum over j of scatter(at: j) * dw[j]^2) / 2.
 package struct FeatureCurvature: Sendable, Equatable {
     /// The sum of c over the rows; above 0.
     package let total: Double
     /// The features that occur in the rows, in ascending order.
     package var features: [UInt32]
-    /// For each of these features, the sum of c x and the sum of c x^2.
+    /// For each of these features, the sums of c x and of c x^2 over the rows, where x is the feature's value.
     package private(set) var sums, squares: [Float]
 
     package init(total: Double, features: [UInt32], sums: [Float], squares: [Float]) {
@@ -27,6 +27,7 @@ package struct FeatureCurvature: Sendable, Equatable {
     /// The curvature of sparse rows for c = 1.
     package init(of rows: SparseDataset) throws(InputError) {
         let moments = try FeatureMoments.all(of: rows)
+        // `mean(rows: 1)` is the sum of a feature's values, and `size` is the root mean square of its nonzeros.
         self.init(
             total: Double(rows.rowCount), features: moments.map(\.feature),
             sums: moments.map { Float($0.mean(rows: 1)) },
@@ -88,6 +89,7 @@ package struct FeatureCurvature: Sendable, Equatable {
         if changes.isEmpty { return }
         for (place, feature) in features.enumerated() {
             guard let (shift, stretch) = changes[Int(feature)] else { continue }
+            // A shift moves the mean, and leaves the scatter around the mean as it is.
             let sum = Double(sums[place]) - shift * total
             let square = scatter(at: place) + sum * sum / total
             sums[place] = Float(sum / stretch)

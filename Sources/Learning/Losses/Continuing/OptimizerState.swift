@@ -31,6 +31,7 @@ package struct OptimizerState: Sendable, Equatable {
         guard vectors.count == family.vectorCount, (0...Int.max / 2).contains(steps),
             vectors.allSatisfy({ $0.count == parameters && $0.allSatisfy(\.isFinite) })
         else { return false }
+        // The last vector of Adagrad and Adam holds squares.
         return family == .momentum || vectors[vectors.count - 1].allSatisfy { $0 >= 0 }
     }
 

@@ -6,6 +6,7 @@ internal import Platform
 @usableFromInline package struct NameList: Sendable, Equatable {
     /// The bytes of all names, one after another.
     private(set) var bytes: [UInt8] = []
+    /// The offset in `bytes` at which each name ends.
     private var ends: [Int] = []
 
     /// Raw pointers to the names, which threads can share without reference counting.
@@ -37,12 +38,13 @@ internal import Platform
     package init(joining parts: [NameList]) {
         bytes = Blocks.concatenated(parts.map(\.bytes))
         ends = Blocks.concatenated(parts.map(\.ends))
-        let starts = consecutiveRanges(parts.map(\.bytes.count)).map(\.lowerBound)
-        let places = consecutiveRanges(parts.map(\.count))
+        // The ends of each part count from its own first byte, so add the offset of that byte.
+        let firstBytes = consecutiveRanges(parts.map(\.bytes.count)).map(\.lowerBound)
+        let namesOfPart = consecutiveRanges(parts.map(\.count))
         unsafe ends.withUnsafeMutableBufferPointer { buffer in
             let ends = unsafe buffer
-            Blocks.forEach(in: places) { part in
-                for k in places[part] { unsafe ends[k] += starts[part] }
+            Blocks.forEach(in: namesOfPart) { part in
+                for k in namesOfPart[part] { unsafe ends[k] += firstBytes[part] }
             }
         }
     }
@@ -65,7 +67,8 @@ internal import Platform
 
     /// The names with these indices.
     package func selecting(_ indices: [Int]) -> NameList {
-        unsafe withTexts { texts in NameList(count: indices.count) { unsafe $1.append(contentsOf: texts[indices[$0]]) }
+        unsafe withTexts { texts in
+            NameList(count: indices.count) { k, name in unsafe name.append(contentsOf: texts[indices[k]]) }
         }
     }
 }

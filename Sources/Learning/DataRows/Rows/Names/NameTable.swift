@@ -12,7 +12,7 @@ internal import Synchronization
         @usableFromInline var number: Int32 = -1
     }
 
-    /// The hash table. Its size is a power of two, and at most half of the slots are used.
+    /// The hash table, with linear probing. Its size is a power of two, and at most half of the slots are used.
     @usableFromInline var slots = [Slot](repeating: Slot(), count: 1 << 10)
     /// 64 minus log2 of the number of slots. Shifting a 64-bit hash right by this much gives the index of a slot.
     @usableFromInline var shift: UInt64 = 64 - 10
@@ -60,23 +60,24 @@ internal import Synchronization
     // MARK: Hash table
 
     /// The key of a name. A name of up to 8 bytes is its own key, so equal keys mean equal names. The key of a longer
-    /// name is a hash that ends in 0xFF, a byte that never occurs in UTF-8; if two such keys are equal, the names must
+    /// name is a hash whose top byte is 0xFF, which never occurs in UTF-8; if two such keys are equal, the names must
     /// be compared. 7 bytes after the text must be readable.
     @inlinable @inline(__always) package static func key(_ text: UnsafePointer<UInt8>, _ count: Int) -> UInt64 {
-        func word(_ place: Int) -> UInt64 {
-            unsafe UInt64(littleEndian: UnsafeRawPointer(text + place).loadUnaligned(as: UInt64.self))
+        func word(_ offset: Int) -> UInt64 {
+            unsafe UInt64(littleEndian: UnsafeRawPointer(text + offset).loadUnaligned(as: UInt64.self))
         }
         if count == 0 { return 0 }
-        // Keeps only those bytes of the last 8-byte word that belong to the name.
-        let lastWordMask = UInt64.max &>> UInt64(truncatingIfNeeded: 8 &* ((8 &- count & 7) & 7))
+        // The last 8-byte word may reach beyond the name. The mask clears these bytes.
+        let excessBytes = (8 &- (count & 7)) & 7
+        let lastWordMask = UInt64.max &>> UInt64(truncatingIfNeeded: 8 &* excessBytes)
         if count <= 8 { return word(0) & lastWordMask }
         var hash = UInt64(truncatingIfNeeded: count)
-        var place = 0
-        while place &+ 8 < count {
-            hash = mixed(hash ^ word(place))
-            place &+= 8
+        var offset = 0
+        while offset &+ 8 < count {
+            hash = mixed(hash ^ word(offset))
+            offset &+= 8
         }
-        return mixed(hash ^ word(place) & lastWordMask) | 0xFF &<< 56
+        return mixed(hash ^ (word(offset) & lastWordMask)) | (0xFF &<< 56)
     }
 
     private static func withKey<Result>(
@@ -112,8 +113,9 @@ internal import Synchronization
     /// The slot at which the search for a key begins.
     @inlinable @inline(__always) func place(of key: UInt64) -> Int { Self.place(of: key, shift: shift) }
 
+    /// Fibonacci hashing: the top bits of the product with 2^64 divided by the golden ratio.
     @inlinable @inline(__always) static func place(of key: UInt64, shift: UInt64) -> Int {
-        Int(truncatingIfNeeded: ((key ^ key &>> 32) &* 0x9E37_79B9_7F4A_7C15) &>> shift)
+        Int(truncatingIfNeeded: ((key ^ (key &>> 32)) &* 0x9E37_79B9_7F4A_7C15) &>> shift)
     }
 
     /// The number of a name and its slot; if the name is new, nil and the free slot for it.
@@ -122,6 +124,7 @@ internal import Synchronization
         var place = place(of: key)
         while slots[place].number >= 0 {
             let number = Int(slots[place].number)
+            // A top byte of 0xFF marks the hash of a long name, which must also be compared.
             if unsafe slots[place].key == key && (key &>> 56 != 0xFF || isEqual(number, text)) {
                 return (number, place)
             }
@@ -159,12 +162,12 @@ internal import Synchronization
     // MARK: Many names at once
 
     /// Builds the table on all cores, from a list that has no duplicates.
-    package init(distinct list: NameList) { _ = index(list) }
+    package init(distinct list: NameList) { _ = rebuild(from: list) }
 
     /// For each name in a list, the index of its first occurrence.
     package static func earliestPlaces(in list: NameList) -> [Int32] {
         var table = NameTable()
-        let places = table.index(list)
+        let places = table.rebuild(from: list)
         let slots = table.slots
         return Blocks.elements(of: list.count) { slots[places[$0]].number }
     }
@@ -172,7 +175,7 @@ internal import Synchronization
     /// Creates the table of the names in a text, one in each line; nil if a name is repeated.
     package init?(lines text: String) {
         let bytes = Array(text.utf8)
-        let ends = Blocks.indices(of: bytes.count) { bytes[$0] == 10 } + [bytes.count]
+        let ends = Blocks.indices(of: bytes.count) { bytes[$0] == UInt8(ascii: "\n") } + [bytes.count]
         let list = unsafe bytes.withUnsafeBufferPointer { bytes in
             NameList(count: ends.count) { k, name in
                 unsafe name += UnsafeBufferPointer(rebasing: bytes[(k == 0 ? 0 : ends[k - 1] + 1)..<ends[k]])
@@ -183,8 +186,9 @@ internal import Synchronization
 
     /// Creates the table of a list on all cores; nil if a name is repeated.
     package init?(unlessRepeated list: NameList) {
-        let places = index(list)
+        let places = rebuild(from: list)
         let slots = slots
+        // A repeated name has the number of its first occurrence instead of its own index.
         if Blocks.matches(of: list.count, where: { slots[places[$0]].number != $0 }) > 0 { return nil }
     }
 
@@ -192,7 +196,7 @@ internal import Synchronization
     package var lines: String {
         let lines = unsafe list.withTexts { texts in
             NameList(count: count) { k, line in
-                if k > 0 { line.append(10) }
+                if k > 0 { line.append(UInt8(ascii: "\n")) }
                 unsafe line += texts[k]
             }
         }
@@ -203,8 +207,9 @@ internal import Synchronization
     /// occurrence as its number.
     ///
     /// The slots depend on the timing of the threads, but the numbers do not.
-    private mutating func index(_ list: NameList) -> [Int] {
+    private mutating func rebuild(from list: NameList) -> [Int] {
         precondition(list.count < Self.limit, "more than \(Self.limit) names")
+        // The smallest power of two above twice the number of names, and at least 2^10 slots.
         let bits = max(10, Int.bitWidth - (2 * list.count).leadingZeroBitCount)
         let shift = UInt64(64 - bits)
         self.list = list
@@ -217,9 +222,8 @@ internal import Synchronization
                     unsafe Self.key(ofUnpadded: texts[$0])
                 }
                 return Blocks.elements(of: list.count, length: Blocks.shortLength) { k in
-                    unsafe Self.claimSlot(from: Self.place(of: keys[k], shift: shift), in: slots, for: k, key: keys[k])
-                    {
-                        other in
+                    let start = Self.place(of: keys[k], shift: shift)
+                    return unsafe Self.claimSlot(from: start, in: slots, for: k, key: keys[k]) { other in
                         unsafe keys[other] == keys[k]
                             && (keys[k] &>> 56 != 0xFF || texts[other].elementsEqual(texts[k]))
                     }
@@ -229,13 +233,14 @@ internal import Synchronization
     }
 
     /// Finds or claims the slot of name k while other threads insert other names. The slot keeps the lowest index of
-    /// all equal names.
+    /// all equal names. `isSame` says whether the name with another index equals name k.
     @inline(__always) private static func claimSlot(
         from start: Int, in slots: UnsafeMutableBufferPointer<Slot>, for k: Int, key: UInt64, isSame: (Int) -> Bool
     ) -> Int {
         var place = start
         while true {
             let slot = unsafe UnsafeMutableRawPointer(slots.baseAddress! + place)
+            // In a `Slot`, the number follows the 8-byte key.
             let number = unsafe (slot + MemoryLayout<UInt64>.size).assumingMemoryBound(to: Int32.self).atomic
             // Relaxed ordering suffices: the numbers refer to names that no thread changes, and no thread reads a
             // slot's key in this loop.
@@ -271,7 +276,7 @@ internal import Synchronization
 
     /// `101` for `101.0` and vice versa; nil for a name that is not an integer.
     private static func otherSpelling(_ name: String) -> String? {
-        let digits = name.utf8.prefix { $0 &- 48 < 10 }
+        let digits = name.utf8.prefix { $0 &- UInt8(ascii: "0") < 10 }
         if digits.isEmpty { return nil }
         if digits.count == name.utf8.count { return name + ".0" }
         return name.dropFirst(digits.count) == ".0" ? String(digits) : nil

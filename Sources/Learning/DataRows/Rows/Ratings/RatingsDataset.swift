@@ -150,26 +150,27 @@ internal import Synchronization
         var counts = Blocks.elements(of: limit) { _ in 0 }
         unsafe counts.withUnsafeMutableBufferPointer { counts in
             guard let totals = counts.baseAddress else { return }
-            func report(_ entry: (number: UInt32, count: Int)) {
+            func flush(_ entry: (number: UInt32, count: Int)) {
+                // This also skips the empty entries of the cache, whose number is `Rating.unknown`.
                 if entry.number >= limit { return }
                 // Relaxed ordering suffices: the end of the loop orders the additions.
                 unsafe (totals + Int(entry.number)).atomic.pointee.add(entry.count, ordering: .relaxed)
             }
             Blocks.forEach(of: rowCount) { rows in
-                // Each thread counts in a small cache first, so that cores do not contend for the totals of frequent
-                // users or items.
-                let size = 1 << 12
-                var recent = Array(repeating: (number: Rating.unknown, count: 0), count: size)
+                // Each thread counts in a direct-mapped cache first, so that cores do not contend for the totals of
+                // frequent users or items.
+                let cacheSize = 1 << 12
+                var cache = Array(repeating: (number: Rating.unknown, count: 0), count: cacheSize)
                 for row in rows {
                     let key = unsafe number(buffer.pointer[row])
-                    let place = Int(key) % size
-                    if recent[place].number != key {
-                        report(recent[place])
-                        recent[place] = (key, 0)
+                    let place = Int(key) % cacheSize
+                    if cache[place].number != key {
+                        flush(cache[place])
+                        cache[place] = (key, 0)
                     }
-                    recent[place].count += 1
+                    cache[place].count += 1
                 }
-                recent.forEach(report)
+                cache.forEach(flush)
             }
         }
         return counts
