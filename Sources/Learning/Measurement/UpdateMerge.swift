@@ -2,7 +2,9 @@
 ///
 /// The staleness tau = t - D(t) of an update is the number of updates that other workers applied between the start of
 /// its read and the start of its write. Its overlap also counts the writes of others that were in progress then. The
-/// logs are merged after each stretch of training, while the workers pause.
+/// logs are merged after each stretch of training (as much as they can hold), while the workers pause.
+///
+/// An update is stamped if its times are in the log. A sampled run stamps updates only in short windows of time.
 package struct UpdateMerge {
     /// The results of all stretches so far.
     package struct Result: Sendable {
@@ -24,8 +26,9 @@ package struct UpdateMerge {
         fileprivate var usualInFlight = RunningMedian()
         /// The overlap of each stamped update.
         package let overlap = StalenessRecorder()
-        /// The sum of what these overlaps add to tau.
+        /// The sum of overlap - tau over these updates: the writes of others that were in progress.
         var writesUnderWay = 0.0
+        /// Correlates the tau of each update with that of the next.
         package var successive: SuccessiveDelays
         /// For each stamped update, the number of finished updates at its read and at its write. Nil if not wanted.
         package var versions: [(read: UInt64, write: UInt64)]?
@@ -42,7 +45,8 @@ package struct UpdateMerge {
         package var peerUpdatesWhileRunning: Double { logged.peerUpdatesWhileRunning.reduce(0, +) }
     }
 
-    /// Reads the logs of all workers, and adds the results for `rank` to its recorders and to `result`.
+    /// Reads the logs of all workers, and adds the results for `rank` to its recorders and to `result`. `staleness`
+    /// gets each tau, and `readSpan` the part of it that fell into the read itself.
     package static func merge(
         rank: Int, of probes: [UpdateProbe], staleness: StalenessRecorder, readSpan: StalenessRecorder,
         into result: inout Result
@@ -58,18 +62,17 @@ package struct UpdateMerge {
         return begin...end
     }
 
-    /// Counts tau for each stamped update of worker `rank`. If `time` is given, only updates whose reads begin within
-    /// it count.
+    /// Counts tau for each stamped update of worker `rank`. With `time`, an update's read must begin within it.
     package static func merge(
         rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>?, staleness: StalenessRecorder,
         readSpan: StalenessRecorder, into result: inout Result
     ) {
         let ownLog = probes[rank]
-        var peers = probes.indices.filter { $0 != rank }.map { (rank: $0, cursor: UpdateCountCursor(probes[$0])) }
-        result.add(ownLog.work, others: peers.map { probes[$0.rank].work })
+        var peers = probes.indices.filter { $0 != rank }.map { Peer(rank: $0, cursor: UpdateCountCursor(probes[$0])) }
+        result.addWork(ownLog.work, others: peers.map { probes[$0.rank].work })
         result.windows = []
-        let isSample = !ownLog.windows.isAlwaysOpen
-        if isSample { result.logged.add(rank: rank, of: probes, during: time) }
+        let isSampledRun = !ownLog.windows.isAlwaysOpen
+        if isSampledRun { result.logged.add(rank: rank, of: probes, during: time) }
         // The number of the update that directly follows the last counted one.
         var expectedNext: UInt64?
         for index in 0..<ownLog.count {
@@ -78,50 +81,36 @@ package struct UpdateMerge {
             // There is always a next entry, because the log also records the end of a stamped update.
             let end = ownLog[index + 1].begin
             // When sampling, skip an update in which the worker was paused, because `logged` already counts it. Shorter
-            // disturbances stay in the sample: they hit reads more often than writes, so the shares f and fe of
-            // `StalenessEstimate` must include them.
-            if isSample && ownLog[index + 1].absence != nil { continue }
-            var tau: UInt64 = 0
-            var duringRead: UInt64 = 0
-            var writers = (seen: 0, unknown: 0)
-            var version = update.completed
-            for peer in peers.indices {
-                let before = peers[peer].cursor.count(at: update.begin)
-                duringRead &+= peers[peer].cursor.count(at: update.readEnd) &- before
-                let missed = peers[peer].cursor.count(at: update.write) &- before
-                tau &+= missed
-                version &+= before
-                switch peers[peer].cursor.isWriting(at: update.write) {
-                case true?: writers.seen += 1
-                case false?: break
-                case nil: writers.unknown += 1
-                }
-                result.delayedBy[peers[peer].rank] &+= missed
-            }
+            // disturbances stay in the sample: they hit reads more often than writes, so `StalenessEstimate` needs them
+            // to estimate the share of the time between a read and its write.
+            if isSampledRun && ownLog[index + 1].absence != nil { continue }
+            let others = PeerActivity(of: &peers, during: update, addingTo: &result.delayedBy)
+            let tau = others.betweenReadAndWrite
             staleness.record(tau)
-            readSpan.record(duringRead)
-            if writers.unknown < peers.count {
-                // Workers that have not noticed the window yet write as often as the others.
-                let writesInFlight = Double(writers.seen * peers.count) / Double(peers.count - writers.unknown)
+            readSpan.record(others.duringRead)
+            if others.notStamping < peers.count {
+                // Assume that the workers that are not stamping write as often as those that are.
+                let writesInFlight = Double(others.writing * peers.count) / Double(peers.count - others.notStamping)
                 result.overlap.record(tau &+ UInt64(writesInFlight.rounded()))
                 result.writesUnderWay += writesInFlight
             }
-            result.versions?.append((version, version &+ tau))
+            let readVersion = update.completed &+ others.beforeRead
+            result.versions?.append((readVersion, readVersion &+ tau))
             if update.completed != expectedNext { result.successive.interrupt() }
             result.successive.record(tau)
             expectedNext = update.completed &+ 1
             let ticks = (inFlight: Double(update.write &- update.begin), whole: Double(end &- update.begin))
             result.inFlightTicks += ticks.inFlight
             result.updateTicks += ticks.whole
-            if isSample {
+            if isSampledRun {
                 var untilNextRead = tau
                 for peer in peers.indices {
                     let before = peers[peer].cursor.count(at: update.write)
                     untilNextRead &+= peers[peer].cursor.count(at: end) &- before
                 }
-                let index = ownLog.windows.index(of: update.begin)
+                let window = ownLog.windows.index(of: update.begin)
                 result.addToWindow(
-                    WindowSums(index: index, ticks: ticks, updates: (Double(tau), Double(untilNextRead))))
+                    WindowSums(index: window, ticks: ticks, updates: (Double(tau), Double(untilNextRead))))
             } else {
                 result.countIfInterrupted(
                     inFlight: update.write &- update.begin, absence: ownLog.thresholds.absence, tau: tau)
@@ -130,9 +119,42 @@ package struct UpdateMerge {
     }
 }
 
+private struct Peer {
+    let rank: Int
+    var cursor: UpdateCountCursor
+}
+
+/// What the other workers did around one stamped update.
+private struct PeerActivity {
+    /// The numbers of their updates.
+    var beforeRead: UInt64 = 0
+    var duringRead: UInt64 = 0
+    var betweenReadAndWrite: UInt64 = 0
+    /// How many workers were writing when the update's write began, and for how many the logs do not tell.
+    var writing = 0
+    var notStamping = 0
+
+    /// Also adds each rank's part of `betweenReadAndWrite` to `delayedBy`.
+    init(of peers: inout [Peer], during update: UpdateStamps, addingTo delayedBy: inout [UInt64]) {
+        for peer in peers.indices {
+            let before = peers[peer].cursor.count(at: update.begin)
+            duringRead &+= peers[peer].cursor.count(at: update.readEnd) &- before
+            let missed = peers[peer].cursor.count(at: update.write) &- before
+            betweenReadAndWrite &+= missed
+            beforeRead &+= before
+            switch peers[peer].cursor.isWriting(at: update.write) {
+            case true?: writing += 1
+            case false?: break
+            case nil: notStamping += 1
+            }
+            delayedBy[peers[peer].rank] &+= missed
+        }
+    }
+}
+
 extension UpdateMerge.Result {
     /// Adds a stretch of training. `own` and `others` are the intervals in which this worker and its peers trained.
-    fileprivate mutating func add(_ own: ClosedRange<UInt64>, others: [ClosedRange<UInt64>]) {
+    fileprivate mutating func addWork(_ own: ClosedRange<UInt64>, others: [ClosedRange<UInt64>]) {
         workTicks += Double(own.upperBound - own.lowerBound)
         for other in others {
             let overlap = own.clamped(to: other)
@@ -141,7 +163,7 @@ extension UpdateMerge.Result {
     }
 
     /// An update counts as interrupted if it took more than twice the usual time and also exceeded the usual time by
-    /// more than `absence`.
+    /// more than `absence`, the ticks from which a delay counts as a pause.
     fileprivate mutating func countIfInterrupted(inFlight ticks: UInt64, absence: UInt64, tau: UInt64) {
         usualInFlight.add(ticks)
         guard ticks > usualInFlight.value &+ max(usualInFlight.value, absence) else { return }
@@ -199,7 +221,8 @@ package struct UpdateCountCursor {
     func isWriting(at time: UInt64) -> Bool? {
         guard index + 1 < log.count else { return false }
         let (entry, next) = (log[index], log[index + 1])
-        if entry.write != 0 { return entry.write < time }
+        let isStamped = entry.write != 0
+        if isStamped { return entry.write < time }
         if time < entry.begin || next.completed == entry.completed { return false }
         // A read begins when the last write has ended, so a pause between two updates lies within a write.
         return next.absence.map { $0 == .betweenUpdates }
@@ -214,12 +237,14 @@ package struct UpdateCountCursor {
         let between = next.completed &- entry.completed
         if between <= 1 { return entry.completed }
         let length = Double(next.begin &- entry.begin)
-        var since = Double(time &- entry.begin)
-        var work = length
+        var workSoFar = Double(time &- entry.begin)
+        var workTicks = length
         if next.absence != nil {
-            work = min(length, Double(between) * updateTicks)
-            since = min(since, work / 2) + max(0, since - (length - work / 2))
+            // The worker did half of its work before the pause, and half after it.
+            workTicks = min(length, Double(between) * updateTicks)
+            let pauseEnd = length - workTicks / 2
+            workSoFar = min(workSoFar, workTicks / 2) + max(0, workSoFar - pauseEnd)
         }
-        return entry.completed &+ min(between, UInt64(since / max(1, work) * Double(between)))
+        return entry.completed &+ min(between, UInt64(workSoFar / max(1, workTicks) * Double(between)))
     }
 }

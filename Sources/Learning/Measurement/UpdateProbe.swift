@@ -3,9 +3,10 @@ package import Platform
 /// One worker's log of time stamps, from which its staleness is computed. The log covers one stretch of training, and
 /// is then evaluated and cleared. Each log has its own memory, so recording touches no cache line of another worker.
 ///
-/// The worker passes the current time to all methods. Outside the sampling windows, the worker checks the clock every
-/// ``updatesPerLook`` updates, and the probe learns the usual time between two checks. If a check comes much later than
-/// usual, the operating system or a hypervisor had paused the worker. Such a pause is called an absence.
+/// The worker passes the current time, in clock ticks, to all methods. It stamps each update only within the
+/// sampling windows. Outside them, it checks the clock every ``updatesPerLook`` updates and calls `look`, and the probe
+/// learns the usual time between two checks. If a check comes much later than usual, the operating system or a
+/// hypervisor had paused the worker. Such a pause is called an absence.
 ///
 /// The log has an entry at least every 100 microseconds, and before and after each absence. So ``UpdateMerge`` can
 /// count a worker's updates between any two moments.
@@ -23,8 +24,7 @@ package import Platform
     /// The time limits of a probe, in ticks.
     package struct Thresholds: Sendable, Equatable {
         /// If a check of the clock comes later than usual by more than this, the worker was paused. Values from 50 to
-        /// 200 us give the same results. At 10 us, the delays caused by other workers' writes already look like
-        /// absences.
+        /// 200 us give the same results. At 10 us, the delays from other workers' writes already look like absences.
         var absence: UInt64
         /// The time after which the log gets another entry.
         package var logPeriod: UInt64
@@ -34,15 +34,16 @@ package import Platform
             self.logPeriod = logPeriod
         }
 
-        /// The default limits: 50 us to detect a pause, or more if updates are long, and 100 us between log entries.
+        /// The default limits: 50 us plus the time of 8 updates to detect a pause, and 100 us between log entries.
         /// `updateTicks` is the usual duration of an update.
         package init(ticksPerSecond: Double, updateTicks: Double) {
+            let overflowLimit = 1e15
             self.init(
-                absence: UInt64(50e-6 * ticksPerSecond + min(8 * updateTicks, 1e15)),
+                absence: UInt64(50e-6 * ticksPerSecond + min(8 * updateTicks, overflowLimit)),
                 logPeriod: UInt64(100e-6 * ticksPerSecond))
         }
 
-        /// Detects no absences, and writes log entries only at the ends of windows.
+        /// Detects no absences, and writes log entries only at the ends of windows. `absence` leaves room for sums.
         package static let none = Thresholds(absence: .max / 2, logPeriod: .max)
     }
 
@@ -58,8 +59,11 @@ package import Platform
     /// The number of updates between two checks of the clock, in the mode `away`.
     var updatesPerLook: Int { windows.updatesPerLook }
     private(set) var windows = ProbeWindows(start: 0, period: 1, length: 1, updatesPerLook: 1)
+    /// The time at which the next window opens, or the current one closes.
     private var modeEnd: UInt64 = 0
+    /// The times at which an update's read must begin for its staleness to count: see `StampingWindow`.
     private var counted: Range<UInt64> = 0..<0
+    /// The time of the last check of the clock, and the worker's updates until then.
     private var lastCheck: (time: UInt64, completed: UInt64) = (0, 0)
 
     let thresholds: Thresholds
@@ -69,7 +73,7 @@ package import Platform
     /// Returns how many of these switches were voluntary.
     private let sleeps: @Sendable () -> UInt64
     private var sleepsSeen: UInt64 = 0
-    /// In a replay, the context switches of the worker whose updates are replayed; nil otherwise.
+    /// In `replay`, the context switches of the worker whose updates are replayed; nil otherwise.
     var replayedSwitches: UInt64?
     /// The usual ticks between two checks of the clock.
     private var usualCheckTicks = RunningMedian()
@@ -109,8 +113,7 @@ package import Platform
 
     // MARK: The worker's thread
 
-    /// Begins a stretch at `now`, and clears the log. `completed` is the number of updates that the worker has made so
-    /// far.
+    /// Begins a stretch at `now`, and clears the log. `completed` is the number of the worker's updates so far.
     package func begin(_ windows: ProbeWindows, at now: UInt64, completed: UInt64) {
         usualCheckTicks.scale(by: Double(windows.updatesPerLook) / Double(updatesPerLook))
         self.windows = windows
@@ -130,10 +133,10 @@ package import Platform
     /// `interrupted` says whether an `InterruptionMark` disappeared between the read and the write of an update since
     /// the last call. It is nil if the system has no such marks.
     package func look(at now: UInt64, completed: UInt64, interrupted: Bool?) {
+        // A call without an interruption must not erase what an earlier call since the last check has reported.
         if interrupted != false { wasInterrupted = interrupted }
         let updates = Int(completed &- lastCheck.completed)
-        // The worker has run out of rows before the next clock check was due. Counting continues when it gets its next
-        // rows.
+        // The worker has run out of rows before the next clock check was due. Counting continues with its next rows.
         if updates < updatesPerLook && now < modeEnd { return }
         let elapsed = now &- lastCheck.time
         if updates == updatesPerLook { usualCheckTicks.add(elapsed) }
@@ -142,7 +145,7 @@ package import Platform
         } else if now &- lastEntryTime >= thresholds.logPeriod {
             appendEntry(now, completed)
         }
-        if now >= modeEnd || isFull && mode != .away {
+        if now >= modeEnd || (isFull && mode == .stamping) {
             if lastEntryTime < lastCheck.time { appendEntry(lastCheck.time, lastCheck.completed) }
             if lastEntryTime < now { appendEntry(now, completed) }
             switchMode(at: now, completed)
@@ -161,15 +164,14 @@ package import Platform
     /// `noteAbsence(in:until:completed:interrupted:)`.
     package var absenceTicks: UInt64 { notesAbsences ? thresholds.absence : .max }
 
-    /// Whether absences in stamped updates are recorded. If all updates are stamped, their times already show the
-    /// absences.
+    /// Whether absences in stamped updates are recorded. If all updates are stamped, their times already show them.
     package var notesAbsences = true
 
     /// Records that the worker was paused during the update that `window` stamped last, which ended at `now`.
     /// `interrupted` is as for `look`.
     package func noteAbsence(in window: inout StampingWindow, until now: UInt64, completed: UInt64, interrupted: Bool?)
     {
-        window.recordMoment(now, completed: completed, absence: absence(interrupted))
+        window.recordMoment(now, completed: completed, absence: locateAbsence(interrupted))
     }
 
     /// Ends a series of updates that were stamped in `window`, at `now`.
@@ -182,6 +184,7 @@ package import Platform
 
     /// Ends the stretch.
     package func finish(at now: UInt64, completed: UInt64) {
+        // The end of the stretch needs an entry, so it replaces the last one of a full log.
         if count == capacity { count -= 1 }
         if completed > lastCheck.completed, isLate(now &- lastCheck.time, Int(completed &- lastCheck.completed)) {
             return noteAbsence(until: now, completed)
@@ -198,14 +201,15 @@ package import Platform
     }
 
     /// Determines where in its loop the worker was paused.
-    private func absence(_ interrupted: Bool?) -> UpdateStamps.Absence {
+    private func locateAbsence(_ interrupted: Bool?) -> UpdateStamps.Absence {
         let switches = replayedSwitches ?? contextSwitches()
         let slept = sleeps()
         defer {
             switchesSeen = switches
             sleepsSeen = slept
         }
-        // A worker sleeps only while it waits for a gradient. New kernels leave the mark of a sleeping thread intact.
+        // A worker sleeps only while it waits for a gradient, which is within an update. `interrupted` can miss this,
+        // because new Linux kernels leave the `InterruptionMark` of a sleeping thread intact.
         if slept > sleepsSeen { return .inUpdate }
         guard let interrupted else { return .unknown }
         if interrupted { return .inUpdate }
@@ -214,7 +218,7 @@ package import Platform
 
     private func noteAbsence(until now: UInt64, _ completed: UInt64) {
         if lastEntryTime < lastCheck.time { appendEntry(lastCheck.time, lastCheck.completed) }
-        appendEntry(now, completed, absence(wasInterrupted))
+        appendEntry(now, completed, locateAbsence(wasInterrupted))
     }
 
     private var isFull: Bool { count >= capacity - Self.reserve }
@@ -226,8 +230,7 @@ package import Platform
         lastEntryTime = now
     }
 
-    /// Changes to the mode that `windows` prescribes for the time `now`. If the log is full, the rest of the stretch is
-    /// not recorded.
+    /// Changes to the mode that `windows` prescribes for the time `now`. A full log records no further windows.
     private func switchMode(at now: UInt64, _ completed: UInt64) {
         (mode, modeEnd, counted) = isFull ? (.away, .max, 0..<0) : windows.phase(at: now)
         lastCheck = (now, completed)
@@ -239,7 +242,8 @@ package import Platform
     /// When the read of the update began, which is when the worker's previous update had been applied. For a moment
     /// between updates, the time of that moment.
     @usableFromInline package var begin: UInt64
-    /// When the read ended; 0 if the staleness of this update is not counted.
+    /// When the read ended; 0 if the staleness of this update is not counted. A moment between updates stores its
+    /// `Absence` here, or 0 for none.
     @usableFromInline package var readEnd: UInt64
     /// When the worker began to apply the update; 0 for a moment between updates.
     @usableFromInline package var write: UInt64
@@ -282,6 +286,7 @@ extension UpdateStamps {
 /// The open stamping window, as a value for the worker's loop.
 @usableFromInline @safe @frozen package struct StampingWindow {
     @usableFromInline let stamps: UnsafeMutablePointer<UpdateStamps>
+    /// The window closes when the log has `limit` entries, or at the time `end`.
     @usableFromInline let limit: Int
     @usableFromInline let end: UInt64
     /// Staleness is computed only for updates whose reads begin in this range. The other updates are logged only
@@ -319,7 +324,7 @@ extension UpdateProbe {
         begin(windows, at: stamped[0].begin, completed: stamped[0].completed)
         var index = 0
         /// Returns the next stamped update, and the absence that the log records right after it. Skips other entries.
-        func next() -> (update: UpdateStamps, absence: UpdateStamps.Absence?)? {
+        func nextUpdate() -> (update: UpdateStamps, absence: UpdateStamps.Absence?)? {
             while index < last {
                 let update = stamped[index]
                 index += 1
@@ -328,7 +333,8 @@ extension UpdateProbe {
             }
             return nil
         }
-        func interrupted(_ absence: UpdateStamps.Absence?) -> Bool? {
+        /// Counts the context switch that caused `absence`, if one did. Returns whether it interrupted the update.
+        func replayInterruption(_ absence: UpdateStamps.Absence?) -> Bool? {
             if absence != nil && absence != .unknown { replayedSwitches! += 1 }
             return absence == .inUpdate
         }
@@ -337,7 +343,7 @@ extension UpdateProbe {
             if mode == .stamping {
                 var window = window()
                 while window.isOpen(at: stamped[index].begin) {
-                    guard let (update, absence) = next() else {
+                    guard let (update, absence) = nextUpdate() else {
                         hasUpdates = false
                         break
                     }
@@ -346,7 +352,7 @@ extension UpdateProbe {
                     if let absence {
                         noteAbsence(
                             in: &window, until: stamped[index].begin, completed: stamped[index].completed,
-                            interrupted: interrupted(absence))
+                            interrupted: replayInterruption(absence))
                     }
                 }
                 leave(window, at: stamped[index].begin, completed: stamped[index].completed)
@@ -354,11 +360,11 @@ extension UpdateProbe {
             }
             var wasInterrupted = false
             for _ in 0..<updatesUntilLook(completed: stamped[index].completed) {
-                guard let (_, absence) = next() else {
+                guard let (_, absence) = nextUpdate() else {
                     hasUpdates = false
                     break
                 }
-                if interrupted(absence) == true { wasInterrupted = true }
+                if replayInterruption(absence) == true { wasInterrupted = true }
             }
             look(at: stamped[index].begin, completed: stamped[index].completed, interrupted: wasInterrupted)
         }

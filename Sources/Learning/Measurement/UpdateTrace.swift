@@ -1,10 +1,11 @@
 package import Platform
 
-/// Records the updates that one worker makes to one window of the model during a segment, with their staleness. Each
-/// update takes 8 bytes, in memory that no other worker touches.
+/// Records the updates that one worker makes to one window (a server's part of the model), with their staleness. It
+/// covers one segment, the training between two possible evaluations. A window's version is its number of updates.
+///
+/// Each update takes 8 bytes, in memory that no other worker touches.
 @usableFromInline @safe package final class UpdateTrace: @unchecked Sendable {
-    // Sendable: one worker writes while it runs, and the coordinator only reads and clears the trace while all workers
-    // pause.
+    // Sendable: one worker writes while it runs, and the coordinator uses the trace only while all workers pause.
 
     /// One update.
     package struct Entry: Sendable {
@@ -38,7 +39,8 @@ package import Platform
     /// It must be set before the first update.
     package var firstRead: UInt64?
 
-    /// Records update `t`. If the trace is full, it only counts the update. A tau above 2^32 - 1 is stored as 2^32 - 1.
+    /// Records the update of version `t`, counted from the start of the run. If the trace is full, it only counts the
+    /// update. An entry has the lowest 32 bits of t in its upper half, and tau, at most 2^32 - 1, in its lower half.
     @inlinable package func append(t: UInt64, tau: UInt64) {
         // If the count exceeds the capacity, updates are missing.
         let count = unsafe cells[0] &+ 1
@@ -46,8 +48,7 @@ package import Platform
         if count <= capacity { unsafe cells[Int(count)] = t &<< 32 | min(tau, UInt64(UInt32.max)) }
     }
 
-    /// Removes all entries, so that they can be sent to another process. Returns the number of updates, followed by the
-    /// entries.
+    /// Removes all entries, to send them to another process. Returns the number of updates, followed by the entries.
     package func drain() -> [UInt64] {
         defer { unsafe cells[0] = 0 }
         return unsafe Array(UnsafeBufferPointer(start: cells, count: count + 1))
@@ -56,7 +57,8 @@ package import Platform
     /// Records the updates that `drain` has returned.
     package func append(drained words: [UInt64]) {
         for word in words.dropFirst() { append(t: word >> 32, tau: word & 0xFFFF_FFFF) }
-        unsafe cells[0] += words[0] - UInt64(words.count - 1)
+        let updatesWithoutEntry = words[0] - UInt64(words.count - 1)
+        unsafe cells[0] += updatesWithoutEntry
     }
 
     package var count: Int { unsafe Int(min(cells[0], capacity)) }
@@ -66,7 +68,7 @@ package import Platform
     package subscript(index: Int) -> Entry {
         precondition(index >= 0 && index < count, "update \(index) of \(count)")
         let word = unsafe all.entries[index]
-        return Entry(t: UInt32(all.place(of: word)), tau: UInt32(truncatingIfNeeded: word))
+        return Entry(t: UInt32(all.relativeVersion(of: word)), tau: UInt32(truncatingIfNeeded: word))
     }
 
     private var all: TracePart { unsafe TracePart(start: start, entries: .init(start: cells + 1, count: count)) }
@@ -91,46 +93,48 @@ package import Platform
 /// Consecutive entries in memory, each with t in the upper and tau in the lower 32 bits. Valid until the trace is
 /// written again.
 @safe struct TracePart {
-    /// The version at the start of the segment, from which places are counted.
+    /// The version at the start of the segment, from which relative versions are counted.
     let start: UInt64
     let entries: UnsafeBufferPointer<UInt64>
 
     var count: Int { unsafe entries.count }
 
     /// t of an entry, counted from the start of the segment.
-    func place(of entry: UInt64) -> Int { Int(UInt32(truncatingIfNeeded: entry >> 32 &- start)) }
+    func relativeVersion(of entry: UInt64) -> Int { Int(UInt32(truncatingIfNeeded: (entry >> 32) &- start)) }
 
     /// t of the entry at `index`, counted from the start of the segment.
-    func place(_ index: Int) -> Int { unsafe place(of: entries[index]) }
+    func relativeVersion(at index: Int) -> Int { unsafe relativeVersion(of: entries[index]) }
 
-    /// The number of entries whose t is below `place`.
-    func count(before place: Int) -> Int {
+    /// The number of entries whose relative version is below `end`.
+    func count(before end: Int) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2
-            if unsafe self.place(of: entries[middle]) < place { low = middle + 1 } else { high = middle }
+            if unsafe relativeVersion(of: entries[middle]) < end { low = middle + 1 } else { high = middle }
         }
         return low
     }
 
     /// Counts the consecutive entries, starting at `first` >= 1, whose reads came right after the previous entry's
     /// update. For such an entry, t - tau is the previous t plus 1.
-    func countReadRightBehind(from first: Int) -> Int {
+    func countWithoutReadGap(from first: Int) -> Int {
         precondition(first >= 1 && first <= count, "entry \(first) of \(count)")
         guard let entries = unsafe entries.baseAddress else { return 0 }
         /// 0 if the read of the entry at `index` began right after the update of the entry before it.
         func readGap(_ index: Int) -> UInt32 {
             let entry = unsafe entries[index]
-            let before = unsafe entries[index &- 1]
-            return UInt32(truncatingIfNeeded: entry &>> 32 &- entry &- before &>> 32 &- 1)
+            let previous = unsafe entries[index &- 1]
+            // Only the lower 32 bits of the result count, so subtracting the whole entry subtracts its tau.
+            let readVersion = (entry &>> 32) &- entry
+            return UInt32(truncatingIfNeeded: readVersion &- (previous &>> 32) &- 1)
         }
         var next = first
         let block = 16
         while next + block <= count {
             // Checking a block without branches handles several entries at once.
-            var sum: UInt32 = 0
-            for index in next..<next &+ block { sum |= readGap(index) }
-            if sum != 0 { break }
+            var gaps: UInt32 = 0
+            for index in next..<next &+ block { gaps |= readGap(index) }
+            if gaps != 0 { break }
             next += block
         }
         while next < count, readGap(next) == 0 { next += 1 }

@@ -6,6 +6,9 @@ package import SwitchModel
 package import Training
 
 /// Compares all candidates (ways to train) on a network, to choose between relaxations as in section 6.5 of the book.
+///
+/// A candidate's time to the target loss is its iterations times their `price` on the network. The iterations come from
+/// "free" runs, in which messages take no time. The synchronous candidates are also called exact.
 package struct Advisor {
     private var advice: NetworkAdvice
     private var runs: TargetRuns?
@@ -78,8 +81,7 @@ package struct Advisor {
                 try Candidate.running(
                     algorithms, workers: workers, over: cost, parameters: advice.parameters,
                     computing: advice.computeSeconds
-                ).filter(
-                    suitsModel)
+                ).filter(suitsModel)
             } else {
                 try Candidate.all(
                     workers: workers, over: cost, parameters: advice.parameters, computing: advice.computeSeconds)
@@ -87,6 +89,7 @@ package struct Advisor {
         func candidate(with codec: CodecConfiguration) throws(InputError) -> Candidate {
             try Candidate(exchange(with: codec, workers: workers, over: cost))
         }
+        // The user's codecs replace the usual ones. Either way, each codec gets the exchange that suits it.
         var compressing = try (codecs ?? []).map(candidate)
         for usual in all where codecs == nil && usual.relaxation == .compression {
             if let codec = usual.codec {
@@ -97,7 +100,8 @@ package struct Advisor {
             + all.filter { ![.none, .compression].contains($0.relaxation) }
     }
 
-    /// The exchange that the benchmark of collectives also chooses for a codec.
+    /// Chooses the collective for a codec, as the benchmark of collectives does. The codec gets error feedback if it is
+    /// biased on a sample length of 1,024 floats.
     private func exchange(with named: CodecConfiguration, workers: Int, over cost: NetworkCost) throws(InputError)
         -> CompressedExchange
     {
@@ -113,15 +117,15 @@ package struct Advisor {
 
     /// The candidates that average the models only rarely (see `Candidate.withLongPeriods`). Empty if the user has
     /// named algorithms, because `candidates` then includes the matching ones.
-    private func furtherCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
+    private func longPeriodCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         algorithms == nil ? try Candidate.withLongPeriods(workers: workers, over: cost).filter(suitsModel) : []
     }
 
     /// Whether the model is large enough for the candidate. A candidate that the user named explicitly always passes,
     /// so that the user later gets an error with the reason.
     private func suitsModel(_ candidate: Candidate) -> Bool {
-        candidate.suits(parameters: min(advice.parameters, runs?.parameterCount ?? .max))
-            || algorithms?.contains { $0.description == candidate.algorithm.description } == true
+        if candidate.suits(parameters: min(advice.parameters, runs?.parameterCount ?? .max)) { return true }
+        return (algorithms ?? []).contains { $0.description == candidate.algorithm.description }
     }
 
     /// The synchronous candidates. They are the baseline of the speed-ups, even if `algorithms` excludes them.
@@ -141,25 +145,25 @@ package struct Advisor {
         let all = try candidates(workers: workers, over: cost)
         let straggler = try stragglerModel(workers: workers)
         let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
-        let total = Double(all.count + min(running, all.count))
-        let free = try outcomes(all, prices, workers: workers, straggler, slack: 4) { position, candidate, state in
-            progress(Progress(candidate: candidate, fraction: Double(position) / total, loss: state.loss))
+        let runCount = Double(all.count + min(running, all.count))
+        let free = try outcomes(all, prices, workers: workers, straggler, timeFactor: 4) { position, candidate, state in
+            progress(Progress(candidate: candidate, fraction: Double(position) / runCount, loss: state.loss))
         }
         let exact = try exactCandidates(workers: workers, over: cost)
+        // Without a choice of algorithms, `all` begins with the synchronous candidates.
         let exactPrices =
             algorithms == nil
             ? Array(prices.prefix(exact.count))
             : try exact.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
-        let least = exactPrices.map(\.secondsPerGradient).min() ?? 0
+        let exactSeconds = exactPrices.map(\.secondsPerGradient).min() ?? 0
         var rows = try all.indices.map {
-            try row(all[$0], prices[$0], free[$0], exactSeconds: least, workers: workers, over: cost, straggler)
+            try row(all[$0], prices[$0], free[$0], exactSeconds: exactSeconds, workers: workers, over: cost, straggler)
         }
         func predicted(_ row: Int) -> Double { rows[row].predictedSeconds ?? .infinity }
         let best = rows.indices.sorted { predicted($0) < predicted($1) }.prefix(running)
         for (i, row) in best.enumerated() {
             try measure(&rows[row], workers: workers, over: cost, straggler: straggler) { candidate, state in
-                progress(
-                    Progress(candidate: candidate, fraction: Double(all.count + i) / total, loss: state.loss))
+                progress(Progress(candidate: candidate, fraction: Double(all.count + i) / runCount, loss: state.loss))
             }
         }
         return rows
@@ -172,18 +176,17 @@ package struct Advisor {
     ) throws -> [Row] {
         guard algorithms == nil, let first = rows.first else { return [] }
         let cost = cost.placingServers(after: workers)
-        let all = try furtherCandidates(workers: workers, over: cost)
+        let all = try longPeriodCandidates(workers: workers, over: cost)
         let straggler = try stragglerModel(workers: workers)
         let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
-        let free = try outcomes(all, prices, workers: workers, straggler, slack: 1, after: rows) {
+        let free = try outcomes(all, prices, workers: workers, straggler, timeFactor: 1, after: rows) {
             _, candidate, state in
             progress(Progress(candidate: candidate, fraction: 1, loss: state.loss))
         }
         return try all.indices.map {
             try row(
                 all[$0], prices[$0], free[$0], exactSeconds: first.exactSecondsPerGradient, workers: workers,
-                over: cost,
-                straggler)
+                over: cost, straggler)
         }
     }
 
@@ -199,30 +202,32 @@ package struct Advisor {
         }
         let codecTime = try advice.clock(for: candidate, workers: workers, over: cost).codecTime
         let codingTime = candidate.codec.flatMap { advice.codingTimes[$0.description] }
-        var faster = (candidate.relaxation == .compression ? codingTime : nil).map {
+        let timeToHalve = candidate.relaxation == .compression ? codingTime : nil
+        var withFasterCoding = timeToHalve.map {
             NetworkAdvice(
                 parameters: advice.parameters, computeSeconds: advice.computeSeconds,
                 codecSecondsPerMegabyte: $0.secondsPerMegabyte / 2)
         }
-        let fasterPrice = try faster?.price(candidate, workers: workers, over: cost, straggler: straggler)
+        let fasterPrice = try withFasterCoding?.price(candidate, workers: workers, over: cost, straggler: straggler)
         let exact = try exactCandidates(workers: workers, over: cost)
+        let floatsPerMegabyte = 250_000
         return Row(
             candidate: candidate, price: price, exactSecondsPerGradient: exactSeconds,
-            codingSeconds: candidate.codec == nil ? nil : codecTime.seconds(floats: 250_000), codingTime: codingTime,
-            secondsWithFasterCoding: fasterPrice?.secondsPerGradient, slowedBy: slowedBy,
+            codingSeconds: candidate.codec == nil ? nil : codecTime.seconds(floats: floatsPerMegabyte),
+            codingTime: codingTime, secondsWithFasterCoding: fasterPrice?.secondsPerGradient, slowedBy: slowedBy,
             breakEven: try advice.breakEven(candidate, among: exact, workers: workers, over: cost), free: free)
     }
 
     /// Finds how many iterations each candidate needs to reach the target loss, in runs in which messages take no time.
     /// Without data, all results are nil.
     ///
-    /// The candidates with the shortest time per gradient run first. The time limit is `slack` times the best predicted
-    /// time to the target so far, and a candidate is abandoned when it exceeds that limit. A candidate is skipped if it
-    /// would exceed the limit even with an eighth of the gradients that synchronous SGD needs.
+    /// The candidates with the shortest time per gradient run first. The time limit is `timeFactor` times the best
+    /// predicted time so far, and a candidate is abandoned when it exceeds that limit. It is skipped if it would exceed
+    /// the limit even with an eighth of the gradients that synchronous SGD needs, or within its first long period.
     ///
     /// `earlier` has the results of candidates that have already run.
     private mutating func outcomes(
-        _ all: [Candidate], _ prices: [IterationCost], workers: Int, _ straggler: Straggler, slack: Double,
+        _ all: [Candidate], _ prices: [IterationCost], workers: Int, _ straggler: Straggler, timeFactor: Double,
         after earlier: [Row] = [], progress: (Int, Candidate, TrainingProgress) -> Void = { _, _, _ in }
     ) throws -> [TargetRuns.Outcome?] {
         var outcomes = [TargetRuns.Outcome?](repeating: nil, count: all.count)
@@ -236,13 +241,16 @@ package struct Advisor {
         }
         var bestSeconds = earlier.compactMap(\.predictedSeconds).min() ?? .infinity
         // The number of gradients that synchronous SGD needs; 0 while it is unknown.
-        var exactGradients =
-            earlier.first { $0.candidate.relaxation == .none }.map {
-                ($0.free?.progress?.updates ?? 0) * Double($0.price.gradients)
-            } ?? 0
+        var exactGradients = 0.0
+        if let exact = earlier.first(where: { $0.candidate.relaxation == .none }), let reached = exact.free?.progress {
+            exactGradients = reached.updates * Double(exact.price.gradients)
+        }
         for (position, i) in order.enumerated() {
-            let limit = all[i].relaxation == .none ? .infinity : slack * bestSeconds / prices[i].seconds
-            if limit * Double(prices[i].gradients) < exactGradients / 8 || limit < Double(all[i].longPeriod ?? 0) {
+            // The time limit, in updates.
+            let limit: Double = all[i].relaxation == .none ? .infinity : timeFactor * bestSeconds / prices[i].seconds
+            let allowsTooFewGradients = limit * Double(prices[i].gradients) < exactGradients / 8
+            let endsBeforeFirstAverage = limit < Double(all[i].longPeriod ?? 0)
+            if allowsTooFewGradients || endsBeforeFirstAverage {
                 outcomes[i] = .givenUp(updates: limit)
                 continue
             }
@@ -306,31 +314,24 @@ package struct Advisor {
         workers counts: [Int], networks: [NetworkCost], progress: (Progress) -> Void = { _ in }
     ) throws -> [Place] {
         var places: [Place] = []
-        func done() -> Double { Double(places.count) / Double(counts.count * networks.count) }
         for workers in counts {
             let straggler = try stragglerModel(workers: workers)
             for network in networks.map({ $0.placingServers(after: workers) }) {
-                func times(of all: [Candidate]) throws -> [Double] {
-                    let prices = try all.map { candidate in
-                        progress(Progress(candidate: candidate, fraction: done(), loss: .nan))
-                        return try advice.price(candidate, workers: workers, over: network, straggler: straggler)
-                    }
-                    let free = try outcomes(all, prices, workers: workers, straggler, slack: 1) { _, candidate, state in
-                        progress(Progress(candidate: candidate, fraction: done(), loss: state.loss))
-                    }
-                    if runs == nil { return prices.map(\.secondsPerGradient) }
-                    return all.indices.map {
-                        all[$0].charged(free[$0]?.progress?.updates ?? .infinity) * prices[$0].seconds
-                    }
+                let fraction = Double(places.count) / Double(counts.count * networks.count)
+                func report(_ candidate: Candidate, loss: Double) {
+                    progress(Progress(candidate: candidate, fraction: fraction, loss: loss))
                 }
-                let all =
-                    try candidates(workers: workers, over: network) + furtherCandidates(workers: workers, over: network)
-                let seconds = try times(of: all)
+                let usual = try candidates(workers: workers, over: network)
+                let all = try usual + longPeriodCandidates(workers: workers, over: network)
+                let seconds = try times(of: all, workers: workers, over: network, straggler, progress: report)
                 let exact = try exactCandidates(workers: workers, over: network)
-                let exactSeconds = algorithms == nil ? Array(seconds.prefix(exact.count)) : try times(of: exact)
-                let isWithData = runs != nil
+                let exactSeconds =
+                    algorithms == nil
+                    ? Array(seconds.prefix(exact.count))
+                    : try times(of: exact, workers: workers, over: network, straggler, progress: report)
+                let hasData = runs != nil
                 func choose(_ seconds: [Double]) -> Int {
-                    isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: all, seconds: seconds)
+                    hasData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: all, seconds: seconds)
                 }
                 let best = choose(seconds)
                 let forAdam = Candidate.forAdam(insteadOf: best, among: all, seconds: seconds, by: choose)
@@ -341,5 +342,21 @@ package struct Advisor {
             }
         }
         return places
+    }
+
+    /// Each candidate's seconds until the target loss, which can be infinite. Without data, its seconds per gradient.
+    private mutating func times(
+        of all: [Candidate], workers: Int, over network: NetworkCost, _ straggler: Straggler,
+        progress: (Candidate, _ loss: Double) -> Void
+    ) throws -> [Double] {
+        let prices = try all.map { candidate in
+            progress(candidate, .nan)
+            return try advice.price(candidate, workers: workers, over: network, straggler: straggler)
+        }
+        let free = try outcomes(all, prices, workers: workers, straggler, timeFactor: 1) { _, candidate, state in
+            progress(candidate, state.loss)
+        }
+        if runs == nil { return prices.map(\.secondsPerGradient) }
+        return all.indices.map { all[$0].charged(free[$0]?.progress?.updates ?? .infinity) * prices[$0].seconds }
     }
 }

@@ -75,13 +75,16 @@ package struct Candidate: Sendable, CustomStringConvertible {
         return [try Candidate(.none, "gradient-aggregation", collective: Hierarchy.name)] + all
     }
 
-    /// The same with the fastest plain exchange for a model of this size, if that is not one of the usual ones.
+    /// All candidates for a network and a model. They include the fastest collective without a codec, even if it is not
+    /// one of the usual ones. `computing` is the seconds per gradient.
     static func all(workers: Int, over cost: NetworkCost, parameters: Int, computing: Double?) throws(InputError)
         -> [Candidate]
     {
         var all = try all(workers: workers, over: cost)
-        // On unequal links, steps overlap so much that another exchange can be the fastest in a long run.
-        for computeSeconds in cost.links == nil ? [nil] : [nil, computing] {
+        // Nil asks for the fastest single exchange. On unequal links, steps overlap so much that another collective can
+        // be the fastest in a long run.
+        let computeTimes: [Double?] = cost.links == nil ? [nil] : [nil, computing]
+        for computeSeconds in computeTimes {
             let name = PlainExchange.fastest(
                 workers: workers, floats: parameters, over: cost, computing: computeSeconds
             ).name
@@ -112,7 +115,7 @@ package struct Candidate: Sendable, CustomStringConvertible {
 
     private static func hasEqualGroups(_ cost: NetworkCost, workers: Int) -> Bool {
         guard let groups = cost.links?.groups(workers: workers) else { return false }
-        return (2..<max(2, workers)).contains(groups.count) && groups.allSatisfy { $0.count == groups[0].count }
+        return groups.count >= 2 && groups.count < workers && groups.allSatisfy { $0.count == groups[0].count }
     }
 
     /// The candidates for workers at distant sites, which exchange models only rarely. `all` does not include them.
@@ -144,7 +147,9 @@ package struct Candidate: Sendable, CustomStringConvertible {
         var settings = try NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
         let fragments = try settings.integer("fragments", default: 1, in: 1...period)
         let delay = try settings.integer("delay", default: 0, in: 0...period - 1)
-        guard fragments > 1 || delay > 0, delay <= period / fragments else { return nil }
+        let isStreaming = fragments > 1 || delay > 0
+        let hasOneFragmentInFlight = delay <= period / fragments
+        guard isStreaming, hasOneFragmentInFlight else { return nil }
         return (try Algorithm(parsing: "\(algorithm.name):period=\(period)"), fragments, delay, period)
     }
 
@@ -159,14 +164,15 @@ package struct Candidate: Sendable, CustomStringConvertible {
         var chosen: [Candidate] = []
         for candidate in known {
             for algorithm in algorithms where algorithm.name == candidate.algorithm.name {
-                let next = algorithm.tree.entries.isEmpty ? candidate : Candidate(candidate, with: algorithm)
+                let hasSettings = !algorithm.tree.entries.isEmpty
+                let next = hasSettings ? Candidate(candidate, with: algorithm) : candidate
                 if !chosen.contains(where: { $0.description == next.description }) { chosen.append(next) }
             }
         }
         let names = known.map(\.algorithm.name).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
-        if let other = algorithms.first(where: { !names.contains($0.name) }) {
+        if let unknown = algorithms.first(where: { !names.contains($0.name) }) {
             throw InputError(
-                at: .algorithm, found: other.name,
+                at: .algorithm, found: unknown.name,
                 expected: "a candidate for \(workers) workers: \(names.joined(separator: ", "))"
             )
         }
@@ -192,7 +198,8 @@ package struct Candidate: Sendable, CustomStringConvertible {
     /// 16 steps, which is the longest period among the candidates of `all`.
     package var longPeriod: Int? {
         var settings = try? NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
-        return settings?.take("period").flatMap { Int($0) }.flatMap { $0 > 16 ? $0 : nil }
+        guard let text = settings?.take("period"), let period = Int(text), period > 16 else { return nil }
+        return period
     }
 
     /// The number of steps that count towards the time of a run of `updates` steps. If the candidate has a long period,
@@ -215,10 +222,9 @@ package struct Candidate: Sendable, CustomStringConvertible {
             + (codec.map { " \(Setting.codec) \($0)" } ?? "")
     }
 
-    /// The factor to apply to the step size of synchronous SGD with N `workers`, so that this algorithm learns as much
-    /// per gradient.
+    /// The factor on the step size of synchronous SGD with N `workers` that makes this one learn as much per gradient.
     ///
-    /// It is 1 / N if a server makes one step per gradient, instead of one step per mean of N gradients.
+    /// It is 1 / N if the model is on a server (`.window`), which steps once per gradient and not once per mean of N.
     func stepShare(workers: Int) -> Double { algorithm.facts.evaluates == .window ? 1 / Double(workers) : 1 }
 
     /// The options that control the messages between workers.

@@ -16,9 +16,11 @@ package struct CodingTime: Sendable, Equatable {
 extension CodecConfiguration {
     /// Measures the coding time as it is in training with N `workers`, where a biased codec has error feedback.
     package func codingTime(parameters: Int, workers: Int) throws(InputError) -> CodingTime {
+        // Each worker encodes the vector in N chunks. The check for bias makes a codec for at most 2^18 floats.
+        let chunkFloats = min(max(1, parameters / workers), 1 << 18)
         let exchange = CompressedExchange(
             self, by: isSummable ? .summed(.halvingDoubling) : .coded(.multiServer),
-            hasFeedback: try needsFeedback(count: min(max(1, parameters / workers), 1 << 18)))
+            hasFeedback: try needsFeedback(count: chunkFloats))
         return try codingTime(in: CodecTrial(exchange, parameters: parameters, workers: workers))
     }
 
@@ -26,7 +28,8 @@ extension CodecConfiguration {
     private func codingTime(in trial: CodecTrial) throws(InputError) -> CodingTime {
         var stream = RandomStream(seed: 1, for: .theory, rank: 5)
         let numbers = SampleGradient(count: trial.size.elements) { (0..<$0).map { _ in Float(stream.nextNormal()) } }
-        // Larger trials get fewer iterations, from 16 down to 4.
+        // Larger trials get fewer iterations, from 16 down to 4, to stay near a total work of 2^22 floats. Each pair of
+        // workers counts as 1,024 floats.
         let work = trial.size.workers * (trial.size.elements + 1_024 * trial.size.workers)
         let iterations = min(max((1 << 22) / work, 4), 16)
         do {

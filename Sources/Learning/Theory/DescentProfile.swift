@@ -5,7 +5,7 @@ internal import Training
 /// The loss along the negative gradient from the starting point x_1, and the parabola that bounds this loss from above
 /// (Figure 1.1 of the book).
 package struct DescentProfile: Sendable {
-    /// The Lipschitz constant L of the gradient: the larger of the values measured before and after a descent.
+    /// The Lipschitz constant L of the gradient: the larger of the survey's values, at x_1 and after gradient descent.
     package let lipschitz: Double
     /// The squared norm of the gradient at the starting point, norm(f'(x_1))^2.
     let gradientNormSquared: Double

@@ -27,8 +27,7 @@ package struct IterationCost: Sendable, Encodable, Equatable {
     /// The number of minibatch gradients that the model uses per iteration.
     package let gradients: Int
     /// The staleness of asynchronous workers, tau = t - D(t): the number of updates between reading the model and
-    /// applying the gradient. It is set only if the algorithm is asynchronous and the cost comes from a run (see
-    /// `measured`).
+    /// applying the gradient. It is set only if the algorithm is asynchronous and the cost comes from `measured`.
     package private(set) var staleness: Staleness?
 
     package struct Staleness: Sendable, Encodable, Equatable {
@@ -41,9 +40,8 @@ package struct IterationCost: Sendable, Encodable, Equatable {
 
     /// The cost of an iteration of `algorithm` with N `workers` and a model of `parameters` floats.
     ///
-    /// The cost comes from a closed form of the switch model if there is one. Otherwise the messages are simulated. If
-    /// that is not possible either, a short run measures the cost (see `measured`). The same arguments always give the
-    /// same numbers.
+    /// The cost comes from a closed form for the network if there is one. Otherwise the messages are simulated. If
+    /// that is not possible either, `measured` makes a short run. The same arguments always give the same numbers.
     ///
     /// Throws if `clock` is not a modelled clock with a computation time. Also throws if the algorithm does not support
     /// the clock, a setting, the codec or N.
@@ -57,11 +55,11 @@ package struct IterationCost: Sendable, Encodable, Equatable {
                 found: "\(algorithm) without a modelled clock and a computation time",
                 expected: "both, and an algorithm that supports them")
         }
-        // A codec handles fewer than 2^32 floats. A larger model is sent in pieces, so compute the cost of one piece
-        // and scale it up.
-        let size = exchange.codec != nil && parameters > UInt32.max ? 1 << 30 : parameters
+        // A codec handles fewer than 2^32 floats. A larger model is sent in pieces, so scale up the cost of one piece.
+        let isSentInPieces = exchange.codec != nil && parameters > UInt32.max
+        let size = isSentInPieces ? 1 << 30 : parameters
         let scale = Double(parameters) / Double(size)
-        let options = Self.options(algorithm, size == parameters ? clock : try Self.slowed(clock, by: scale), exchange)
+        let options = Self.options(algorithm, isSentInPieces ? try Self.slowed(clock, by: scale) : clock, exchange)
         let forecast = try TrainingRun.forecast(
             problem: ModelSize(parameters: size), workers: workers, options: options)
         guard let seconds = forecast.seconds, let bytes = forecast.bytes else {
@@ -96,7 +94,8 @@ package struct IterationCost: Sendable, Encodable, Equatable {
     ///
     /// `stepSeconds` is the slowest worker's computation time per step. A part must arrive before the next one leaves.
     func streamed(fragments: Int, delay: Int, period: Int, stepSeconds: Double) -> IterationCost {
-        let wait = max(0, (seconds - stepSeconds) * Double(period) - Double(delay) * stepSeconds)
+        let exchangeSeconds = (seconds - stepSeconds) * Double(period)
+        let wait = max(0, exchangeSeconds - Double(delay) * stepSeconds)
         return IterationCost(
             seconds: stepSeconds + Double(fragments) * wait / Double(period), bytes: Double(fragments) * bytes,
             gradients: gradients)
@@ -146,25 +145,26 @@ package struct IterationCost: Sendable, Encodable, Equatable {
         of algorithm: Algorithm, parameters: Int, workers: Int, clock: ClockOptions,
         exchange: ExchangeOptions = ExchangeOptions()
     ) throws(InputError) -> IterationCost {
-        // Algorithms that pair workers at random need many rounds for a reliable mean. They get the shortest vectors,
-        // which make the rounds cheap.
+        // Algorithms with a window (a model that peers update) on each worker pair the workers at random, and need many
+        // rounds for a reliable mean. They get the shortest vectors, which make the rounds cheap.
         let pairsAtRandom = algorithm.facts.evaluates == .windows
-        let size = min(
-            parameters,
-            pairsAtRandom ? fewestFloats(for: parameters) : max(1_024, min(4_096, (1 << 18) / max(1, workers))))
+        // Otherwise all workers together get about 2^18 floats.
+        let usualFloats = max(1_024, min(4_096, (1 << 18) / max(1, workers)))
+        let size = min(parameters, pairsAtRandom ? fewestFloats(for: parameters) : usualFloats)
         let scale = Double(parameters) / Double(size)
         var options = options(algorithm, try slowed(clock, by: scale), exchange)
         let forecast = try TrainingRun.forecast(
             problem: ModelSize(parameters: size), workers: workers, options: options)
         let gradients = forecast.gradients
         let isAsynchronous = algorithm.facts.evaluates.countsUpdates
-        // Choose the number of rounds. In one round, each worker computes one gradient.
-        let affordable = max(32, mostMessages / (2 * max(1, forecast.servers) * workers))
-        let enough = if clock.straggler != .none { 512 } else if isAsynchronous { 192 } else { 32 }
-        let fewest = min(affordable, enough)
-        let rounds = pairsAtRandom ? max(fewest, 32_768 / workers) : fewest
-        // Round the steps up to a multiple of 16 periods, so that each of the 16 evaluations comes at the end of a
-        // period.
+        // Choose the number of rounds. In one round, each worker computes one gradient, and exchanges two messages with
+        // each server. Stragglers and asynchrony make the times irregular, so they get more rounds.
+        let affordableRounds = max(32, mostMessages / (2 * max(1, forecast.servers) * workers))
+        let wantedRounds = if clock.straggler != .none { 512 } else if isAsynchronous { 192 } else { 32 }
+        let usualRounds = min(affordableRounds, wantedRounds)
+        let leastRandomPairings = 32_768
+        let rounds = pairsAtRandom ? max(usualRounds, leastRandomPairings / workers) : usualRounds
+        // Round the steps up to a multiple of 16 periods, so that each of the 16 evaluations comes at a period's end.
         let leastSteps = isAsynchronous ? rounds * workers / gradients : rounds
         let stepMultiple = 16 * forecast.period
         let steps = (leastSteps + stepMultiple - 1) / stepMultiple * stepMultiple

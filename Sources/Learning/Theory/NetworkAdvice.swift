@@ -7,19 +7,18 @@ package import Platform
 package import SwitchModel
 package import Training
 
-/// Predicts the cost of candidates for a model of a given size.
+/// Predicts the cost of candidates (ways to train) for a model of a given size.
 package struct NetworkAdvice {
     let parameters: Int
     /// Seconds that a worker takes for one minibatch gradient, unless it is slow.
     let computeSeconds: Double
     private let codecSecondsPerMegabyte: Double?
-    /// The codec times measured on this machine, by the description of the codec.
+    /// For each codec's description, the measured time that was used last.
     private(set) var codingTimes: [String: CodingTime] = [:]
-    /// The measured codec times, by the description of the codec and the number of workers.
+    /// All measured codec times, by the description of the codec and the number of workers.
     private var timesByWorkers: [String: [Int: CodingTime]] = [:]
 
-    /// `codecSecondsPerMegabyte` is the time to encode or decode a megabyte of floats; nil to measure each codec on
-    /// this machine.
+    /// `codecSecondsPerMegabyte` is the time to encode or decode a megabyte of floats; nil to measure each codec here.
     package init(parameters: Int, computeSeconds: Double, codecSecondsPerMegabyte: Double? = nil) {
         self.parameters = parameters
         self.computeSeconds = computeSeconds
@@ -65,6 +64,7 @@ package struct NetworkAdvice {
             let factor = Self.slowestFactor(straggler, workers: workers, period: period)
             return try price(candidate, workers: workers, over: cost).delayed(by: (factor - 1) * computeSeconds)
         }
+        // Streaming DiLoCo exchanges the model in fragments, while the workers continue to compute.
         if let (plain, fragments, delay, period) = try candidate.streaming() {
             var options = TrainingOptions(candidate.algorithm)
             options.clock.kind = .virtual(cost)
@@ -87,22 +87,27 @@ package struct NetworkAdvice {
     /// The mean factor by which the slowest worker lengthens a period of `period` steps. The mean is taken over as many
     /// periods as fit into 2,048 steps.
     private static func slowestFactor(_ straggler: Straggler, workers: Int, period: Int) -> Double {
-        let rounds = max(1, 2_048 / period)
+        let periods = max(1, 2_048 / period)
         var total = 0.0
-        for round in 0..<rounds {
-            let steps = UInt64(round * period)..<UInt64((round + 1) * period)
-            total += (0..<workers).reduce(0) { most, rank in
-                max(most, steps.reduce(0) { $0 + straggler.factor(rank: rank, step: $1) })
+        for index in 0..<periods {
+            let steps = UInt64(index * period)..<UInt64((index + 1) * period)
+            var slowest = 0.0
+            for rank in 0..<workers {
+                let time: Double = steps.reduce(0) { $0 + straggler.factor(rank: rank, step: $1) }
+                slowest = max(slowest, time)
             }
+            total += slowest
         }
-        return total / Double(rounds * period)
+        return total / Double(periods * period)
     }
 
     /// The seconds of one isolated iteration of a synchronous candidate, from a closed form. An iteration in a long run
     /// takes at least this long, so a candidate that is already too slow here need not be simulated.
     private func isolatedSeconds(_ candidate: Candidate, workers: Int, over cost: NetworkCost) -> Double {
         let pattern = candidate.collective.flatMap(Pattern.init)
-        let exchange = pattern?.closedForm(workers: workers, megabytes: Double(parameters) * 4e-6, over: cost)
+        let megabytesPerFloat = 4e-6
+        let megabytes = Double(parameters) * megabytesPerFloat
+        let exchange = pattern?.closedForm(workers: workers, megabytes: megabytes, over: cost)
         return computeSeconds + (exchange?.seconds ?? 0)
     }
 
@@ -130,6 +135,7 @@ package struct NetworkAdvice {
             for other in exact where isolatedSeconds(other, workers: workers, over: cost) < least {
                 least = min(least, try price(other, workers: workers, over: cost).seconds)
             }
+            // A synchronous iteration uses one gradient of each worker.
             return try price(candidate, workers: workers, over: cost).secondsPerGradient - least / Double(workers)
         }
         /// Finds the value of a network parameter at which `extraSeconds` is zero, by the false position method. The
@@ -140,44 +146,49 @@ package struct NetworkAdvice {
         func boundary(
             _ fastest: Double, _ slowest: Double, _ network: (Double) throws(InputError) -> NetworkCost
         ) throws(InputError) -> Double? {
-            var a = (x: fastest, extra: try extraSeconds(network(fastest)))
-            var b = (x: slowest, extra: try extraSeconds(network(slowest)))
-            if a.extra < 0 { return .infinity }
+            var losing = (x: fastest, extra: try extraSeconds(network(fastest)))
+            var winning = (x: slowest, extra: try extraSeconds(network(slowest)))
+            if losing.extra < 0 { return .infinity }
             // Gains below 0.1% are ignored.
             let candidateSeconds = try price(candidate, workers: workers, over: network(slowest)).secondsPerGradient
-            if b.extra >= -1e-3 * candidateSeconds { return nil }
-            var previousX = a.x
+            if winning.extra >= -1e-3 * candidateSeconds { return nil }
+            var previousX = losing.x
             var iterations = 0
             while true {
                 // If false position converges slowly, fall back to bisection, which always converges.
                 iterations += 1
-                let x = iterations > 60 ? (a.x + b.x) / 2 : (a.x * b.extra - b.x * a.extra) / (b.extra - a.extra)
+                let midpoint = (losing.x + winning.x) / 2
+                let secantZero = (losing.x * winning.extra - winning.x * losing.extra) / (winning.extra - losing.extra)
+                let x = iterations > 60 ? midpoint : secantZero
                 let extraAtX = try extraSeconds(network(x))
                 guard abs(x - previousX) > 1e-4 * abs(x) else { return x }
                 previousX = x
                 // The Illinois variant: halve the value at the retained endpoint, so that it does not get stuck.
                 if extraAtX < 0 {
-                    b = (x, extraAtX)
-                    a.extra /= 2
+                    winning = (x, extraAtX)
+                    losing.extra /= 2
                 } else {
-                    a = (x, extraAtX)
-                    b.extra /= 2
+                    losing = (x, extraAtX)
+                    winning.extra /= 2
                 }
             }
         }
         switch candidate.relaxation {
         case .compression:
-            // Searches from 10 Tbit/s down to 100 kbit/s.
+            // Searches the seconds per megabyte, from 10 Tbit/s down to 100 kbit/s.
             let found = try boundary(8e-7, 80) { seconds throws(InputError) in
                 try NetworkCost(latencySeconds: cost.latencySeconds, secondsPerMegabyte: seconds, ports: cost.ports)
             }
-            return found.map { $0.isInfinite ? .always : .belowBytesPerSecond(1e6 / $0) } ?? .never
+            guard let secondsPerMegabyte = found else { return .never }
+            return secondsPerMegabyte.isInfinite ? .always : .belowBytesPerSecond(1e6 / secondsPerMegabyte)
         case .decentralization:
+            // Searches the latency, from 1 ns to 10 s.
             let found = try boundary(1e-9, 10) { latency throws(InputError) in
                 try NetworkCost(
                     latencySeconds: latency, secondsPerMegabyte: cost.secondsPerMegabyte, ports: cost.ports)
             }
-            return found.map { $0.isInfinite ? .always : .aboveLatencySeconds($0) } ?? .never
+            guard let latency = found else { return .never }
+            return latency.isInfinite ? .always : .aboveLatencySeconds(latency)
         case .none, .asynchrony, .rareAverages: return nil
         }
     }
@@ -202,14 +213,14 @@ package struct NetworkAdvice {
 extension Double {
     /// This positive number, rounded to 1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3 or 8 times a power of ten.
     ///
-    /// Repeated measurements of a time differ by a few percent. With rounded times, the advice is nearly always the
-    /// same.
+    /// Repeated measurements of a time differ by a few percent. With rounded times, the advice rarely changes.
     package var roundedToStep: Double {
         guard self > 0, isFinite else { return self }
         let step = Int((10 * log10(self)).rounded())
         let power = Int((Double(step) / 10).rounded(.down))
-        // Divides by 10^n instead of multiplying by 10^-n, which has no exact representation.
+        // The factors are 10^(k / 10) for k from 0 to 9, rounded.
         let factor = [1, 1.25, 1.6, 2, 2.5, 3.15, 4, 5, 6.3, 8][step - 10 * power]
+        // Divides by 10^n instead of multiplying by 10^-n, which has no exact representation.
         return power < 0 ? factor / pow(10, Double(-power)) : factor * pow(10, Double(power))
     }
 }

@@ -46,8 +46,7 @@ package struct RateForecast: Sendable {
         return (needed, theorem.bound(constants, iterations: needed).dominant)
     }
 
-    /// A tighter forecast that replaces the largest delay tau by sqrt((N - 1) tau); nil unless tau exceeds the mean
-    /// delay.
+    /// A tighter forecast that replaces the largest delay tau by sqrt((N - 1) tau); nil unless tau exceeds `meanDelay`.
     ///
     /// One slow worker makes tau large even if most delays are short, so the theorem is pessimistic. In the sum over t
     /// of the book's eq. 4.9, norm(f'(x_s))^2 occurs once for each gradient in flight at step s. At most N - 1
@@ -68,23 +67,12 @@ extension ProblemSurvey {
     /// T is `iterations`, by default the number of iterations in the run's epochs. The time per iteration is known only
     /// if `options.clock` has a computation time and, for algorithms that send messages, a modelled network.
     ///
-    /// Throws if the book has no theorem for the algorithm or for an option. Also throws the errors that the run would
-    /// throw.
+    /// Throws if the book has no theorem for the algorithm or for an option. Also throws if the run itself would.
     package func forecast(
         _ options: TrainingOptions, workers: Int, iterations: Double? = nil
     ) throws(InputError) -> RateForecast {
         let algorithm = options.algorithm
-        guard let theorem = algorithm.facts.theorem else {
-            let known = Algorithm.builtIn.map { $0.facts }.filter { $0.theorem != nil }.map(\.name)
-            throw refusal("\(algorithm), for which the book has no theorem", known.joined(separator: ", "))
-        }
-        guard options.stepRule.isPlain else {
-            throw refusal(
-                "momentum, weight decay, clipping or warm-up", "plain SGD steps, which the theorems assume")
-        }
-        if !theorem.usesCodec, algorithm.facts.canUse(.codec), let codec = options.exchange.codec {
-            throw refusal("\(algorithm) with the codec \(codec)", "csgd or ec-sgd, whose theorems include a codec")
-        }
+        let theorem = try applicableTheorem(for: options)
         // Algorithms without the option --clock have their model in shared memory and use no network.
         let usesNoNetwork = !algorithm.facts.options.contains(.clock)
         let steps =
@@ -94,9 +82,10 @@ extension ProblemSurvey {
         let rowsPerIteration =
             theorem == .gradientDescent ? Double(problem.rowCount) : Double(steps.gradients * batch)
         let iterationsPerEpoch = max(1, (Double(problem.rowCount) / rowsPerIteration).rounded())
+        // `options.steps` gives the minibatches per worker, and overrides the epochs.
         let minibatches = options.steps.map { Double($0) * Double(algorithm.facts.isSerial ? 1 : workers) }
         let iterationsFromSteps = minibatches.map { max(1, ($0 / Double(steps.gradients)).rounded()) }
-        let rho = theorem == .decentralization && workers > 1 ? try rho(steps) : 0
+        let rho = theorem == .decentralization && workers > 1 ? try mixingRho(steps) : 0
         var codec: CodecConfiguration?
         if theorem.usesCodec, let name = steps.codec {
             codec = if let given = options.exchange.codec { given } else { try CodecConfiguration(parsing: name) }
@@ -106,7 +95,8 @@ extension ProblemSurvey {
                 ? try TrainingRun.workerRows(problem: problem, workers: workers, options: options) : [],
             batchSize: batch, codecs: codec.map { [$0] } ?? [])
         let isAsynchronous = theorem == .asynchrony
-        let tau = isAsynchronous ? try delay(steps, options, workers: workers) : 0
+        let tau = isAsynchronous ? try largestDelay(steps, options, workers: workers) : 0
+        // An asynchronous iteration applies the gradient of a single worker.
         let constants = measured.theorem(
             batchSize: batch, workers: isAsynchronous ? 1 : steps.gradientsTaken, codec: codec?.description,
             withFeedback: theorem == .errorCompensation, rho: rho, delay: tau)
@@ -116,7 +106,10 @@ extension ProblemSurvey {
                 "a codec whose error is smaller than the vector")
         }
         var seconds = steps.seconds
-        if seconds == nil, !usesNoNetwork, options.clock.kind.cost?.links != nil, options.clock.computeSeconds != nil {
+        let hasUnequalLinks = options.clock.kind.cost?.links != nil
+        if usesNoNetwork {
+            seconds = options.clock.computeSeconds.map { $0 * rowsPerIteration / Double(options.batchSize) }
+        } else if seconds == nil, hasUnequalLinks, options.clock.computeSeconds != nil {
             // There is no formula for asynchronous workers on different links, so a short run measures the time.
             seconds = try IterationCost.measured(
                 of: algorithm, parameters: problem.parameterCount, workers: workers, clock: options.clock
@@ -129,17 +122,30 @@ extension ProblemSurvey {
             problem: measured,
             meanDelay: isAsynchronous && !algorithm.facts.isSerial ? Double(workers - 1) : nil,
             iterations: iterations ?? iterationsFromSteps ?? Double(options.epochs) * iterationsPerEpoch,
-            rowsPerIteration: rowsPerIteration,
-            secondsPerIteration: usesNoNetwork
-                ? options.clock.computeSeconds.map { $0 * rowsPerIteration / Double(options.batchSize) } : seconds
-        )
+            rowsPerIteration: rowsPerIteration, secondsPerIteration: seconds)
+    }
+
+    /// The algorithm's theorem. Throws if it has none, or if the options violate its assumptions.
+    private func applicableTheorem(for options: TrainingOptions) throws(InputError) -> RateTheorem {
+        let algorithm = options.algorithm
+        guard let theorem = algorithm.facts.theorem else {
+            let known = Algorithm.builtIn.map { $0.facts }.filter { $0.theorem != nil }.map(\.name)
+            throw refusal("\(algorithm), for which the book has no theorem", known.joined(separator: ", "))
+        }
+        guard options.stepRule.isPlain else {
+            throw refusal("momentum, weight decay, clipping or warm-up", "plain SGD steps, which the theorems assume")
+        }
+        if !theorem.usesCodec, algorithm.facts.canUse(.codec), let codec = options.exchange.codec {
+            throw refusal("\(algorithm) with the codec \(codec)", "csgd or ec-sgd, whose theorems include a codec")
+        }
+        return theorem
     }
 
     /// Returns rho, the second-largest eigenvalue modulus of the mixing matrix W.
     ///
     /// An algorithm that averages all models every H steps gets rho = 1 - 1 / H. Gossip with that rho lets the models
     /// drift equally far apart, because rho / (1 - rho) = H - 1.
-    private func rho(_ steps: StepForecast) throws(InputError) -> Double {
+    private func mixingRho(_ steps: StepForecast) throws(InputError) -> Double {
         if let stepsUntilMixed = steps.stepsUntilMixed { return 1 - 1 / Double(stepsUntilMixed) }
         guard let mixing = steps.mixing else {
             throw refusal(
@@ -153,7 +159,7 @@ extension ProblemSurvey {
     /// Returns tau, the largest delay. If the algorithm limits the delay, tau is that limit. Otherwise a short run on
     /// the modelled clock measures tau. Without a modelled clock and a computation time, tau is N - 1, the delay of
     /// equally fast workers.
-    private func delay(
+    private func largestDelay(
         _ steps: StepForecast, _ options: TrainingOptions, workers: Int
     ) throws(InputError) -> Double {
         if let largest = steps.largestStaleness { return Double(largest) }

@@ -39,7 +39,8 @@ package struct RateBound: Sendable, Equatable {
 }
 
 extension RateTheorem {
-    /// The terms whose sum is 1 / gamma.
+    /// The terms whose sum is 1 / gamma, where gamma is the step size that the theorem prescribes for T `iterations`.
+    /// The book's letters are those of `RateCause`: sigma is `c.noise`, sigma' `c.codecNoise`, and varsigma `c.spread`.
     private func inverseStep(
         _ c: TheoremConstants, _ iterations: Double, _ reading: Reading
     ) -> [(cause: RateCause, value: Double)] {
@@ -52,11 +53,14 @@ extension RateTheorem {
         case .stochasticGradient: return [(.start, l), (.noise, c.noise * (t * l / n).squareRoot())]
         case .compression:
             // The total variance sigma_c^2 consists of sampling noise and codec noise. Split its term between these two
-            // causes, in proportion to their variances.
-            let variances = [c.noise * c.noise / n, (1 + 1 / n) * c.codecNoise * c.codecNoise]
-            let sum = variances[0] + variances[1]
-            let term = sum > 0 ? (t * l / sum).squareRoot() : 0
-            return [(.start, l), (.noise, variances[0] * term), (.codec, variances[1] * term)]
+            // causes, in proportion to their variances. That term is sigma_c sqrt(T L).
+            let samplingVariance = c.noise * c.noise / n
+            let codecVariance = (1 + 1 / n) * c.codecNoise * c.codecNoise
+            let totalVariance = samplingVariance + codecVariance
+            let termPerVariance = totalVariance > 0 ? (t * l / totalVariance).squareRoot() : 0
+            return [
+                (.start, l), (.noise, samplingVariance * termPerVariance), (.codec, codecVariance * termPerVariance),
+            ]
         case .errorCompensation:
             let noise = c.noise * (t / n).squareRoot()
             // The book's formula differs in two ways. It has sigma instead of sigma'. And it has 2 L instead of 4 L,
@@ -72,10 +76,9 @@ extension RateTheorem {
             let spread = cbrt(t * square(c.spread * c.rho / (1 - c.rho)))
             if isPrinted { return [(.start, 1), (.noise, c.noise * (t * n).squareRoot()), (.spread, spread)] }
             let noise = c.noise * (t / n).squareRoot()
-            // If T is too small for condition (5.11) of the book, gamma is the largest step size that satisfies the
-            // condition.
-            let condition = max(4 * l / (1 - c.rho), 8 * n * l * square(c.rho / (1 - c.rho)))
-            return [(.start, max(l, condition - noise - spread)), (.noise, noise), (.spread, spread)]
+            // If T is too small for condition (5.11) of the book, gamma is the largest step size that satisfies it.
+            let leastInverseStep = max(4 * l / (1 - c.rho), 8 * n * l * square(c.rho / (1 - c.rho)))
+            return [(.start, max(l, leastInverseStep - noise - spread)), (.noise, noise), (.spread, spread)]
         }
     }
 
@@ -92,18 +95,20 @@ extension RateTheorem {
     /// It follows the theorem's proof but keeps all constants, which the book rounds up. Each term has the order in T
     /// that the theorem states. With D = f(x_1) - f*:
     ///
-    /// - 1.1.1, 1.2.1, 3.6: (D / (gamma T) + gamma L s^2 / 2) / (1 - gamma L / 2), where s^2 is 0, sigma^2 / N and
-    ///   sigma_c^2, respectively
-    /// - 3.4.2: (D / (gamma T) + gamma L sigma^2 / (2 N) + 2 gamma^2 L^2 sigma'^2) / (1/2 - gamma L / 2)
-    /// - 4.2.2: 2 D / (gamma T) + gamma L sigma^2 (1 + 2 gamma L tau)
-    /// - 5.2.6: (2 D / (gamma T) + gamma L sigma^2 / N + k (sigma^2 + 4 varsigma^2)) / (1 - 2 k), with
-    ///   k = c / (1 - 4 c), c = (gamma L rho / (1 - rho))^2
+    /// - gradient descent (1.1.1), SGD (1.2.1) and compression (3.6):
+    ///   (D / (gamma T) + gamma L s^2 / 2) / (1 - gamma L / 2), where s^2 is 0, sigma^2 / N and sigma_c^2, respectively
+    /// - error compensation (3.4.2):
+    ///   (D / (gamma T) + gamma L sigma^2 / (2 N) + 2 gamma^2 L^2 sigma'^2) / (1/2 - gamma L / 2)
+    /// - asynchrony (4.2.2): 2 D / (gamma T) + gamma L sigma^2 (1 + 2 gamma L tau)
+    /// - decentralization (5.2.6): (2 D / (gamma T) + gamma L sigma^2 / N + k (sigma^2 + 4 varsigma^2)) / (1 - 2 k),
+    ///   with k = drift / (1 - 4 drift) and drift = (gamma L rho / (1 - rho))^2
     package func bound(_ c: TheoremConstants, iterations: Double) -> RateBound {
         let inverse = inverseStep(c, iterations, .corrected)
         let step = 1 / inverse.reduce(0) { $0 + $1.value }
         let l = c.lipschitz
         let n = Double(c.workers)
         let gammaL = step * c.lipschitz
+        // D / (gamma T), split by the causes of 1 / gamma.
         var terms = inverse.map { (cause: $0.cause, value: c.gap * $0.value / iterations) }
         func scale(_ factor: Double) { for i in terms.indices { terms[i].value *= factor } }
         func add(_ value: Double, to cause: RateCause) {
@@ -124,12 +129,11 @@ extension RateTheorem {
             add(2 * c.delay * square(gammaL * c.noise), to: .delay)
         case .decentralization:
             scale(2)
-            // `drift` and `share` are c and k in the formula above.
             let drift = square(gammaL * c.rho / (1 - c.rho))
-            let share = drift / (1 - 4 * drift)
-            add(gammaL * square(c.noise) / n + share * square(c.noise), to: .noise)
-            add(4 * share * square(c.spread), to: .spread)
-            scale(1 / (1 - 2 * share))
+            let k = drift / (1 - 4 * drift)
+            add(gammaL * square(c.noise) / n + k * square(c.noise), to: .noise)
+            add(4 * k * square(c.spread), to: .spread)
+            scale(1 / (1 - 2 * k))
         }
         return RateBound(terms: terms)
     }
@@ -172,9 +176,8 @@ extension ProblemConstants {
         constants.workers = workers
         constants.spread = largest { $0.spreadVariance?.value }.squareRoot()
         constants.codecNoise = largest { place in
-            place.codecs.first { $0.codec == codec }.map {
-                withFeedback ? $0.varianceWithFeedback?.value ?? .infinity : $0.variance.value
-            }
+            guard let errors = place.codecs.first(where: { $0.codec == codec }) else { return nil }
+            return withFeedback ? (errors.varianceWithFeedback?.value ?? .infinity) : errors.variance.value
         }.squareRoot()
         constants.rho = rho
         constants.delay = delay

@@ -29,13 +29,16 @@ package struct StepSizeSearch: Sendable {
     /// was usable.
     package func next(after tried: [Int: Outcome], best: Int?) -> [Int] {
         guard let (lowest, outcome) = tried.min(by: { $0.key < $1.key }) else { return [0, 1].filter(rungs.contains) }
-        let higher = best.map { (($0 + 1)..<($0 + 1 + above)).prefix { tried[$0] != .tooLarge } } ?? 0..<0
-        let lower = best == nil && outcome == .tooSmall ? [] : (0..<below).map { (best ?? lowest) - 1 - $0 }
+        let aboveBest: Range<Int> = if let best { (best + 1)..<(best + 1 + above) } else { 0..<0 }
+        let higher: Range<Int> = aboveBest.prefix { tried[$0] != .tooLarge }
+        // Without a usable trial, continue below the lowest rung, unless that was already too small.
+        let start = best ?? lowest
+        let isLowerFutile = best == nil && outcome == .tooSmall
+        let lower: [Int] = isLowerFutile ? [] : (0..<below).map { start - 1 - $0 }
         return (Array(higher) + lower).filter { tried[$0] == nil && rungs.contains($0) }
     }
 
-    /// Runs the trials one after the other, and returns the best rung. `trial` also reports whether its rung is the
-    /// best so far.
+    /// Runs the trials one after the other, and returns the best rung. `isBest` marks the best trial so far.
     @discardableResult package func run(_ trial: (_ rung: Int) throws -> (Outcome, isBest: Bool)) rethrows -> Int? {
         var tried = [Int: Outcome]()
         var best = Int?.none

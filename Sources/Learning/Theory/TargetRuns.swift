@@ -7,7 +7,7 @@ package import Platform
 internal import SwitchModel
 package import Training
 
-/// Trains a problem to the same target loss with different candidates, each with its own best step size.
+/// Trains a problem to one target loss with different candidates (ways to train), each with its own best step size.
 ///
 /// Each run is made with several seeds, and the median counts. So a lucky seed decides no step size and no winner.
 package struct TargetRuns {
@@ -43,7 +43,7 @@ package struct TargetRuns {
 
         /// The progress rounded up to a whole number of updates. The step size search uses the unrounded number, which
         /// breaks ties between step sizes.
-        fileprivate var whole: Progress {
+        fileprivate var roundedUp: Progress {
             guard updates > 0 else { return self }
             let end = updates.rounded(.up)
             return Progress(
@@ -83,32 +83,32 @@ package struct TargetRuns {
         stepSize = automatic.start!
         // The target is not known yet. An unreachable target makes the following runs last for all epochs.
         self.targetLoss = -.infinity
-        let candidate = try Candidate.all(workers: workers)[0]
-        var start = Double.infinity
-        var least = Double.infinity
+        let synchronous = try Candidate.all(workers: workers)[0]
+        var initialLoss = Double.infinity
+        var bestLoss = Double.infinity
         try Self.search(from: stepSize) { size in
-            let ends = try seeds.map { seed in
+            let results = try seeds.map { seed in
                 let losses = try run(
-                    candidate, workers: workers, size, seed: seed, clock: Self.clockWithFreeMessages(),
-                    collective: "parameter-server",
-                    epochs: epochs, progress
+                    synchronous, workers: workers, size, seed: seed, clock: Self.clockWithFreeMessages(),
+                    collective: "parameter-server", epochs: epochs, progress
                 ).points.map(\.loss)
-                return (start: losses[0], least: losses.filter(\.isFinite).min() ?? .infinity)
+                return (initial: losses[0], lowest: losses.filter(\.isFinite).min() ?? .infinity)
             }
-            let median = ends.sorted { $0.least < $1.least }[ends.count / 2]
-            start = median.start
-            guard median.least < least else { return .tooLarge }
-            least = median.least
+            let median = results.sorted { $0.lowest < $1.lowest }[results.count / 2]
+            initialLoss = median.initial
+            guard median.lowest < bestLoss else { return .tooLarge }
+            bestLoss = median.lowest
             stepSize = size
             return .usable
         }
-        self.targetLoss = targetLoss ?? least + 0.01 * (start - least)
+        self.targetLoss = targetLoss ?? bestLoss + 0.01 * (initialLoss - bestLoss)
     }
 
     /// Searches step sizes a factor of 4 apart, because advice needs only the order of magnitude. A trial is usable
     /// only if it beats all earlier ones.
     private static func search(from size: Double, _ trial: (Double) throws -> StepSizeSearch.Outcome) throws {
         try StepSizeSearch(rungs: -4...4, below: 1, above: 1).run { rung in
+            // size * 4^rung
             let outcome = try trial(Double(sign: .plus, exponent: 2 * rung, significand: size))
             return (outcome, outcome == .usable)
         }
@@ -150,10 +150,10 @@ package struct TargetRuns {
         let isExactSum = candidate.collective != nil && candidate.codec == nil
         let collective = isExactSum ? "parameter-server" : candidate.collective
         try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
-            let least = best?.updates ?? limit
-            let (reached, isSlow) = try self.progress(
+            let mostUpdates = best?.updates ?? limit
+            let (reached, isSlow) = try medianRun(
                 candidate, workers: workers, size, clock: clock, collective: collective,
-                isOver: { updates, _ in updates > least }, progress)
+                isOver: { updates, _ in updates > mostUpdates }, progress)
             if let reached { best = reached }
             if reached != nil { return .usable }
             return isSlow ? .tooSmall : .tooLarge
@@ -162,13 +162,13 @@ package struct TargetRuns {
         // the best run, and time it as `relaxed train` does.
         if let rough = best {
             best =
-                try self.progress(
+                try medianRun(
                     candidate, workers: workers, rough.stepSize, clock: clock, collective: collective,
                     evaluationsPerEpoch: rough.evaluationsPerEpoch, isOver: { _, _ in false }, progress
                 ).progress ?? rough
         }
         let outcome: Outcome =
-            if let best { .reached(best.whole) } else if limit.isFinite { .givenUp(updates: limit) } else { .never }
+            if let best { .reached(best.roundedUp) } else if limit.isFinite { .givenUp(updates: limit) } else { .never }
         cachedOutcomes[key] = outcome
         return outcome
     }
@@ -178,10 +178,10 @@ package struct TargetRuns {
         _ candidate: Candidate, workers: Int, stepSize: Double, clock: ClockOptions, evaluationsPerEpoch: Int? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> Progress? {
-        try self.progress(
+        try medianRun(
             candidate, workers: workers, stepSize, clock: clock, collective: candidate.collective,
             evaluationsPerEpoch: evaluationsPerEpoch, isOver: { _, _ in false }, progress
-        ).progress?.whole
+        ).progress?.roundedUp
     }
 
     /// Trains a candidate on a network with different step sizes, and returns the fastest run. Returns nil if none
@@ -191,26 +191,26 @@ package struct TargetRuns {
     ) throws -> Progress? {
         var best: Progress?
         try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
-            let least = best?.seconds ?? limit
-            let (reached, isSlow) = try progress(
+            let mostSeconds = best?.seconds ?? limit
+            let (reached, isSlow) = try medianRun(
                 candidate, workers: workers, size, clock: clock, collective: candidate.collective,
-                isOver: { _, seconds in seconds > least }, { _ in })
+                isOver: { _, seconds in seconds > mostSeconds }, { _ in })
             if let reached { best = reached }
             if reached != nil { return .usable }
             return isSlow ? .tooSmall : .tooLarge
         }
-        return best?.whole
+        return best?.roundedUp
     }
 
-    /// Like `progressOfSeed`, for the seed with the median time. Most seeds must reach the target.
-    private func progress(
+    /// Calls `runToTarget` for each seed, and returns the run with the median time. Most seeds must reach the target.
+    private func medianRun(
         _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions, collective: String?,
         evaluationsPerEpoch: Int? = nil, isOver: (Double, Double) -> Bool, _ show: (TrainingProgress) -> Void
     ) throws -> (progress: Progress?, isSlow: Bool) {
         let middle = seeds.count / 2
         var results: [(progress: Progress?, isSlow: Bool)] = []
         for seed in seeds {
-            let result = try progressOfSeed(
+            let result = try runToTarget(
                 seed, candidate, workers: workers, stepSize, clock: clock, collective: collective,
                 evaluationsPerEpoch: evaluationsPerEpoch, isOver: isOver, show)
             results.append(result)
@@ -218,7 +218,7 @@ package struct TargetRuns {
             if missed.count > middle { return (nil, missed.allSatisfy(\.isSlow)) }
         }
         var median = results.compactMap(\.progress).sorted { $0.seconds < $1.seconds }[middle]
-        median.secondsBySeed = results.map { $0.progress?.whole.seconds ?? .infinity }
+        median.secondsBySeed = results.map { $0.progress?.roundedUp.seconds ?? .infinity }
         return (median, false)
     }
 
@@ -226,10 +226,10 @@ package struct TargetRuns {
     /// and seconds. If `isOver` ends the run, the result's `isSlow` tells whether the loss had decreased.
     ///
     /// With `evaluationsPerEpoch`, the time to the target is the one that `relaxed train` would report.
-    private func progressOfSeed(
+    private func runToTarget(
         _ seed: UInt64, _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions,
-        collective: String?,
-        evaluationsPerEpoch: Int?, isOver: (Double, Double) -> Bool, _ show: (TrainingProgress) -> Void
+        collective: String?, evaluationsPerEpoch: Int?, isOver: (Double, Double) -> Bool,
+        _ show: (TrainingProgress) -> Void
     ) throws -> (progress: Progress?, isSlow: Bool) {
         let stop = StopRequest()
         let record = try run(
@@ -241,28 +241,30 @@ package struct TargetRuns {
         }
         let points = record.points
         guard let end = points.firstIndex(where: { $0.loss <= targetLoss }) else {
-            return (
-                nil, isOver(Double(record.updates), record.seconds) && points[points.count - 1].loss < points[0].loss
-            )
+            let wasCutOff = isOver(Double(record.updates), record.seconds)
+            return (nil, wasCutOff && points[points.count - 1].loss < points[0].loss)
         }
         let last = points[end]
         let before = points[max(0, end - 1)]
-        let share = end == 0 || evaluationsPerEpoch != nil ? 1 : (before.loss - targetLoss) / (before.loss - last.loss)
+        // The target lies this share of the way from `before` to `last`.
+        let interpolates = end > 0 && evaluationsPerEpoch == nil
+        let share = interpolates ? (before.loss - targetLoss) / (before.loss - last.loss) : 1
         func between(_ a: Double, _ b: Double) -> Double { a + share * (b - a) }
         let updates = between(Double(before.updates), Double(last.updates))
-        let epochs = max(between(before.epoch, last.epoch), 1e-9)
+        // The lower limit avoids a division by 0. Aim at 50 evaluations until the target, but at most one per update.
+        let epochsToTarget = max(between(before.epoch, last.epoch), 1e-9)
+        let wantedEvaluations = min(50 / epochsToTarget, updates / epochsToTarget)
         let progress = Progress(
             updates: updates, seconds: between(before.seconds, last.seconds),
             secondsPerIteration: record.exchange?.secondsPerIteration ?? 0, stepSize: stepSize,
-            evaluationsPerEpoch: evaluationsPerEpoch ?? Int(max(1, min(50 / epochs, updates / epochs).rounded(.up))),
-            seed: seed)
+            evaluationsPerEpoch: evaluationsPerEpoch ?? Int(max(1, wantedEvaluations.rounded(.up))), seed: seed)
         return isOver(progress.updates, progress.seconds) ? (nil, true) : (progress, false)
     }
 
     private func run(
         _ candidate: Candidate, workers: Int, _ stepSize: Double, seed: UInt64, clock: ClockOptions,
-        collective: String?, epochs: Int,
-        evaluationsPerEpoch: Int? = nil, stop: StopRequest = StopRequest(), _ progress: (TrainingProgress) -> Void
+        collective: String?, epochs: Int, evaluationsPerEpoch: Int? = nil, stop: StopRequest = StopRequest(),
+        _ progress: (TrainingProgress) -> Void
     ) throws -> RunRecord {
         var options = TrainingOptions(candidate.algorithm)
         options.batchSize = batchSize
@@ -274,6 +276,7 @@ package struct TargetRuns {
         options.exchange = candidate.exchangeOptions
         options.exchange.collective = collective
         options.targetLoss = targetLoss.isFinite ? targetLoss : nil
+        // By default 5 evaluations per epoch, but at most one per synchronous step.
         options.evaluationsPerEpoch =
             evaluationsPerEpoch ?? max(1, min(5, problem.rowCount / (workers * batchSize)))
         options.trainLoss = .never

@@ -3,6 +3,7 @@
 /// The ratio of two sums over samples. Its standard error follows from how much the samples differ.
 package struct RatioEstimate: Sendable {
     private var count = 0.0
+    /// Sums over the samples of x, y, x^2, x y and y^2, where x is a numerator and y its denominator.
     private var x = 0.0
     private var y = 0.0
     private var xx = 0.0

@@ -15,12 +15,12 @@ package enum StudentT {
         return tan(high)
     }
 
-    /// P(T > t), by Abramowitz and Stegun 26.7.3 and 26.7.4. Rounding the degrees of freedom down errs on the safe
-    /// side.
+    /// P(T > t), by Abramowitz and Stegun 26.7.3 and 26.7.4. Rounding the degrees of freedom down is conservative.
     private static func tail(_ t: Double, freedom: Double) -> Double {
         // With many degrees of freedom, the normal distribution is a close approximation.
         guard freedom < 200 else { return erfc(t / 2.0.squareRoot()) / 2 }
-        let n = max(1, Int(freedom + 1e-9))
+        let roundingTolerance = 1e-9
+        let n = max(1, Int(freedom + roundingTolerance))
         let angle = atan(t / Double(n).squareRoot())
         let cosine = cos(angle)
         var sum = 0.0
@@ -29,6 +29,7 @@ package enum StudentT {
             sum += term
             term *= cosine * cosine * Double(k + 1) / Double(k + 2)
         }
+        // P(|T| <= t).
         let within = n.isMultiple(of: 2) ? sin(angle) * sum : 2 / Double.pi * (angle + sin(angle) * sum)
         return (1 - within) / 2
     }

@@ -44,19 +44,20 @@ package struct TimeRatio: Sendable {
     }
 
     package func verdict(tolerance: Double = usualTolerance) -> Verdict {
-        let limit = 1 + tolerance + 1e-9
+        let roundingAllowance = 1e-9
+        let limit = 1 + tolerance + roundingAllowance
         if interval.lowerBound >= 1 / limit && interval.upperBound <= limit { return .equal }
         if value > limit && interval.lowerBound > 1 { return .slower }
         if value < 1 / limit && interval.upperBound < 1 { return .faster }
         return .undecided
     }
 
-    /// The midrange of the sorted logarithms of the ratios. Its margin reaches well beyond the smallest and the
-    /// largest.
+    /// The midrange of the sorted logarithms of the ratios. Its margin reaches beyond the smallest and the largest, by
+    /// a quarter of their range plus the noise that so few rounds can hide.
     private static func middle(ofFew logRatios: [Double], measuredShare: Double) -> (value: Double, margin: Double) {
         let range = logRatios[logRatios.count - 1] - logRatios[0]
-        let unseen = log(1 + measuredShare * (errorsOfFewRounds[logRatios.count - 1] - 1))
-        return (logRatios[0] + range / 2, 0.75 * range + unseen)
+        let hiddenNoise = log(1 + measuredShare * (errorsOfFewRounds[logRatios.count - 1] - 1))
+        return (logRatios[0] + range / 2, 0.75 * range + hiddenNoise)
     }
 
     /// The mean of the sorted logarithms without a fifth at each end, so that a disturbed round does not count. Its
@@ -64,11 +65,12 @@ package struct TimeRatio: Sendable {
     private static func trimmedMean(of logRatios: [Double], measuredShare: Double) -> (value: Double, margin: Double) {
         let count = Double(logRatios.count)
         let kept = Array(logRatios.dropFirst(logRatios.count / 5).dropLast(logRatios.count / 5))
-        let clipped = logRatios.map { min(max($0, kept[0]), kept[kept.count - 1]) }
-        let center = Double.mean(of: clipped)
-        let squares = clipped.reduce(0) { $0 + ($1 - center) * ($1 - center) }
+        let winsorized = logRatios.map { min(max($0, kept[0]), kept[kept.count - 1]) }
+        let center = Double.mean(of: winsorized)
+        let squares = winsorized.reduce(0) { $0 + ($1 - center) * ($1 - center) }
         let error = (squares / Double(kept.count * (kept.count - 1))).squareRoot()
         let margin = error * StudentT.quantile(above: 0.005, freedom: Double(kept.count - 1))
-        return (Double.mean(of: kept), hypot(margin, measuredShare * 0.15 / count))
+        let leastMargin = measuredShare * 0.15 / count
+        return (Double.mean(of: kept), hypot(margin, leastMargin))
     }
 }

@@ -9,11 +9,12 @@ package struct WelchError: Sendable {
     /// Takes the squared standard error of each estimate, and the size of its sample, which is at least 2.
     package init(_ estimates: [(variance: Double, count: Int)]) {
         let sum = estimates.reduce(0) { $0 + $1.variance }
-        let inverse = estimates.reduce(0.0) { inverse, estimate in
+        // The Welch-Satterthwaite equation.
+        let inverseFreedom = estimates.reduce(0.0) { total, estimate in
             let share = estimate.variance / sum
-            return inverse + share * share / Double(estimate.count - 1)
+            return total + share * share / Double(estimate.count - 1)
         }
         standardError = sum.squareRoot()
-        freedom = sum > 0 ? 1 / inverse : .infinity
+        freedom = sum > 0 ? 1 / inverseFreedom : .infinity
     }
 }

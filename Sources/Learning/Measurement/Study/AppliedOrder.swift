@@ -1,5 +1,5 @@
-// Collects the order in which the workers of a run applied their updates, so that a twin run can follow it. The
-// coordinator's thread appends to it while the workers pause.
+// Collects the order in which the workers of a run applied their updates. A twin run follows that order on one thread,
+// with fresh gradients. The coordinator's thread appends to it while the workers pause.
 
 internal import HeapModule
 
@@ -20,15 +20,16 @@ package final class AppliedOrder: @unchecked Sendable {
 
     package init(mostUpdates: Int = .max) { self.mostUpdates = mostUpdates }
 
-    private func hasRoom(for added: Int) -> Bool {
+    /// Whether `added` more updates fit. Once some do not, the order is incomplete and takes no more.
+    private func admits(updates added: Int) -> Bool {
         if added > mostUpdates - ranks.count { isComplete = false }
         return isComplete
     }
 
-    /// Appends updates until there are `count`. The workers make them in turn.
+    /// Appends updates until there are `count`. The workers make them in turn, so each has a tau of `workers` - 1.
     package func extend(to count: Int, workers: Int) {
         let added = max(0, count - ranks.count)
-        guard hasRoom(for: added) else { return }
+        guard admits(updates: added) else { return }
         ranks += (0..<added).lazy.map { UInt16($0 % workers) }
         if !staleness.isEmpty { staleness += repeatElement(UInt32(workers - 1), count: added) }
     }
@@ -46,7 +47,7 @@ package final class AppliedOrder: @unchecked Sendable {
     package func append(_ traces: [UpdateTrace], end: UInt64, withStaleness: Bool) {
         let first = ranks.count
         let count = Int(end - (traces.first?.start ?? end))
-        guard hasRoom(for: count) else { return }
+        guard admits(updates: count) else { return }
         ranks += repeatElement(0, count: count)
         if withStaleness { staleness += repeatElement(0, count: count) }
         var tracedUpdates = 0
@@ -62,17 +63,17 @@ package final class AppliedOrder: @unchecked Sendable {
         if tracedUpdates != count { isComplete = false }
     }
 
-    /// Appends the updates of a stretch of Hogwild, in the order of their write times. `logs` has one element for each
-    /// worker.
+    /// Appends the updates of a stretch of Hogwild, in the order of their write times. `logs` is indexed by rank.
     package func append(_ logs: [UpdateProbe]) {
         var times = logs.map(WriteTimes.init)
-        var next = Heap(times.indices.compactMap { rank in times[rank].next().map { Write(time: $0, rank: rank) } })
-        while let first = next.min, hasRoom(for: 1) {
-            ranks.append(UInt16(first.rank))
-            if let time = times[first.rank].next() {
-                next.replaceMin(with: Write(time: time, rank: first.rank))
+        let firstWrites = times.indices.compactMap { rank in times[rank].next().map { Write(time: $0, rank: rank) } }
+        var nextWrites = Heap(firstWrites)
+        while let earliest = nextWrites.min, admits(updates: 1) {
+            ranks.append(UInt16(earliest.rank))
+            if let time = times[earliest.rank].next() {
+                nextWrites.replaceMin(with: Write(time: time, rank: earliest.rank))
             } else {
-                next.removeMin()
+                nextWrites.removeMin()
             }
         }
     }
@@ -106,7 +107,8 @@ private struct WriteTimes {
             advance()
         }
         defer { done += 1 }
-        return firstTime &+ UInt64(Double(done) * spacing + (2 * done >= updates ? pause : 0))
+        let isAfterPause = 2 * done >= updates
+        return firstTime &+ UInt64(Double(done) * spacing + (isAfterPause ? pause : 0))
     }
 
     private mutating func advance() {
@@ -116,9 +118,11 @@ private struct WriteTimes {
         updates = following.completed &- entry.completed
         done = 0
         let length = Double(following.begin - min(following.begin, entry.begin))
-        let work = following.absence == nil ? length : min(length, Double(updates) * log.usualUpdateTicks)
-        spacing = work / Double(max(1, updates))
-        pause = length - work
-        firstTime = entry.write != 0 ? entry.write : entry.begin &+ UInt64(spacing / 2)
+        let wasPaused = following.absence != nil
+        let workTicks = wasPaused ? min(length, Double(updates) * log.usualUpdateTicks) : length
+        spacing = workTicks / Double(max(1, updates))
+        pause = length - workTicks
+        let hasWriteTime = entry.write != 0
+        firstTime = hasWriteTime ? entry.write : entry.begin &+ UInt64(spacing / 2)
     }
 }

@@ -13,10 +13,13 @@ package struct LossChange: Sendable {
 
     /// Nil if there are no pairs, or if a loss is missing or negative.
     package init?(_ pairs: [(loss: Double?, control: Double?)]) {
-        let known = pairs.compactMap { pair in pair.loss.flatMap { loss in pair.control.map { (loss, $0) } } }
-        guard known.count == pairs.count, known.allSatisfy({ min($0, $1) >= 0 }),
-            let difference = SampleMean(known.map { $0 - $1 }),
-            let ratio = MeanRatio(known.map { ($0 + Self.tiny) / ($1 + Self.tiny) })
+        var known: [(loss: Double, control: Double)] = []
+        for pair in pairs {
+            guard let loss = pair.loss, let control = pair.control, min(loss, control) >= 0 else { return nil }
+            known.append((loss, control))
+        }
+        guard let difference = SampleMean(known.map { $0.loss - $0.control }),
+            let ratio = MeanRatio(known.map { ($0.loss + Self.tiny) / ($0.control + Self.tiny) })
         else { return nil }
         self.difference = difference
         self.ratio = ratio

@@ -1,9 +1,9 @@
 // Defines the final losses of a study's trials, as its record holds them.
 
-/// The trials of one configuration of a study. A trial is a complete run: it takes shuffled rows, and its step size
-/// falls to 0 at its end.
+/// The trials of one configuration of a study, which is an algorithm with N workers. A trial is a complete run: it
+/// takes shuffled rows, and its step size falls to 0 at its end.
 package struct LossTable: Codable, Sendable, Equatable {
-    /// What the trials of one cell have in common.
+    /// The key of a cell: the length of its trials in rows, their step size and their delay.
     package struct Place: Codable, Sendable, Hashable {
         package var rows: Double
         package var stepSize: Double
@@ -16,7 +16,7 @@ package struct LossTable: Codable, Sendable, Equatable {
             self.tau = tau
         }
 
-        fileprivate var order: (UInt64, Double, Double) { (tau ?? 0, rows, stepSize) }
+        fileprivate var sortKey: (UInt64, Double, Double) { (tau ?? 0, rows, stepSize) }
     }
 
     /// The trials with the same length, step size and delay, one for each seed.
@@ -43,8 +43,8 @@ package struct LossTable: Codable, Sendable, Equatable {
     /// Adds the trial of a cell's next seed.
     package mutating func append(_ loss: Double, usedRows: Double, at place: Place) {
         let known = cells.firstIndex { $0.place == place }
-        // Sorted cells do not show in which order the cores made the trials.
-        let index = known ?? cells.firstIndex { place.order < $0.place.order } ?? cells.count
+        // The cells stay sorted, so that the table does not depend on the order in which the trials finish.
+        let index = known ?? cells.firstIndex { place.sortKey < $0.place.sortKey } ?? cells.count
         if known == nil { cells.insert(Cell(place: place), at: index) }
         cells[index].losses.append(loss.isFinite ? loss : nil)
         if loss.isFinite && cells[index].usedRows == 0 { cells[index].usedRows = usedRows }

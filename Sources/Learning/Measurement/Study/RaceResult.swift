@@ -1,4 +1,5 @@
-// Defines the parts of a run record that say how many rows the run needs to reach the study's target.
+// Defines the parts of a run record that say how many rows the run needs to reach the study's target. A race compares
+// the configurations (an algorithm with N workers) that share a target. The budget is the study's time limit.
 
 internal import Glibc
 package import Platform
@@ -23,7 +24,7 @@ package struct RaceTarget: Codable, Sendable, Hashable {
     }
 }
 
-/// The length of a complete run that ends at the target.
+/// The length of a complete run that ends at the target. A study finds it with trials: runs of different lengths.
 package struct RowsToTarget: Codable, Sendable, Equatable {
     /// One value, from the medians of the seeds. Without `seeds`, there is one for each seed.
     package let rows: [Double]
@@ -33,7 +34,7 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
     package let isReplayed: Bool
     /// The first step size of these runs.
     package let stepSize: Double
-    /// The number of seeds, and the rows for each resample of them.
+    /// The number of seeds, and the rows for each bootstrap resample of them.
     package var seeds: Int?
     package var resampledRows: [Double]?
     /// The relative error from interpolating between two lengths, which more seeds do not reduce.
@@ -53,11 +54,13 @@ package struct RowsToTarget: Codable, Sendable, Equatable {
     /// variation between seeds. Both results use the same seeds, so their common variation cancels. Nil for results
     /// without resamples.
     package func error(over other: RowsToTarget) -> (relative: Double, seeds: Int)? {
-        guard let seeds = [seeds, other.seeds].compactMap(\.self).min(), seeds > 1 else { return nil }
-        // If the shortest trial reaches the target, it does so in each resample.
-        let count = (resampledRows ?? other.resampledRows)?.count ?? 0
-        let both = [self, other].map { $0.resampledRows ?? Array(repeating: $0.meanRows, count: count) }
-        return TargetCrossing.relativeError(of: zip(both[0], both[1]).map(/), seeds: seeds).map { ($0, seeds) }
+        guard let seedCount = [seeds, other.seeds].compactMap(\.self).min(), seedCount > 1 else { return nil }
+        // A result has no resamples if even its shortest trial reached the target. Each resample would do so, too.
+        let resampleCount = (resampledRows ?? other.resampledRows)?.count ?? 0
+        let ownRows = resampledRows ?? Array(repeating: meanRows, count: resampleCount)
+        let otherRows = other.resampledRows ?? Array(repeating: other.meanRows, count: resampleCount)
+        let ratios: [Double] = zip(ownRows, otherRows).map(/)
+        return TargetCrossing.relativeError(of: ratios, seeds: seedCount).map { ($0, seedCount) }
     }
 
     /// The error that remains with any number of seeds.
@@ -97,10 +100,10 @@ package struct RaceResult: Codable, Sendable, Equatable {
     /// Whether each length of a run had its best step size.
     package var isTuned: Bool?
     package var toleratedDelay: ToleratedDelay?
-    /// The rows per second of these workers and of the single worker, in each round in which the configurations took
-    /// turns.
+    /// The rows per second of these workers and of the single worker, in each round of alternating timings.
     package var ownSpeeds, singleSpeeds: [Double]?
-    /// The time of a cache line around each of these rounds; nil unless the study has workers on several real cores.
+    /// How long a cache line took between two cores, before and after each of these rounds. Nil unless the study has
+    /// workers on several real cores.
     package var lineSpans: [LineSpan]?
     /// Why `own` is missing.
     package var omission: String?
@@ -133,7 +136,8 @@ extension RunRecord {
     /// The speed in rows that have reached the model. `samples` also counts the gradients that a host program's loop
     /// still had in flight at the end.
     package var appliedRowsPerSecond: Double {
-        guard identity?["code"] != nil, let last = points.last, last.epoch > 0, last.updates == updates else {
+        let runsHostCode = identity?["code"] != nil
+        guard runsHostCode, let last = points.last, last.epoch > 0, last.updates == updates else {
             return samplesPerSecond
         }
         return min(samplesPerSecond, last.epoch * Double(train.rows) / seconds)

@@ -1,5 +1,4 @@
-// Defines the part of a run record that describes contention: which cache lines of the model are written by the updates
-// of many rows.
+// Defines the part of a run record that describes contention: which cache lines of the model many rows write.
 
 extension RunRecord {
     /// Statistics on the cache lines of the model that the updates for single rows write.
@@ -51,12 +50,13 @@ extension RunRecord {
                     ? "every update reads the one cache line of the model"
                     : "every update reads all \(Self.whole(perRow)) cache lines of the model"
             }
+            // Three decimals for a small mean, and otherwise one.
             let scale = inCommon < 0.1 ? 1_000.0 : 10
-            let common = "two rows have \((inCommon * scale).rounded() / scale) cache lines in common"
-            let shares = hot.prefix(2).map { "\(Self.whole(100 * $0.shareOfRows))%" }
-            guard let first = hot.first else { return common }
-            let second = hot.count > 1 ? ", and \(shares[1]) that of \(hot[1].name)" : ""
-            return "\(common); \(shares[0]) of the rows write the line of \(first.name)\(second)"
+            let onCommonLines = "two rows have \((inCommon * scale).rounded() / scale) cache lines in common"
+            let percentages = hot.prefix(2).map { "\(Self.whole(100 * $0.shareOfRows))%" }
+            guard let first = hot.first else { return onCommonLines }
+            let onSecondLine = hot.count > 1 ? ", and \(percentages[1]) that of \(hot[1].name)" : ""
+            return "\(onCommonLines); \(percentages[0]) of the rows write the line of \(first.name)\(onSecondLine)"
         }
 
         /// Formats a number as an integer without trapping, because a record read from a file can hold any value.

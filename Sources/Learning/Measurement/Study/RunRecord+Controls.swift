@@ -7,8 +7,7 @@ extension RunRecord {
         package struct Round: Codable, Sendable, Equatable {
             /// Seconds per update with one worker.
             package let aloneSeconds: Double
-            /// Seconds per update with N workers that each have a private model. Nil if these would take too much
-            /// memory.
+            /// Seconds per update with N workers that each have a private model. Nil if these need too much memory.
             package let privateSeconds: Double?
             /// Seconds per update with N private models, while the workers measure staleness.
             package let measuringSeconds: Double?
@@ -35,8 +34,7 @@ extension RunRecord {
             package let loss: Double?
             /// For each trial, how many times as fast as one shared model it was.
             package let gains: [Double]?
-            /// The final loss of each trial, on the same rows as the run's loss. Nil if a trial had no time for all
-            /// epochs.
+            /// The final loss of each trial, on the same rows as the run's loss. Nil if a trial ran out of time.
             package let losses: [Double]?
 
             package init(algorithm: String, updatesPerSecond: Double, gains: [Double], losses: [Double]?) {
@@ -98,6 +96,8 @@ extension RunRecord {
 
         /// The parts of the run's time, which add up to 1.
         package struct Shares {
+            /// `computing` is the time of one worker alone. `parallel` is what N workers with private models add to it,
+            /// and `measuring` is what the measurement of staleness adds.
             package let computing, parallel, measuring: Double
             /// Without the controls with private models, this includes `parallel` and `measuring`.
             package let sharing: Double
@@ -108,11 +108,11 @@ extension RunRecord {
         /// Splits the run's time by cause, once for each round. Each share is the time that one control adds to the
         /// previous control. No share is negative.
         package var shares: [Shares] {
-            // Noise alone can make a run up to a third slower than its control. Only a larger difference counts as
-            // unexplained time.
+            // Noise alone can make a run up to a third slower than its control. Only more counts as unexplained.
             let isExplained = 3 * runSeconds <= 4 * sharedSeconds
             return allRounds.map { round in
                 let total = isExplained ? round.sharedSeconds : max(runSeconds, round.sharedSeconds)
+                // Each control's time as a share of the total, clamped so that it never falls from one to the next.
                 let shared = round.sharedSeconds / total
                 let alone = min(shared, round.aloneSeconds / total)
                 let parallel = min(shared, max(alone, (round.privateSeconds ?? 0) / total))

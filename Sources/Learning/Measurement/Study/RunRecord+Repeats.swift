@@ -1,4 +1,5 @@
-// Defines the part of a run record that compares the run with one worker and with its twins.
+// Defines the part of a run record that compares the run with one worker and with its twins. A twin repeats the run on
+// one thread, without staleness.
 
 extension RunRecord {
     /// One repeat of a run, with the runs that explain its loss. All have the same seed, and train on equally many
@@ -27,8 +28,8 @@ extension RunRecord {
         /// The run on one thread with fresh gradients. It has the run's rows in the order in which they were applied,
         /// its step sizes and its first model. Nil if the algorithm has no twin.
         package let twin: Result?
-        /// The loss of a twin that has the rows in the order of one worker, and the speed of one worker that is no
-        /// straggler. Nil if the run itself has one worker.
+        /// Two results in one. Its loss is that of a second twin, which takes the rows in the order of one worker. Its
+        /// speed is that of one worker that is no straggler. Nil if the run itself has one worker.
         package let oneWorker: Result?
         /// One worker without delays, with the step sizes that one worker would get. Nil if one worker could
         /// not train on equally many rows.
@@ -42,8 +43,8 @@ extension RunRecord {
         }
     }
 
-    /// The repeats that `relaxed staleness` made for this run. The first has the run's own seed, unless a stop rule could
-    /// end the run.
+    /// The repeats that `relaxed staleness` made for this run. The first has the run's own seed, unless a stop rule
+    /// could end the run. Records store them under the name `pairs`.
     package var repeats: [Repeat] {
         get { pairs }
         set { pairs = newValue }
@@ -52,6 +53,7 @@ extension RunRecord {
     /// Pairs of a tau and its count, over the runs of all `repeats`. Without repeats, it is the run's own histogram.
     package var allDelays: [[UInt64]] { delaysOfRepeats ?? staleness.all.histogram }
 
+    /// Adds histograms, which are lists of pairs [tau, count], to `delaysOfRepeats`.
     package mutating func addDelays(ofRepeats histograms: ArraySlice<[[UInt64]]>) {
         let earlier = delaysOfRepeats ?? []
         var counts: [UInt64: UInt64] = [:]

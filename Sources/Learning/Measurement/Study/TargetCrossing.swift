@@ -3,8 +3,10 @@
 internal import Glibc
 internal import Platform
 
-/// The trials at two neighbouring lengths or delays. By their medians, one side misses the target and the other
-/// reaches it.
+/// The trials (complete runs) at two neighbouring lengths or delays, called sides. By their medians, one side misses
+/// the target loss and the other reaches it.
+///
+/// A trial's gap is log((loss - best) / (target - best)), where `best` is the loss that very long runs would approach.
 package struct TargetCrossing {
     /// The length or the delay, and the gaps to the target by step size and seed. A gap of at most 0 reaches it.
     package typealias Side = (position: Double, gaps: [[Double]])
@@ -12,7 +14,7 @@ package struct TargetCrossing {
     package static let mostSeeds = 32
     private static let resamples = 128
     /// Beyond the two sides, the gap is assumed to fall by this much from one doubling to the next. That holds if the
-    /// distance to the best loss falls like 1 / sqrt(rows). Most fall faster, so the error is rather too large.
+    /// distance to the best loss falls like 1 / sqrt(rows). Most fall faster, so this overestimates the error.
     private static let usualFall = log(2.0) / 2
     /// A resample may place the crossing this many doublings beyond the two sides.
     private static let mostDoublingsBeyond = 2.0
@@ -41,6 +43,8 @@ package struct TargetCrossing {
 
     /// The standard error of a value's logarithm, from its resamples of `seeds` seeds.
     package static func relativeError(of resampled: [Double], seeds: Int) -> Double? {
+        // The factor sqrt(resamples) turns the error of their mean into their standard deviation. The factor
+        // sqrt(seeds / (seeds - 1)) corrects for the bootstrap, which underestimates the variance of a small sample.
         MeanRatio(resampled)?.logarithm.standardError.map {
             $0 * (Double(resampled.count) * Double(seeds) / Double(seeds - 1)).squareRoot()
         }
@@ -49,15 +53,17 @@ package struct TargetCrossing {
     private func position(seeds: [Int]) -> Double {
         var counts = [Int](repeating: 0, count: seedCount)
         for seed in seeds { counts[seed] += 1 }
-        let before = missing.lowestMedian(counts: counts)
-        let after = reaching.lowestMedian(counts: counts)
+        let missingGap = missing.lowestMedian(counts: counts)
+        let reachingGap = reaching.lowestMedian(counts: counts)
+        // The way from `missing` (0) to `reaching` (1). In a resample, both sides can reach the target, or both can
+        // miss it. The first two branches then extrapolate.
         let share =
-            if before <= 0 {
-                max(-Self.mostDoublingsBeyond, before / Self.usualFall)
-            } else if after > 0 {
-                1 + min(Self.mostDoublingsBeyond, after / Self.usualFall)
+            if missingGap <= 0 {
+                max(-Self.mostDoublingsBeyond, missingGap / Self.usualFall)
+            } else if reachingGap > 0 {
+                1 + min(Self.mostDoublingsBeyond, reachingGap / Self.usualFall)
             } else {
-                before / (before - after)
+                missingGap / (missingGap - reachingGap)
             }
         return missing.position * pow(reaching.position / missing.position, share)
     }
@@ -65,6 +71,7 @@ package struct TargetCrossing {
     /// Draws the seeds of one bootstrap resample. All configurations draw the same numbers, and skip the seeds that
     /// they lack. So the variation that two configurations share cancels in their ratio.
     private func seeds(ofResample number: Int) -> [Int] {
+        // Fibonacci hashing of the number. Its upper 48 bits become the state of `erand48`.
         let mixed = UInt64(number) &* 0x9E37_79B9_7F4A_7C15
         var state = [16, 32, 48].map { UInt16(truncatingIfNeeded: mixed >> $0) }
         var seeds: [Int] = []

@@ -60,8 +60,9 @@ extension Algorithm {
     package static var namesThatTimeAnyRows: [String] {
         builtIn.filter { type in
             let facts = type.facts
-            return facts.options.contains(.computeTrace) && facts.evaluates != .window
-                && !(type is any SharedAlgorithm.Type)
+            let hasModelOnServer = facts.evaluates == .window
+            let hasModelInSharedMemory = type is any SharedAlgorithm.Type
+            return facts.options.contains(.computeTrace) && !hasModelOnServer && !hasModelInSharedMemory
         }.map { $0.facts.name }
     }
 
@@ -95,7 +96,8 @@ extension Algorithm {
         self.init(type, tree)
     }
 
-    /// Maps names from the book, papers and other programs to the names used here. The keys are in lower case, without hyphens.
+    /// Maps names from the book, papers and other programs to the names used here, for hints in error messages. The
+    /// keys are in lower case, without hyphens.
     private static let namesElsewhere = [
         "allreduce": "gradient-aggregation", "ddp": "gradient-aggregation", "syncsgd": "gradient-aggregation",
         "async": "asgd", "downpour": "asgd", "parameterserver": "asgd", "gossip": "dsgd", "dpsgd": "dsgd",
@@ -125,6 +127,7 @@ extension Algorithm {
             guard var found = own[tree.name] else {
                 return try Algorithm(tree, at: "\(Setting.algorithm)", among: builtIn)
             }
+            // The settings in the text override those that the algorithm already has.
             found.tree.entries = found.tree.entries.filter { tree[$0.key] == nil } + tree.entries
             return found
         }

@@ -1,12 +1,11 @@
-// asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1 of the book). Runs on the thread of
-// each worker.
+// asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1 of the book). Every worker runs it.
 
 package import Messaging
 package import Platform
 internal import SwitchModel
 
-/// Workers pull the model from a server and push gradients to it, without waiting for each other: x_(t+1) = x_t - gamma
-/// g(x_D(t)).
+/// Workers pull the model from a server and push gradients to it, without waiting for each other:
+/// x_(t+1) = x_t - gamma g(x_D(t)). D(t) is the version of the model that was read for update t.
 ///
 /// On the native clock, the server is a vector in shared memory, protected by a lock. On a modelled clock it is a
 /// separate rank that only answers requests. Each read sees a single version and no update is lost, so tau = t - D(t)
@@ -28,6 +27,7 @@ package struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
         options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "x -= gamma g(x_read), under a lock")
 
+    /// The factor on the step size that depends on tau.
     let delayed: DelayedStep
     let optimizer: ServerOptimizer
     package let plan: RunPlan
@@ -53,6 +53,7 @@ package struct ASGD: GradientServerAlgorithm, StatefulAlgorithm, ServerLoop {
         }
     }
 
+    /// Servers in shared memory are locked vectors ("windows"), and need no ranks of their own.
     package func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + layout.servers }
     package func chunks(parameters: Int) -> [ModelChunk] { layout.chunks(parameters: parameters) }
 

@@ -43,7 +43,7 @@ package struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
     /// column is scaled to a mean square of 1.
     private func automaticStepSize() throws(InputError) -> Double {
         let tau = min(workers, rows.columns) - 1
-        // kappa is at most d, so d / (kappa tau) is at least 1.
+        // kappa is at most d, so for tau <= 1 the quotient is at least 1.
         if tau <= 1 { return 1 }
         var sample = try RowSample(rows)
         sample.normaliseColumns()
@@ -71,8 +71,8 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
     /// Column j has the entries `starts[j] ..< starts[j + 1]`.
     private var starts: [Int] = []
     private let entries: PageBuffer<Entry>
-    /// The model, with K parameters for each column, and the K scores of each row. Additions are atomic, so the scores
-    /// stay consistent with x.
+    /// The model, with K parameters for each column, and the K scores of each row. K is `rows.outputs`. Additions are
+    /// atomic, so the scores stay consistent with x.
     private let x: AtomicDoubles
     private let scores: AtomicDoubles
 
@@ -90,26 +90,28 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
         ).following(run.plan)
         // Count the memory for `starts` and for the column order of a segment.
         try MemoryCount.add(2 * MemoryLayout<Int>.stride, times: rows.columns)
+        // The intercept is one more column, with an entry in each row.
         entries = try PageBuffer(count: data.nonzeros + rows.count)
         x = try AtomicDoubles(count: run.model.count, isShared: isShared)
         scores = try AtomicDoubles(count: rows.count.multiplied(by: rows.outputs), isShared: isShared)
     }
 
+    /// Copies the initial model, sorts the nonzeros into columns by a counting sort, and computes the first scores.
     func fill() throws(InputError) {
         let outputs = rows.outputs
         rows.forEachParameter { place, parameter in x[place] = Double(run.model[parameter]) }
-        var ends = [Int](repeating: 0, count: rows.columns + 1)
+        var nextEntry = [Int](repeating: 0, count: rows.columns + 1)
         try rows.forEachRow { _, row in
-            for n in 0..<row.count where row.value(n) != 0 { ends[row.column(n) + 1] += 1 }
+            for n in 0..<row.count where row.value(n) != 0 { nextEntry[row.column(n) + 1] += 1 }
         }
-        for column in 0..<rows.columns { ends[column + 1] += ends[column] }
-        starts = ends
+        for column in 0..<rows.columns { nextEntry[column + 1] += nextEntry[column] }
+        starts = nextEntry
         try rows.forEachRow { index, row in
             for n in 0..<row.count where row.value(n) != 0 {
                 let column = row.column(n)
                 let value = row.value(n)
-                unsafe entries.pointer[ends[column]] = Entry(row: UInt32(index), value: Float(value))
-                ends[column] += 1
+                unsafe entries.pointer[nextEntry[column]] = Entry(row: UInt32(index), value: Float(value))
+                nextEntry[column] += 1
                 for k in 0..<outputs { scores[index * outputs + k] += x[column * outputs + k] * value }
             }
         }
@@ -147,20 +149,22 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
         let reader = readers[rank]
         let outputs = rows.outputs
         let columnEntries = starts[column]..<starts[column + 1]
+        // The column after the features is the intercept, which has no penalty.
         let l2 = column < rows.features ? rows.l2 : 0
         let readVersion = workers.updates
         // The derivatives and the curvature below are sums over all M rows, so they are M times those of the mean loss
-        // f.
+        // f. `reader.scratch` holds the K derivatives, and later the K changes of the parameters.
         var curvature = Double(rows.count) * l2
         for k in 0..<outputs { reader.scratch[k] = curvature * x[column * outputs + k] }
-        let bound = rows.curvature
+        let lossCurvature = rows.curvature
         for n in columnEntries {
             let (row, value) = entry(n)
             for k in 0..<outputs { reader.outputs[k] = scores[row &* outputs &+ k] }
             guard reader.differentiate(row) else { return false }
             for k in 0..<outputs { reader.scratch[k] += reader.outputs[k] * value }
-            curvature += bound * value * value
+            curvature += lossCurvature * value * value
         }
+        // The update's number, from a counter that all workers share.
         let t = workers.label()
         workers.record(staleness: t - readVersion, rank: rank)
         guard curvature > 0 else { return true }

@@ -1,5 +1,4 @@
-// dc-asgd: asynchronous SGD that corrects gradients for their delay (Zheng et al. 2017). The thread of each worker runs
-// this code.
+// dc-asgd: asynchronous SGD that corrects gradients for their delay (Zheng et al. 2017). Every worker runs this code.
 
 internal import Kernels
 package import Messaging
@@ -14,8 +13,8 @@ internal import SwitchModel
 /// decays in each step, so this form cannot take sparse steps.
 ///
 /// The correction undoes a share gamma lambda g g of the changes that other workers made since the read. With a large
-/// gradient, this share could exceed 1, and a single row could make the run diverge. So the share is limited to 1 / (1
-/// + tau), unless `limit=no` selects the paper's rule.
+/// gradient, this share could exceed 1, and a single row could make the run diverge. So the share is limited to
+/// 1 / (1 + tau), unless `limit=no` selects the paper's rule.
 package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     package static let facts = AlgorithmFacts.server(
         name: "dc-asgd", summary: "asgd that corrects each gradient for its delay",
@@ -37,6 +36,7 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
     private let lambda: Float
     private let limitsCorrection: Bool
     private let isAdaptive: Bool
+    /// The factor on the step size that depends on tau.
     let delayed: DelayedStep
     let optimizer: ServerOptimizer
     /// Scratch vectors for a run with an optimizer: the corrected gradient, and x_read - x_now. Only the thread that
@@ -80,7 +80,7 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
     /// Applies the dense gradient `g`, which a worker computed at the model `read`, to the current model `x`.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
         let size = delayed.size(stepSize, tau: tau)
-        let limit = limit(size, tau: tau)
+        let limit = largestFactor(size, tau: tau)
         if optimizer.hasNoOptimizer {
             return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
         }
@@ -100,7 +100,7 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         tau: UInt64
     ) {
         let size = delayed.size(stepSize, tau: tau)
-        let limit = limit(size, tau: tau)
+        let limit = largestFactor(size, tau: tau)
         let now = unsafe x.floats.baseAddress!
         guard optimizer.hasNoOptimizer else {
             // With an optimizer: correct the gradient in place, and then let `rows` take the optimizer's step.
@@ -120,8 +120,8 @@ package struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm 
         }
     }
 
-    /// The largest factor on x_now - x_read.
-    private func limit(_ stepSize: Float, tau: UInt64) -> Float {
+    /// The limit of lambda g g, the factor on x_now - x_read.
+    private func largestFactor(_ stepSize: Float, tau: UInt64) -> Float {
         limitsCorrection ? 1 / (stepSize * Float(1 + tau)) : .infinity
     }
 

@@ -1,5 +1,4 @@
-// buckwild: hogwild on a model with 8-bit or 16-bit parameters (De Sa et al. 2015). Every worker runs the loop of
-// hogwild.
+// buckwild: hogwild on a model with 8-bit or 16-bit parameters (De Sa et al. 2015). Every worker runs hogwild's loop.
 
 internal import DataRows
 public import Measurement
@@ -22,7 +21,7 @@ package struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
 
     let bits: Int
     let rounding: LowPrecisionRounding
-    private let loop: Hogwild
+    private let hogwild: Hogwild
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         bits = try settings.integer("bits", default: 8, in: 8...16)
@@ -31,8 +30,8 @@ package struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
         }
         rounding = try settings.choice("rounding", default: bits == 8 ? .carried : .drawn)
         try run.requireSharedMemory(for: Self.facts, isLinear: true)
-        var none = try NamedSettings(name: "hogwild", settings: "", at: settings.place)
-        loop = try Hogwild(&none, for: run)
+        var noSettings = try NamedSettings(name: "hogwild", settings: "", at: settings.place)
+        hogwild = try Hogwild(&noSettings, for: run)
     }
 
     var triesWorkerCounts: Bool { true }
@@ -41,7 +40,7 @@ package struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
 
     /// Runs the loop of hogwild on low-precision parameters.
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
-        try LowPrecisionTrainer(loop, bits: bits, rounding, run)
+        try LowPrecisionTrainer(hogwild, bits: bits, rounding, run)
     }
 }
 

@@ -16,15 +16,14 @@ enum LowPrecisionRounding: String, CaseIterable {
 }
 
 /// Runs Hogwild on a linear model with 8-bit or 16-bit parameters. After each segment, it copies the parameters to the
-/// run's float model.
+/// run's float model. A segment is the training between two possible evaluations.
 ///
 /// The range of the parameters is not known in advance, so the unit (the quantisation step) has to adapt. The first
 /// segment is therefore trained in parts that double in length. The initial unit is so large that the first, smallest
 /// part cannot overflow a parameter. After each part the unit is chosen again, and leaves room for the parameters to
 /// grow in proportion to the number of rows trained. After the first segment, the unit is adjusted once per segment.
 final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
-    // Sendable: only the coordinator changes the properties of this subclass, while no worker runs. Each worker has its
-    // own state.
+    // Sendable: only the coordinator changes these properties, while no worker runs. Each worker has its own state.
 
     /// The quantised parameters, with 8 or with 16 bits.
     fileprivate enum Codes {
@@ -37,7 +36,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     /// Minimum headroom: the representable range divided by the largest parameter.
     private static let leastRoom: Float = 1.25
 
-    private let loop: Hogwild
+    private let hogwild: Hogwild
     private let bits: Int
     private let rounding: LowPrecisionRounding
     private let codes: Codes
@@ -46,9 +45,9 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     private var segmentsDone = 0
     private var states: [WorkerState] = []
 
-    init(_ loop: Hogwild, bits: Int, _ rounding: LowPrecisionRounding, _ run: InPlaceSetup) throws(InputError) {
+    init(_ hogwild: Hogwild, bits: Int, _ rounding: LowPrecisionRounding, _ run: InPlaceSetup) throws(InputError) {
         guard let problem = run.plan.capabilities.linear else { preconditionFailure("\(run.problem) is not linear") }
-        self.loop = loop
+        self.hogwild = hogwild
         self.bits = bits
         self.rounding = rounding
         largestStep = problem.largestFirstStep
@@ -60,7 +59,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
             : .bits16(try LowPrecisionParameters(count: count, seed: seed))
         // Counts the rounding remainders, which each worker allocates later on its own thread.
         if rounding == .carried { try MemoryCount.add(MemoryLayout<UInt16>.stride * count, times: run.team.count) }
-        try super.init(loop, run)
+        try super.init(hogwild, run)
     }
 
     override func train(
@@ -68,7 +67,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
         var seconds = 0.0
         var isFinite = true
-        func train(_ index: Int, of count: Int) throws(InputError) {
+        func trainPart(_ index: Int, of count: Int) throws(InputError) {
             if !isFinite || segment.isOver { return }
             let part = Segment(
                 index: segment.index * count + index, count: segment.count * count, stepSize: segment.stepSize,
@@ -83,31 +82,35 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
             seconds += Double(monotonicNanoseconds() - start) / 1e9
         }
         if segmentsDone > 0 {
-            try train(0, of: 1)
+            try trainPart(0, of: 1)
         } else {
-            // Each part has at least one block of rows.
-            let blocks = max(1, workers.map(\.schedule.blockCount).max()!)
-            let halvings = min(
-                Self.mostHalvings, Int.bitWidth - 1 - max(1, blocks / segment.count).leadingZeroBitCount)
-            // A part (index, count) is piece `index` of `count` equal pieces. With 2 halvings, the parts are the first
-            // quarter, the second quarter and the second half.
-            let parts = [(0, 1 << halvings)] + (0..<halvings).reversed().map { (1, 2 << $0) }
-            /// The number of blocks that a worker has visited after a part.
-            func end(_ part: (index: Int, count: Int)) -> Int {
-                max(1, blocks * (part.index + 1) / (segment.count * part.count))
+            // A block is a group of rows that stay together in a worker's order. Each part has at least one block.
+            let blocksPerEpoch = max(1, workers.map(\.schedule.blockCount).max()!)
+            let log2OfBlocks = Int.bitWidth - 1 - max(1, blocksPerEpoch / segment.count).leadingZeroBitCount
+            let halvings = min(Self.mostHalvings, log2OfBlocks)
+            // A part is piece `index` of `count` equal pieces. With 2 halvings, the parts are the first quarter, the
+            // second quarter and the second half.
+            var parts: [(index: Int, count: Int)] = [(index: 0, count: 1 << halvings)]
+            for level in (0..<halvings).reversed() { parts.append((index: 1, count: 2 << level)) }
+            func blocksDone(after part: (index: Int, count: Int)) -> Int {
+                max(1, blocksPerEpoch * (part.index + 1) / (segment.count * part.count))
             }
-            let rows = workers.reduce(0) { sum, worker in
-                sum + worker.schedule.rowCount(inBlocks: 0..<min(end(parts[0]), worker.schedule.blockCount))
+            let firstBlocks = blocksDone(after: parts[0])
+            let firstRows = workers.reduce(0) { sum, worker in
+                sum + worker.schedule.rowCount(inBlocks: 0..<min(firstBlocks, worker.schedule.blockCount))
             }
-            timed { take(reach: segment.stepSize.value(0) * largestStep * Float(rows)) }
+            timed { quantizeModel(reach: segment.stepSize.value(0) * largestStep * Float(firstRows)) }
             states = try makeStates()
             for (k, part) in parts.enumerated() {
-                if k > 0 { timed { fit(room: room(from: end(parts[k - 1]), to: end(part))) } }
-                try train(part.0, of: part.1)
+                if k > 0 {
+                    let growth = room(from: blocksDone(after: parts[k - 1]), to: blocksDone(after: part))
+                    timed { chooseUnit(room: growth) }
+                }
+                try trainPart(part.index, of: part.count)
             }
         }
         segmentsDone += 1
-        timed { fit(room: room(from: segmentsDone, to: segmentsDone + 1)) }
+        timed { chooseUnit(room: room(from: segmentsDone, to: segmentsDone + 1)) }
         switch codes {
         case .bits8(let parameters): parameters.copy(to: run.model)
         case .bits16(let parameters): parameters.copy(to: run.model)
@@ -123,7 +126,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     }
 
     /// Quantises the run's float model. `reach` bounds how far the first part can move a parameter.
-    private func take(reach: Float) {
+    private func quantizeModel(reach: Float) {
         switch codes {
         case .bits8(let parameters): parameters.take(run.model, room: Self.leastRoom, reach: reach)
         case .bits16(let parameters): parameters.take(run.model, room: Self.leastRoom, reach: reach)
@@ -131,7 +134,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     }
 
     /// Chooses the unit again, so that the parameters can grow by the factor `room`.
-    private func fit(room: Float) {
+    private func chooseUnit(room: Float) {
         switch codes {
         case .bits8(let parameters): parameters.fit(room: room)
         case .bits16(let parameters): parameters.fit(room: room)
@@ -155,11 +158,12 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     /// The state of one worker, which only its own thread uses during a run.
     @safe private final class WorkerState: @unchecked Sendable {
         /// For each parameter, the fraction of a unit that this worker has not applied yet; empty with random rounding.
-        let parts: PageBuffer<UInt16>
+        let remainders: PageBuffer<UInt16>
+        /// The position in this worker's stream of random bits, for random rounding.
         let draws: UnsafeMutablePointer<DrawBits.Cursor>
 
         init(parameters: Int, _ rounding: LowPrecisionRounding, rank: Int, seed: UInt64) throws(InputError) {
-            parts = unsafe try CarriedRounding.makeParts(
+            remainders = unsafe try CarriedRounding.makeParts(
                 count: rounding == .carried ? parameters : 0, rank: rank, seed: seed)
             unsafe draws = .allocate(capacity: 1)
             let bits = DrawBits(seed: seed, rank: UInt32(rank), step: 0, for: .lowPrecision)
@@ -190,12 +194,13 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         guard case .linear(let floats) = worker.step else { preconditionFailure("not linear") }
         let state = states[worker.rank]
         @inline(__always) func run(_ codes: LowPrecisionParameters<some ParameterCode>) {
-            if state.parts.count > 0 {
-                let step = unsafe LowPrecisionStep(floats, on: codes, rounding: CarriedRounding(state.parts.pointer))
-                unsafe loop.run(worker, blocks: blocks, stepSize: stepSize, with: step)
+            if state.remainders.count > 0 {
+                let step = unsafe LowPrecisionStep(
+                    floats, on: codes, rounding: CarriedRounding(state.remainders.pointer))
+                unsafe hogwild.run(worker, blocks: blocks, stepSize: stepSize, with: step)
             } else {
                 let step = unsafe LowPrecisionStep(floats, on: codes, rounding: DrawnRounding(state.draws))
-                unsafe loop.run(worker, blocks: blocks, stepSize: stepSize, with: step)
+                unsafe hogwild.run(worker, blocks: blocks, stepSize: stepSize, with: step)
             }
         }
         switch codes {

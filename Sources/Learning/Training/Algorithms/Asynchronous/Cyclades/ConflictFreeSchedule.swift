@@ -18,10 +18,9 @@ internal import Platform
     }
 
     /// The rows per batch if only one worker trains. That worker checks the clock after each batch.
-    private static let rowsAlone = 2_048
+    private static let rowsPerSerialBatch = 2_048
 
-    /// The number of workers that are given rows. It is 1 if several workers would not be faster than one, and
-    /// otherwise all workers.
+    /// The number of workers that are given rows: all of them, or 1 if several would not be faster.
     let workers: Int
     let length: BatchLength
     let batches: Int
@@ -35,6 +34,7 @@ internal import Platform
         _ data: SparseDataset, in order: RowSchedule, haveAllInCommon: Bool, team: WorkerTeam
     ) throws(InputError) {
         let count = data.rowCount
+        // `order` lists blocks of consecutive rows. Expand them to single rows.
         let serial = try PageBuffer<UInt32>(count: count)
         var next = 0
         for block in 0..<order.blockCount {
@@ -49,7 +49,7 @@ internal import Platform
             ? .allInOne : try unsafe BatchLength(data, order: serial.pointer, count: count, workers: team.count)
         workers = length.speedup > 1 ? team.count : 1
         let workers = workers
-        let rowsPerBatch = length.speedup > 1 ? length.rows : Self.rowsAlone
+        let rowsPerBatch = length.speedup > 1 ? length.rows : Self.rowsPerSerialBatch
         batches = (count + rowsPerBatch - 1) / rowsPerBatch
         visits = try PageBuffer(count: count)
         starts = try PageBuffer(count: batches * workers + 1)
@@ -61,7 +61,7 @@ internal import Platform
             for batch in 0..<batches { unsafe starts.pointer[batch] = batch * rowsPerBatch }
             return
         }
-        let refusal = Locked<InputError?>(nil)
+        let failure = Locked<InputError?>(nil)
         team.run { rank in
             do throws(InputError) {
                 var graph = try ConflictGraph(features: data.featureCount)
@@ -70,10 +70,10 @@ internal import Platform
                     unsafe self.distribute(batch, places, order: serial.pointer, of: data.rows, &graph)
                 }
             } catch {
-                refusal.withLock { $0 = error }
+                failure.withLock { $0 = error }
             }
         }
-        if let error = refusal.withLock({ $0 }) { throw error }
+        if let error = failure.withLock({ $0 }) { throw error }
     }
 
     /// Distributes the rows of one batch among the workers. `places` are their positions in the serial order.
@@ -108,18 +108,20 @@ internal import Platform
 struct BatchLength {
     /// The cost of a barrier, as the number of nonzeros that a worker processes in the same time.
     private static let barrierWeight = 1_000
-    /// Batch lengths are compared on the first `trialRows` rows of the order. A batch has at least `fewest` rows.
+    /// Batch lengths are compared on the first `trialRows` rows of the order.
     private static let trialRows = 1 << 18
-    static let fewest = 64
+    private static let fewestRows = 64
+    /// A smaller expected speedup counts as none.
+    private static let leastSpeedup = 1.05
 
     let rows: Int
     /// The expected speedup over a single worker, estimated from counts of nonzeros; 1 if a single worker is as fast.
     let speedup: Double
-    /// The share of a batch's work that is in its largest connected component.
+    /// The share of a batch's work that is in its largest connected component: see `ConflictGraph`.
     let heaviestShare: Double
 
     /// The result if all rows are in one component.
-    static let allInOne = BatchLength(rows: fewest, speedup: 1, heaviestShare: 1)
+    static let allInOne = BatchLength(rows: fewestRows, speedup: 1, heaviestShare: 1)
 
     private init(rows: Int, speedup: Double, heaviestShare: Double) {
         self.rows = rows
@@ -136,13 +138,16 @@ struct BatchLength {
             unsafe graph.add(Int(order[place]), of: data.rows)
             let rows = place + 1
             let isPowerOfTwo = rows & (rows - 1) == 0
-            guard (rows >= Self.fewest && isPowerOfTwo) || rows == count else { continue }
-            let parallelCost = max(graph.heaviest, (graph.total + workers - 1) / workers) + Self.barrierWeight
+            guard (rows >= Self.fewestRows && isPowerOfTwo) || rows == count else { continue }
+            // A component cannot be split, so the slowest worker has at least the heaviest one.
+            let evenLoad = (graph.total + workers - 1) / workers
+            let parallelCost = max(graph.heaviest, evenLoad) + Self.barrierWeight
             let share = Double(graph.heaviest) / Double(graph.total)
             let speedup = Double(graph.total) / Double(parallelCost)
-            if speedup > max(1.05, best.speedup) {
+            if speedup > max(Self.leastSpeedup, best.speedup) {
                 best = BatchLength(rows: rows, speedup: speedup, heaviestShare: share)
             } else if best.speedup == 1 {
+                // No length has gained yet. Keep this share, which the record gives as the reason for one worker.
                 best = BatchLength(rows: rows, speedup: 1, heaviestShare: share)
             }
             // Larger batches would only increase the share of the largest component.
@@ -152,18 +157,16 @@ struct BatchLength {
     }
 }
 
-/// The connected components of a graph whose vertices are the rows of a batch. An edge joins two rows that share a
-/// feature.
+/// The connected components of a graph on the rows of a batch. An edge joins two rows that share a feature.
 ///
 /// An instance is reused for many batches without clearing `lastRow`.
 @safe struct ConflictGraph: ~Copyable {
     /// For each feature, the last row that had it. Rows count from 1, over all batches.
     private let lastRow: PageBuffer<UInt32>
     /// A union-find forest: for each row of the batch, an earlier row of its component, or the row itself if it is the
-    /// component's first.
+    /// component's first, its root.
     private var parents: [Int32] = []
-    /// For the first row of each component, the component's cost: its nonzeros, plus `rowWeight` for each row. 0 for
-    /// other rows.
+    /// For each root, its component's cost: its nonzeros, plus `rowWeight` for each row. 0 for other rows.
     private(set) var weights: [Int] = []
     /// The cost of the heaviest component.
     private(set) var heaviest = 0
@@ -191,31 +194,32 @@ struct BatchLength {
 
     /// Adds the next row of the batch.
     mutating func add(_ row: Int, of rows: CSRRows) {
-        let place = parents.count
-        var first = place
+        let vertex = parents.count
+        var root = vertex
         let range = unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1]
         var weight = range.count + Self.rowWeight
         total += weight
-        parents.append(Int32(place))
+        parents.append(Int32(vertex))
         weights.append(0)
-        let mark = rowsBefore + UInt32(place) + 1
+        let rowNumber = rowsBefore + UInt32(vertex) + 1
         for k in range {
-            let seen = unsafe lastRow.pointer + Int(rows.indices[k])
-            let last = unsafe seen.pointee
-            unsafe seen.pointee = mark
-            guard last > rowsBefore else { continue }
-            let other = self.first(Int(last - rowsBefore) - 1)
-            if other == first { continue }
+            let entry = unsafe lastRow.pointer + Int(rows.indices[k])
+            let previousNumber = unsafe entry.pointee
+            unsafe entry.pointee = rowNumber
+            let isInThisBatch = previousNumber > rowsBefore
+            guard isInThisBatch else { continue }
+            let otherRoot = first(Int(previousNumber - rowsBefore) - 1)
+            if otherRoot == root { continue }
             // The earlier row remains the first of the merged component.
-            let earlier = min(other, first)
-            let later = max(other, first)
+            let earlier = min(otherRoot, root)
+            let later = max(otherRoot, root)
             parents[later] = Int32(earlier)
-            weight += weights[other]
-            weights[other] = 0
-            first = earlier
+            weight += weights[otherRoot]
+            weights[otherRoot] = 0
+            root = earlier
         }
-        weights[first] += weight
-        heaviest = max(heaviest, weights[first])
+        weights[root] += weight
+        heaviest = max(heaviest, weights[root])
     }
 
     /// The first row of the component that contains `row`. Shortens the path to it.
@@ -231,15 +235,15 @@ struct BatchLength {
     /// The worker for each row of the batch. Components are assigned from heaviest to lightest, each to the worker with
     /// the smallest load so far.
     mutating func owners(workers: Int) -> [Int] {
-        let components = weights.indices.filter { weights[$0] > 0 }
-            .sorted { (weights[$1], $0) < (weights[$0], $1) }
+        let roots = weights.indices.filter { weights[$0] > 0 }
+            .sorted { a, b in weights[a] == weights[b] ? a < b : weights[a] > weights[b] }
         var loads = [Int](repeating: 0, count: workers)
         var owners = [Int](repeating: 0, count: count)
-        for first in components {
-            var least = 0
-            for worker in 1..<workers where loads[worker] < loads[least] { least = worker }
-            owners[first] = least
-            loads[least] += weights[first]
+        for root in roots {
+            var leastLoaded = 0
+            for worker in 1..<workers where loads[worker] < loads[leastLoaded] { leastLoaded = worker }
+            owners[root] = leastLoaded
+            loads[leastLoaded] += weights[root]
         }
         for row in owners.indices { owners[row] = owners[first(row)] }
         return owners

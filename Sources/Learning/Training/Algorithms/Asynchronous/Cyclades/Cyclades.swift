@@ -33,18 +33,19 @@ package struct Cyclades: SharedAlgorithm {
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try CycladesTrainer(run) }
 }
 
-/// The state of a run between segments. Only the coordinator uses it.
+/// The state of a run between segments (the training between two possible evaluations). Only the coordinator uses it.
 private final class CycladesTrainer: SharedTrainer {
     private let run: InPlaceSetup
     private let problem: LinearProblem
     /// The assignment of rows to workers. `fill` creates it.
     private var schedule: ConflictFreeSchedule!
     private let penalty: SparsePenalty?
-    /// One word per worker for random rounding, 128 bytes apart.
+    /// One word of random bits per worker, for rounding the penalty. They are 128 bytes apart, on separate cache lines.
     private let dithers: PageBuffer<UInt64>
     private static let ditherStride = 16
     /// The number of updates before the current epoch. Each update uses one row.
     private var updatesBefore: UInt64 = 0
+    /// The barrier of the latest segment, which counts the epoch's finished batches; nil before the first segment.
     private var rendezvous: Rendezvous?
     /// The time that assigning rows to workers took, which counts as part of the first epoch.
     private var searchSeconds = 0.0
@@ -53,14 +54,14 @@ private final class CycladesTrainer: SharedTrainer {
         guard let problem = run.plan.capabilities.linear else { preconditionFailure("\(run.problem) is not linear") }
         self.run = run
         self.problem = problem
-        // Counts the memory for the row order, the row visits, and each worker's table of the last row that used each
-        // feature.
+        // Counts the memory for the row order, the row visits, and each worker's `ConflictGraph`.
         try MemoryCount.add(16, times: problem.rowCount)
         try MemoryCount.add(4 * problem.parameterCount, times: run.team.count)
         penalty = try problem.rowPenalty()
         dithers = try PageBuffer(count: Self.ditherStride * run.team.count)
     }
 
+    /// Draws the order of the rows, and assigns them to workers.
     func fill() throws(InputError) {
         let options = run.plan.options
         let start = monotonicNanoseconds()
@@ -73,7 +74,10 @@ private final class CycladesTrainer: SharedTrainer {
     }
 
     var mostSegments: Int { max(1, schedule.batches) }
-    var updates: UInt64 { updatesBefore + UInt64(rendezvous.map { schedule.rows(before: $0.batches) } ?? 0) }
+    var updates: UInt64 {
+        guard let rendezvous else { return updatesBefore }
+        return updatesBefore + UInt64(schedule.rows(before: rendezvous.batches))
+    }
     var rowsDone: UInt64 { updates }
 
     func train(
@@ -89,22 +93,23 @@ private final class CycladesTrainer: SharedTrainer {
             unsafe problem.step(on: run.model, penalty, dither: dithers.pointer + worker * Self.ditherStride)
         }
         if first == 0 { updatesBefore = updates }
-        let t = updatesBefore
+        let epochStart = updatesBefore
         let rendezvous = Rendezvous(workers: schedule.workers, from: first, end: end)
         self.rendezvous = rendezvous
         let seconds = run.team.run(
             { rank in
                 guard rank < schedule.workers else { return }
-                unsafe Self.run(rank, of: schedule, from: first, rendezvous, segment, t: t, steps[rank])
+                unsafe Self.run(rank, of: schedule, from: first, rendezvous, segment, epochStart, steps[rank])
             }, whileWaiting: whileWaiting, every: 0.1)
-        return (seconds + (t == 0 && first == 0 ? searchSeconds : 0), !segment.halt.isRequested)
+        let isFirstOfRun = epochStart == 0 && first == 0
+        return (seconds + (isFirstOfRun ? searchSeconds : 0), !segment.halt.isRequested)
     }
 
-    /// Processes a worker's rows in the batches from `first` on, until `rendezvous` ends the segment. `t` counts the
-    /// updates before the epoch.
+    /// Processes a worker's rows in the batches from `first` on, until `rendezvous` ends the segment. `epochStart`
+    /// counts the updates before the epoch.
     private static func run(
         _ worker: Int, of schedule: ConflictFreeSchedule, from first: Int, _ rendezvous: Rendezvous,
-        _ segment: Segment, t: UInt64, _ step: LinearStep
+        _ segment: Segment, _ epochStart: UInt64, _ step: LinearStep
     ) {
         var batch = first
         repeat {
@@ -113,9 +118,9 @@ private final class CycladesTrainer: SharedTrainer {
             for k in visits.indices {
                 let visit = unsafe visits[k]
                 let row = Int(visit.row)
-                let t = t &+ UInt64(visit.place)
+                let t = epochStart &+ UInt64(visit.place)
                 // Derive the random bits for rounding the penalty from the update's number, so that they do not depend
-                // on which worker makes it.
+                // on which worker makes it. The factor, 2^64 over the golden ratio, spreads consecutive numbers evenly.
                 if let dither = unsafe step.dither { unsafe dither.pointee = t &* 0x9E37_79B9_7F4A_7C15 }
                 let derivative = unsafe step.loss.derivative(step.prediction(row), step.target(row))
                 unsafe step.apply(row, derivative: derivative, stepSize: segment.stepSize.value(t))

@@ -1,4 +1,4 @@
-// Makes Hogwild's plain updates on a dense network. The worker's thread uses this code.
+// Makes Hogwild's plain SGD updates on a dense neural network. The worker's thread uses this code.
 
 internal import Platform
 

@@ -9,6 +9,7 @@ final class DenseWorkerGradient: WorkerGradient {
     private let worker: SharedWorker
     private let model: SharedParameters
     private let source: any MinibatchGradients
+    /// Nil unless the model belongs to a host program: a user's C or Python code.
     private let hosted: HostedGradients?
     private let x: PageBuffer<Float>
     private let gradient: PageBuffer<Float>
@@ -18,15 +19,15 @@ final class DenseWorkerGradient: WorkerGradient {
     private var userOptimizer: OwnOptimizer?
     /// The size of the step that is written next.
     private var gamma: Float = 0
-    /// A copy of the model, taken just before a sampled update is written. Empty unless the run measures the gradient
-    /// error.
+    /// The model just before a sampled update is written. Empty unless the run measures the gradient error.
     private let xAtWrite: PageBuffer<Float>
     private let isAtomic: Bool
-    /// Whether a host program reads the shared model itself, and lists the parts of the gradient that it writes. A step
-    /// then costs these parts, and `gradient` is all zeros between steps.
-    private let isListed: Bool
+    /// Whether a host program reads the shared model itself, and lists the ranges of the gradient that it writes. A
+    /// step then visits only these ranges, and `gradient` is all zeros between steps.
+    private let listsRanges: Bool
     /// The parts of `gradient` that may be nonzero.
     private var ranges: [Range<Int>]
+    /// The writes that were checked for a lost update, and how many of them overwrote another worker's.
     private(set) var watched: (writes: UInt64, lost: UInt64) = (0, 0)
 
     init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
@@ -38,9 +39,9 @@ final class DenseWorkerGradient: WorkerGradient {
         source = try run.plan.makeGradients(batchSize: worker.batchSize)
         hosted = source.hosted
         let skipsZeros = run.sparsity?.skipsZeros ?? true
-        isListed = hosted?.canList == true && gradientProbe == nil && skipsZeros
+        listsRanges = hosted?.canList == true && gradientProbe == nil && skipsZeros
         ranges = [0..<run.model.count]
-        x = try PageBuffer(count: isListed ? 0 : run.model.count)
+        x = try PageBuffer(count: listsRanges ? 0 : run.model.count)
         gradient = try PageBuffer(count: run.model.count)
         clipNorm = run.plan.options.stepRule.clipNorm
         optimizer = run.optimizers.builtIn.dropFirst(worker.rank).first
@@ -49,16 +50,17 @@ final class DenseWorkerGradient: WorkerGradient {
         }
     }
 
-    var readsWhileComputing: Bool { isListed }
+    var readsWhileComputing: Bool { listsRanges }
 
     var copies: (read: UnsafeMutablePointer<Float>, again: UnsafeMutablePointer<Float>) {
         unsafe (x.pointer, xAtWrite.pointer)
     }
 
     func read(rows: Int, upcoming: Int?) {
-        // While writes are counted, the shared model holds counts. The worker still reads it, but keeps the trained x.
+        // To measure lost updates after training, workers count their writes in the shared model. The worker then
+        // still reads it, but into `gradient` as scratch space, so that x keeps the trained parameters.
         let copy = unsafe worker.isCountingWrites ? gradient.pointer : x.pointer
-        if !isListed { unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: copy, count: x.count) }
+        if !listsRanges { unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: copy, count: x.count) }
     }
 
     func readAgain() {
@@ -71,10 +73,10 @@ final class DenseWorkerGradient: WorkerGradient {
         if ranges.count > 1 && (clipNorm != nil || optimizer != nil) { removeOverlaps() }
         if let clipNorm { clip(to: clipNorm) }
         if let optimizer { convert(with: optimizer) }
-        // A host program's optimizer must not be called after its run.
+        // Writes are counted after the run, when a host program's optimizer must no longer be called.
         if let userOptimizer, !worker.isCountingWrites {
             unsafe userOptimizer.convert(gradient.pointer, at: x.pointer, stepSize: stepSize)
-            gamma = 1
+            gamma = 1  // `gradient` now holds the whole step.
         }
         return true
     }
@@ -96,12 +98,13 @@ final class DenseWorkerGradient: WorkerGradient {
         for range in ranges { unsafe scale(values + range.lowerBound, by: Float(limit / norm), count: range.count) }
     }
 
+    /// Replaces the gradient by the direction of the optimizer's step.
     private func convert(with optimizer: CoordinateOptimizer) {
         optimizer.beginStep()
         for range in ranges {
             let run = ParameterRun(first: range.lowerBound, count: range.count)
             unsafe optimizer.convert(
-                gradient.pointer + run.first, of: run, at: isListed ? nil : x.pointer, isDense: !isListed)
+                gradient.pointer + run.first, of: run, at: listsRanges ? nil : x.pointer, isDense: !listsRanges)
         }
     }
 
@@ -112,10 +115,10 @@ final class DenseWorkerGradient: WorkerGradient {
         if isRepeated { unsafe worker.batchRows.pointer[1] = worker.batchRows.pointer[0] }
         hosted?.announce(MinibatchName(seed: worker.seed, worker: worker.rank, step: Int(worker.updates)))
         let chosen = unsafe Span(_unsafeStart: worker.batchRows.pointer, count: isRepeated ? 2 : count)
-        if isListed {
+        if listsRanges {
             let listed = unsafe hosted?.listedGradient(at: model.pointer, chosen: chosen, into: gradient.pointer)
             ranges = listed ?? []
-            // After a failure the run ends, but a twin continues, and needs a gradient of zeros.
+            // A failure ends a run, but not its twin (its repeat on one thread), which needs a gradient of zeros.
             if listed == nil { unsafe gradient.pointer.update(repeating: 0, count: gradient.count) }
             return listed != nil
         }
@@ -131,8 +134,9 @@ final class DenseWorkerGradient: WorkerGradient {
                 unsafe addWhereNonzero(gradient.pointer, amount: countedWrite, to: model.pointer, count: model.count))
             return
         }
+        let checksOneWrite = hosted != nil && worker.probe != nil
         // The number of coordinates before the one whose write is checked for a lost update; negative if none is left.
-        var untilChecked = hosted != nil && worker.probe != nil ? randomPosition() : -1
+        var untilChecked = checksOneWrite ? randomPosition() : -1
         for range in ranges {
             if isAtomic {
                 for j in range where unsafe gradient.pointer[j] != 0 {
@@ -145,7 +149,7 @@ final class DenseWorkerGradient: WorkerGradient {
             }
             untilChecked -= range.count
             // This also keeps a range that is listed twice from being added twice.
-            if isListed { unsafe (gradient.pointer + range.lowerBound).update(repeating: 0, count: range.count) }
+            if listsRanges { unsafe (gradient.pointer + range.lowerBound).update(repeating: 0, count: range.count) }
         }
     }
 
@@ -162,8 +166,8 @@ final class DenseWorkerGradient: WorkerGradient {
         return Int(random.next(upperBound: UInt64(max(1, ranges.reduce(0) { $0 + $1.count }))))
     }
 
-    /// Also checks whether the write to one coordinate overwrites another worker's. This finds fewer losses than there
-    /// are. It serves only a host program's model, which must not be called outside its run to count them.
+    /// Like `add(_:in:)`, and checks whether the write to coordinate `checked` overwrites another worker's. This
+    /// misses some lost updates. It serves only a host program's model, which cannot count its writes after the run.
     private func add(_ scale: Float, in range: Range<Int>, watching checked: Int) {
         add(scale, in: range.lowerBound..<checked)
         if unsafe gradient.pointer[checked] != 0 {
@@ -176,7 +180,7 @@ final class DenseWorkerGradient: WorkerGradient {
     }
 }
 
-/// Lets a user's optimizer, which needs x to itself, step on a copy.
+/// Lets a user's optimizer step on a copy of x, because it needs a vector that no other thread changes.
 private struct OwnOptimizer {
     private let optimizer: any Optimizer
     private let moved, gradient: Vector

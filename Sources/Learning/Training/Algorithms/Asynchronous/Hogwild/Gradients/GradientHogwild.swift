@@ -15,25 +15,31 @@ struct GradientHogwild: SharedAlgorithm, AdjustsAutomaticStep {
     private let delayed: DelayedStep
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let layout: HogwildLayout = try settings.choice("layout")
-        let merge = settings.take("merge").map { "merge=\($0)" }
-        let settingForReplicas = layout == .auto || layout == .shared ? merge : "layout=\(layout.rawValue)"
-        if let found = settingForReplicas, found != "merge=adaptive" {
-            guard run.allowsReplicas else {
-                throw InputError(
-                    at: settings.place, found: "\(found) with an optimizer or clipping",
-                    expected: "layout=shared; layout=frequent takes only adagrad without clipping, "
-                        + "for a sparse linear model with one output and a batch size of 1")
-            }
-            throw InputError(
-                at: settings.place, found: "\(found) for \(run.problem.summary.objective)",
-                expected: "layout=shared: only linear models and ratings have replicas")
-        }
+        try Self.refuseReplicas(&settings, for: run)
         isAtomic = try Hogwild.isAtomic(&settings)
         delayed = try DelayedStep(&settings, workers: run.workers)
         try OptimizerStateSharing.check(&settings, for: run)
         try run.requireNativeClock(for: Self.facts)
         triesWorkerCounts = !run.capabilities.isHosted && !run.options.hasHostedSteps
+    }
+
+    /// Throws if a setting asks for copies of the model: a `layout` with replicas, or a `merge` that is not adaptive.
+    private static func refuseReplicas(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        let layout: HogwildLayout = try settings.choice("layout")
+        let merge = settings.take("merge").map { "merge=\($0)" }
+        let allowsOneModel = layout == .auto || layout == .shared
+        let settingForReplicas = allowsOneModel ? merge : "layout=\(layout.rawValue)"
+        guard let found = settingForReplicas, found != "merge=adaptive" else { return }
+        // The message names the obstacle: the kind of step, or else the kind of model.
+        guard run.allowsReplicas else {
+            throw InputError(
+                at: settings.place, found: "\(found) with an optimizer or clipping",
+                expected: "layout=shared; layout=frequent takes only adagrad without clipping, "
+                    + "for a sparse linear model with one output and a batch size of 1")
+        }
+        throw InputError(
+            at: settings.place, found: "\(found) for \(run.problem.summary.objective)",
+            expected: "layout=shared: only linear models and ratings have replicas")
     }
 
     var annealsLinearly: Bool { true }
@@ -50,6 +56,7 @@ extension GradientHogwild: GradientComparing, SharingOneModel, TwinnedInPlace {
     func remedies(for run: RunPlan) -> [SharingRemedy] { [] }
     func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm? { nil }
     var asksForCopies: Bool { false }
+    /// A twin repeats the run on one thread, without staleness. There is none if the step size depends on tau.
     var hasTwin: Bool { delayed.isConstant }
 
     func makeTwin(for run: InPlaceSetup) throws(InputError) -> any Twin {
@@ -58,5 +65,6 @@ extension GradientHogwild: GradientComparing, SharingOneModel, TwinnedInPlace {
 }
 
 extension Hogwild {
+    /// What runs as `hogwild` if workers cannot change the model straight from their rows.
     static var withoutRowSteps: (any SharedAlgorithm.Type)? { GradientHogwild.self }
 }

@@ -14,21 +14,22 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
 
     init(_ run: InPlaceSetup, isAtomic: Bool, delayed: DelayedStep = .constant) throws(InputError) {
         self.isAtomic = isAtomic
-        // By default every update gets time stamps, because reading the clock three times costs little compared to a
-        // dense gradient.
-        let stampsAll = run.plan.options.staleness == .sampled(every: nil) && run.sparsity?.sparseRows == nil
+        // By default every update gets time stamps, because three clock readings cost little next to a dense gradient.
+        let hasDefaultSampling = run.plan.options.staleness == .sampled(every: nil)
+        let stampsAll = hasDefaultSampling && run.sparsity?.sparseRows == nil
         try super.init(nil, run, recording: stampsAll ? .exact : nil, delayed: delayed)
         for worker in workers { loops.append(try GradientLoop(worker, run, isAtomic: isAtomic)) }
     }
 
-    /// Makes a twin that drives these workers from one thread.
+    /// Makes a twin: a run without staleness, which drives these workers from one thread.
     func asTwin() throws(InputError) -> any Twin {
         try InPlaceTwin(
             self, beginEpoch: { [loops] in loops[$0.rank].begin(0..<$0.schedule.blockCount) },
-            step: { [loops] worker, stepSize in loops[worker.rank].update(stepSize, nil, nil) != nil })
+            step: { [loops] worker, stepSize in loops[worker.rank].update(stepSize) != nil })
     }
 
-    /// A gradient can take seconds, so the worker checks the clock and the stop request after each update.
+    /// Trains on the worker's blocks of rows in `range`, and stamps the updates that fall into `windows`. A gradient
+    /// can take seconds, so the worker checks the clock and the stop request after each update.
     override func work(
         _ worker: SharedWorker, _ segment: Segment, _ range: Range<Int>, _ windows: ProbeWindows?,
         reportRows: (_ rows: Int) -> Void
@@ -43,7 +44,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         func nextUpdate(stampedBy clock: StampClock? = nil) -> GradientLoop.Update? {
             if segment.isOver { return nil }
             if let steps = segment.steps, worker.updates >= steps { return nil }
-            guard let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
+            guard let update = loop.update(segment.stepSize, clock: clock, mark: interruption) else { return nil }
             reportRows(update.rows)
             if worker.sawNonFinite { segment.halt.request() }
             return update
@@ -83,6 +84,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     override func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         try super.complete(&result, seconds: seconds, status: status)
         let watched = loops.reduce(0) { $0 + $1.gradient.watched.writes }
+        // Workers on a host program's model check some writes while they train. Other models count them afterwards.
         if watched > 0 {
             result.staleness.lostUpdateSamples = watched
             result.staleness.lostUpdateRate =
@@ -118,14 +120,17 @@ private final class GradientLoop {
     init(_ worker: SharedWorker, _ run: InPlaceSetup, isAtomic: Bool) throws(InputError) {
         self.worker = worker
         gradientProbe = run.plan.options.attached.gradientProbe
-        let needsNoCopy = run.sparsity?.stepsAlongRows == true && !isAtomic && worker.delay == nil
+        // Take the first kind of gradient that supports the run. The last one supports all runs.
+        let hasSingleSparseRows = run.sparsity?.stepsAlongRows == true
+        let stepDependsOnTau = worker.delay != nil
+        let needsNoCopy = hasSingleSparseRows && !isAtomic && !stepDependsOnTau
         if needsNoCopy, let table = try TableWorkerGradient(worker, run) {
             gradient = table
         } else if needsNoCopy, let rating = try RatingWorkerGradient(worker, run) {
             gradient = rating
         } else if let problem = run.sparsity?.sparseRows {
             gradient = try SparseWorkerGradient(problem, worker, run, isAtomic: isAtomic)
-        } else if worker.delay == nil, let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
+        } else if !stepDependsOnTau, let batch = try BatchWorkerGradient(worker, run, isAtomic: isAtomic) {
             gradient = batch
         } else {
             gradient = try DenseWorkerGradient(worker, run, isAtomic: isAtomic)
@@ -138,8 +143,10 @@ private final class GradientLoop {
     }
 
     /// Makes the next update. Returns nil if the remaining blocks do not fill a minibatch.
-    /// Without a clock, its times are 0. Reading the clock would wait for all cache misses.
-    func update(_ stepSize: EpochStepSize, _ clock: StampClock?, _ interruption: InterruptionMark?) -> Update? {
+    /// Without a clock, its times are 0. Callers pass one only to stamp, because reading it waits for all cache misses.
+    func update(
+        _ stepSize: EpochStepSize, clock: StampClock? = nil, mark interruption: InterruptionMark? = nil
+    ) -> Update? {
         let count = fillBatch()
         if count == 0 { return nil }
         // The step size depends on the global update count t. To avoid a shared counter, approximate t by this worker's
@@ -149,11 +156,13 @@ private final class GradientLoop {
         worker.delay?.beginRead()
         gradient.read(rows: count, upcoming: rows.first)
         var readEnd = clock?.now() ?? 0
+        // A short last minibatch takes a shorter step, so that all rows have the same weight.
         let isFinite = gradient.compute(rows: count, stepSize: gamma * Float(count) / worker.fullBatch)
         if gradient.readsWhileComputing { readEnd = clock?.now() ?? 0 }
         worker.slowdown?.stall(step: worker.updates)
         let wasInterrupted = interruption.map { $0.bits == 0 }
         let write = clock?.now() ?? 0
+        // For some updates, `gradientProbe` compares the gradients at the read and at the write.
         let isSampled = gradientProbe?.updatesUntilSample(after: worker.updates, rank: worker.rank) == 0
         if isSampled { gradient.readAgain() }
         if let delay = worker.delay { gradient.scaleStep(by: delay.beginWrite()) }
@@ -167,8 +176,8 @@ private final class GradientLoop {
         return Update(rows: count, readEnd: readEnd, write: write, wasInterrupted: wasInterrupted)
     }
 
-    /// Fills `worker.batchRows`, and returns their number. A minibatch that is not complete waits for the next segment,
-    /// unless the epoch ends.
+    /// Fills `worker.batchRows`, and returns their number. Returns 0 for an incomplete minibatch, whose rows wait for
+    /// the next blocks, unless the epoch ends.
     private func fillBatch() -> Int {
         let schedule = worker.schedule
         while worker.pendingRows < worker.batchSize {

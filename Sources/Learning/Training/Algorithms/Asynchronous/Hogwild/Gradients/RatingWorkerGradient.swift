@@ -10,8 +10,11 @@ internal import Platform
     /// Nil for plain SGD.
     private let optimizer: CoordinateOptimizer?
     private let clipNorm: Double?
+    /// The derivative of the loss by the prediction, and the gradient's values at the parameters in `runs`.
     private let derivatives, values: PageBuffer<Float>
+    /// The ranges of adjacent parameters that the rating changes.
     private let runs: PageBuffer<ParameterRun>
+    /// The size of the step that is written next.
     private var gamma: Float = 0
 
     /// Nil unless the problem has ratings.
@@ -49,6 +52,7 @@ internal import Platform
     func write() {
         let row = unsafe worker.batchRows.pointer[0]
         if let ones = unsafe worker.ones {
+            // The training is over, and workers count their writes in the model, to measure lost updates.
             worker.countedWrites += unsafe UInt64(step.addCountedWrites(row, ones: ones))
         } else {
             unsafe step.add(values.pointer, times: -gamma, toParametersOf: row)

@@ -6,12 +6,16 @@ internal import Platform
 internal import Synchronization
 
 /// A worker's `SparseGradients`, with reads and writes of a model that other workers change at the same time.
+///
+/// `gradients` holds one minibatch, in slot 0. `forEachRun` visits its ranges of adjacent parameters.
 @safe final class SparseWorkerGradient: WorkerGradient {
     private let worker: SharedWorker
     private let gradients: SparseGradients
-    /// The run's model and its kept copy. They are raw pointers, so that workers share no reference count.
+    /// The shared model, and the copy that was last saved as the result. As raw pointers, they have no reference count
+    /// that workers would share.
     private let model, kept: ParameterPointer
-    /// Each is empty unless `gradients` or the measurement of the gradient error needs it.
+    /// The model at the read, a vector of zeros for `gradients`, and the model at the write. Each is empty unless
+    /// `gradients` or the measurement of the gradient error needs it.
     private let x, zeros, xAtWrite: Vector
     private let isAtomic: Bool
     private var gamma: Float = 0
@@ -42,7 +46,8 @@ internal import Synchronization
         let chosen = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: rows)
         unsafe gradients.choose(chosen, in: model)
         unsafe copy(model, to: x)
-        // While writes are counted, the shared model holds counts, at which a network has other zeros in its gradient.
+        // To measure lost updates after training, workers count their writes in the shared model. Use the saved model
+        // then, because a neural network's gradient at the counts would be zero in other coordinates.
         if worker.isCountingWrites { unsafe copy(kept, to: x) }
         unsafe gradients.expect(upcoming, in: model)
     }
