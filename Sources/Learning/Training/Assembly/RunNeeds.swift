@@ -22,7 +22,7 @@ package struct RunNeeds: Sendable {
     package let bytes: Int
     /// The bytes that the extra runs of a study take in addition to `bytes`.
     package let studyBytes: Int
-    /// The initial step size, with `auto` resolved to a number.
+    /// The initial step size, with `auto` resolved to a number; 1 if the step size has no initial value.
     package let stepSize: Double
     /// The updates or rounds that the run is to make; nil if they are not known in advance.
     package private(set) var updates: Int?
@@ -46,19 +46,19 @@ package struct RunNeeds: Sendable {
     package init(problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions)
         throws(InputError)
     {
-        let plan = try RunParts.check(problem, workers: workers, options)
-        epochs = plan.run.options.epochs
-        stepSize = plan.step.size.start ?? 1
-        mayBeRepeated = plan.mayBeRepeated
-        isPlainSGDWithDelays = plan.isPlainSGDWithDelays
-        orderBytesPerUpdate = plan.orderBytesPerUpdate
-        plannedRows = plan.plannedRows
-        nominalSecondsPerRow = plan.nominalSecondsPerRow
-        hasTwin = plan.hasTwin
-        comparesGradients = plan.comparesGradients
-        switch plan.workers {
+        let parts = try RunParts.check(problem, workers: workers, options)
+        epochs = parts.run.options.epochs
+        stepSize = parts.step.size.start ?? 1
+        mayBeRepeated = parts.mayBeRepeated
+        isPlainSGDWithDelays = parts.isPlainSGDWithDelays
+        orderBytesPerUpdate = parts.orderBytesPerUpdate
+        plannedRows = parts.plannedRows
+        nominalSecondsPerRow = parts.nominalSecondsPerRow
+        hasTwin = parts.hasTwin
+        comparesGradients = parts.comparesGradients
+        switch parts.workers {
         case .inPlace:
-            ranks = plan.run.workers
+            ranks = parts.run.workers
             rankThreads = nil
             collective = nil
             isInPlace = true
@@ -67,19 +67,21 @@ package struct RunNeeds: Sendable {
             rankThreads = nil
             collective = rankPlan.exchange.name
         case .ranks(let rankPlan):
-            ranks = rankPlan.algorithm.ranks(workers: plan.run.workers)
+            ranks = rankPlan.algorithm.ranks(workers: parts.run.workers)
             collective = rankPlan.exchange.name
             coding = rankPlan.exchange.coding
-            hasDenseSteps = problem.hasSparseGradients && plan.passesPerStep > 0
+            hasDenseSteps = problem.hasSparseGradients && parts.passesPerStep > 0
             resolved[.collective] = rankPlan.exchange.chosenCollective
-            resolved[.codecTime] = options.clock.canonical(plan.run.codecTime(of: rankPlan.exchange.coding?.codec))
+            resolved[.codecTime] = options.clock.canonical(parts.run.codecTime(of: rankPlan.exchange.coding?.codec))
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
-            updates = rankPlan.counting == nil ? rankPlan.steps.total : nil
+            let knowsLength = rankPlan.counting == nil
+            updates = knowsLength ? rankPlan.steps.total : nil
         }
+        // Laying out a runner counts its bytes, but touches none of them.
         let team = try WorkerTeam(placement: .unpinned(workers: evaluators))
         let before = MemoryCount.bytes
-        let runner = try plan.layOut(team: team, ranks: nil, stop: StopRequest()).runner
+        let runner = try parts.layOut(team: team, ranks: nil, stop: StopRequest()).runner
         bytes = withExtendedLifetime(runner) { MemoryCount.bytes - before }
-        studyBytes = plan.studyBytes
+        studyBytes = parts.studyBytes
     }
 }

@@ -1,4 +1,6 @@
 // Decides which extra runs a staleness study can make for a run. The coordinator's thread uses this code.
+//
+// A control run changes one condition of the run, to time its effect. A twin repeats the updates without staleness.
 
 internal import DataRows
 internal import Measurement
@@ -13,14 +15,14 @@ extension RunParts {
         }
     }
 
-    /// Whether a `RunExplainer` can repeat this run. False for replays, and if the passes would need other processes.
+    /// Whether a `RunExplainer` can repeat this run. False for replays, and for runs over several processes.
     var mayBeRepeated: Bool { run.options.clock.processes == nil && run.options.replay == nil }
 
     /// Whether a study can also time variations after the run. It cannot with a host program's model or algorithm,
     /// which keeps a state for the latest run.
     private var mayBeTimed: Bool { mayBeRepeated && !run.capabilities.isHosted && run.options.algorithm.hosted == nil }
 
-    /// Whether a pass can measure the gradient error.
+    /// Whether a repeat of the run can measure the gradient error.
     var comparesGradients: Bool { mayBeTimed && (algorithm as? any GradientComparing)?.comparesGradients == true }
 
     /// The algorithm, if control runs can show where its workers spend their time. Nil with stragglers, which would
@@ -44,9 +46,8 @@ extension RunParts {
     /// Whether the algorithm does what `delayed-sgd` does with the same delays, apart from lost writes.
     var isPlainSGDWithDelays: Bool {
         let options = run.options
-        guard options.partition == nil, options.exchange.codec == nil, options.exchange.robustSetting == nil,
-            options.faults.isNone
-        else { return false }
+        let altersGradients = options.exchange.codec != nil || options.exchange.robustSetting != nil
+        guard options.partition == nil, !altersGradients, options.faults.isNone else { return false }
         if run.workers == 1, algorithm is any PlainWhenAlone {
             // On sparse rows, an optimizer of `delayed-sgd` may skip the parameters that a minibatch does not touch.
             let maySkip = options.stepRule.needsOptimizer && run.capabilities.sparseRows != nil
@@ -54,24 +55,27 @@ extension RunParts {
         }
         guard hasTwin else { return false }
         if run.workers > 1, (algorithm as? any SharingOneModel)?.asksForCopies == true { return false }
-        // `delayed-sgd` has one state for all gradients.
+        // `delayed-sgd` has one optimizer state for all gradients.
         if run.optimizerStateSharing == .own { return false }
         guard let server = algorithm as? any TwinnedByRanks else { return true }
         return server.delayed.isConstant && server.appliesEachGradientUnchanged
     }
 
-    /// The bytes for each update that twins keep at the same time. There are four orders: those of the run and of a
-    /// repeat, with room to grow, and two for one worker.
+    /// The bytes per update of the lists (`AppliedOrder`) that tell twins which worker made each update. Four exist at
+    /// once: those of the run and of a repeat, with room to grow, and two for one worker.
     var orderBytesPerUpdate: Int {
-        let bytesPerEntry = (algorithm as? any TwinnedByRanks)?.delayed.isConstant == false ? 6 : 2
+        // An entry has 2 bytes for the rank, and 4 for tau if the step size depends on it.
+        let storesTau = (algorithm as? any TwinnedByRanks)?.delayed.isConstant == false
+        let bytesPerEntry = storesTau ? 6 : 2
         return 5 * bytesPerEntry + 4
     }
 
     /// The bytes that a study's extra runs take in addition to those of one run: the finished run's model, and the
     /// further models and rows of the workers or runs that exist at once.
     var studyBytes: Int {
-        let model = run.problem.parameterCount.multiplied(by: MemoryLayout<Float>.stride)
-        return model + min(run.spareModelBytes, (model + run.movedBytes).multiplied(by: max(1, run.workers - 1)))
+        let modelBytes = run.problem.parameterCount.multiplied(by: MemoryLayout<Float>.stride)
+        let furtherBytes = (modelBytes + run.movedBytes).multiplied(by: max(1, run.workers - 1))
+        return modelBytes + min(run.spareModelBytes, furtherBytes)
     }
 
     /// The rows that the run is to train on, unless it ends early.
@@ -98,6 +102,7 @@ extension TrainingOptions {
 }
 
 extension RunPlan {
-    /// The memory that a study may spend on extra models. It is of the order of what the training itself takes.
+    /// The memory that a study may spend on extra models: the largest of 64 MiB, four models, and a float for each
+    /// nonzero of the rows. That is of the order of what the training itself takes.
     var spareModelBytes: Int { max(64 << 20, 16 * problem.parameterCount, 4 * problem.summary.train.nonzeros) }
 }

@@ -13,6 +13,7 @@ extension RunParts {
             if plan.algorithm.largestStaleness != nil { traits.insert(.boundsStaleness) }
             if exchange.hasServer { traits.insert(.hasServer) }
             if exchange.chosenCollective != nil { traits.insert(.choosesCollective) }
+            // Without a codec, lists of nonzeros only count on a modelled network.
             let omitsZeros = exchange.coding?.omitsZeros ?? (exchange.sendsLists && run.hasPorts)
             if omitsZeros { traits.insert(.omitsZeros) }
             if exchange.coding != nil && run.options.lacksCodecTime { traits.insert(.lacksCodecTime) }

@@ -25,13 +25,14 @@ extension RunParts {
         return run.options.clock.kind.isVirtual ? 1e-6 : 0.1e-6
     }
 
-    /// The passes over all parameters for each minibatch.
+    /// The passes over all parameters for each minibatch: 0 for sparse steps, 1 for dense ones, and 3 with a codec.
     var passesPerStep: Double {
         guard case .ranks(let plan) = workers else {
             let rule = run.options.stepRule
             return rule.needsOptimizer && !rule.hasSparseOptimizer ? 1 : 0
         }
-        if plan.listedRows != nil { return 0 }
+        let takesSparseSteps = plan.listedRows != nil
+        if takesSparseSteps { return 0 }
         switch plan.store {
         case .derivatives, .coordinates: return 0
         case .vectors, nil: return plan.exchange.coding == nil ? 1 : 3

@@ -16,6 +16,8 @@ struct RunParts {
     let shuffleSeconds: Double?
     /// The bytes that the algorithm reserved when it was created.
     private let algorithmBytes: Int
+    /// Shuffling this many bytes of rows is slow, so `resolve` first checks that the run can start.
+    private static let slowShuffleBytes = 64 << 20
 
     /// The workers, with the algorithm that they run.
     enum Workers {
@@ -38,13 +40,14 @@ struct RunParts {
     /// Tells a host program that the run begins. Call this before the first gradient or evaluation.
     func announceBeginning() { run.capabilities.host?.beginRun(announcing: beginning) }
 
+    /// The request RELAXED_BEGIN of relaxed.h.
     private var beginning: HostCall {
         let options = run.options
-        let facts = run.options.algorithm.facts
-        let hasClients = updatesAreRounds || options.algorithm.kind.isFederated
-        let steps: HostCall.Steps =
-            if hasClients { .ofClients } else if facts.evaluates == .rank0 { .same } else { .own }
-        return .begin(seed: options.seed, hasClients: options.partition?.groupColumn != nil, steps: steps)
+        let makeSameSteps = options.algorithm.facts.evaluates == .rank0
+        let hasRoundsOfServer = updatesAreRounds || options.algorithm.kind.isFederated
+        let steps: HostCall.Steps = if hasRoundsOfServer { .ofClients } else if makeSameSteps { .same } else { .own }
+        let columnNamesClients = options.partition?.groupColumn != nil
+        return .begin(seed: options.seed, hasClients: columnNamesClients, steps: steps)
     }
 
     /// Checks the options, builds the algorithm and chooses the parts of the run. Throws if the run cannot work.
@@ -59,33 +62,39 @@ struct RunParts {
             options.attached.places = places
         }
         let unshuffled = try RunPlan.checked(problem, workers: workers, options)
-        // Shuffling many rows is slow, so check first that the run can start.
-        if let team, unshuffled.movedBytes >= 1 << 26 {
+        if let team, unshuffled.movedBytes >= slowShuffleBytes {
             _ = try check(problem, workers: workers, options).layOut(team: team, ranks: nil, stop: StopRequest())
         }
         let start = monotonicNanoseconds()
         var run = try team.map(unshuffled.movingRows) ?? unshuffled
-        let shuffleSeconds = run.options.order != run.order ? Double(monotonicNanoseconds() - start) / 1e9 : nil
+        let hasMovedRows = run.options.order != run.order
+        let shuffleSeconds = hasMovedRows ? Double(monotonicNanoseconds() - start) / 1e9 : nil
 
         let (algorithm, bytes) = try run.makeAlgorithm()
         let mode = run.executionMode(of: algorithm)
-        try run.checkThreads(mode)
-        if case .byMessages(let algorithm) = mode {
-            try run.refuseComputeTrace(inSharedMemory: false)
-            try run.checkOrder(of: algorithm)
-        } else {
-            try run.refuseComputeTrace(inSharedMemory: true)
-            try run.refuseSettingsInSteps(for: algorithm)
-        }
+        try refuseUnsupportedOptions(of: run, algorithm, mode)
+        // Only to throw early if the given initial parameters cannot be used.
         if options.startParameters != nil { _ = try run.startParameters() }
         // The step size is computed from the rows in their original order, so that shuffling cannot change it.
         var step = try unshuffled.resolvedStepSize(of: algorithm)
         if team != nil { (run, step.size) = try run.agreeing(on: step.size) }
-        if shuffleSeconds != nil && unshuffled.releasesRows { unshuffled.releaseRows(except: []) }
+        if hasMovedRows && unshuffled.releasesRows { unshuffled.releaseRows(except: []) }
         return RunParts(
-            run: run, step: step, workers: try Self.workers(of: run, mode, step.size),
-            shuffleSeconds: shuffleSeconds,
+            run: run, step: step, workers: try Self.workers(of: run, mode, step.size), shuffleSeconds: shuffleSeconds,
             algorithmBytes: bytes)
+    }
+
+    private static func refuseUnsupportedOptions(
+        of run: RunPlan, _ algorithm: any TrainingAlgorithm, _ mode: ExecutionMode
+    ) throws(InputError) {
+        try run.checkThreads(mode)
+        if case .byMessages(let messageAlgorithm) = mode {
+            try run.refuseComputeTrace(inSharedMemory: false)
+            try run.checkOrder(of: messageAlgorithm)
+        } else {
+            try run.refuseComputeTrace(inSharedMemory: true)
+            try run.refuseSettingsInSteps(for: algorithm)
+        }
     }
 
     /// A plan that is only used to check a run and its memory, not to execute it.
@@ -106,7 +115,8 @@ struct RunParts {
                 return .ranks(try RankPlan(run, algorithm, step))
             }
             try order.check(server.plan, server.serverFacts, step)
-            // The algorithm keeps the original plan, so it computes its gradients as in the recorded run.
+            // A replay runs on a virtual clock on which nothing takes time. The algorithm keeps the original plan, so
+            // it computes its gradients as in the recorded run.
             var options = run.options
             options.clock = ClockOptions()
             options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
@@ -119,6 +129,7 @@ struct RunParts {
 
     /// Makes the runner and its buffers without touching them. Also returns the expected peak memory of the process.
     ///
+    /// `team` evaluates, and also trains in shared memory. `ranks` are the threads of ranks that exchange messages.
     /// Throws if the run does not fit into memory.
     func layOut(
         team: WorkerTeam, ranks: WorkerTeam?, stop: StopRequest

@@ -15,6 +15,7 @@ extension RunPlan {
         try requireSame(options.faults.traceNumbers, "other absences", "the trace of \(Setting.faults)", in: group)
         let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation)
         let all = try group.share(ControlMessage(own)).map { $0.first(type(of: own)) }
+        // All take the smallest step size, and the evaluation period of process 0.
         var options = options
         var stepSize = stepSize
         stepSize.start = all.map(\.step).min()
@@ -42,6 +43,7 @@ extension RunPlan {
         else { return [] }
         let graph = try choice.make(workers: workers, seed: options.seed)
         return (0..<workers).flatMap { rank -> [Double] in
+            // -1 stands for a slot without a neighbour.
             let targets: [Double] = graph.slots(of: rank, round: 0).map { Double($0 ?? -1) }
             return [Double(targets.count)] + targets + (graph.weights(of: rank, round: 0) ?? [])
         }

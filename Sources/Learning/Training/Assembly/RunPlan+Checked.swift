@@ -5,7 +5,8 @@ internal import Messaging
 internal import Platform
 
 extension RunPlan {
-    /// Throws if an option is out of range. Options that the algorithm does not support are ignored.
+    /// The plan of a run, with its defaults filled in. Throws if an option is out of range. Options that the algorithm
+    /// does not support are ignored.
     static func checked(
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
     ) throws(InputError) -> RunPlan {
@@ -34,7 +35,8 @@ extension RunPlan {
     /// Throws if `--compute-trace` is given, but the steps are too short to be timed individually.
     func refuseComputeTrace(inSharedMemory: Bool) throws(InputError) {
         let isLinear = capabilities.linear != nil
-        let hasShortSteps = inSharedMemory || (isLinear && options.algorithm.facts.evaluates == .window)
+        let serverHoldsModel = options.algorithm.facts.evaluates == .window
+        let hasShortSteps = inSharedMemory || (isLinear && serverHoldsModel)
         guard options.keepsComputeTrace, hasShortSteps else { return }
         throw InputError(
             at: .computeTrace,
@@ -48,7 +50,8 @@ extension RunPlan {
         if options.algorithm.facts.ownSettings.contains(.steps) { options.steps = nil }
         guard let setting = options.settingInSteps else { return }
         let fallsLinearly = options.stepSize.annealing == .linear() && options.stepSize.power == .constant
-        if setting == .stepSize, fallsLinearly, (algorithm as? any SharedAlgorithm)?.annealsLinearly == true { return }
+        let supportsLinearFall = (algorithm as? any SharedAlgorithm)?.annealsLinearly == true
+        if setting == .stepSize, fallsLinearly, supportsLinearFall { return }
         let value = setting == .stepSize ? "\(options.stepSize) with " : ""
         throw InputError(
             at: setting, found: "\(value)\(options.algorithm.name), which counts only epochs",
@@ -58,8 +61,8 @@ extension RunPlan {
     /// Throws if the order of the updates is to be recorded or replayed, but the algorithm has no single order.
     func checkOrder(of algorithm: any MessageAlgorithm) throws(InputError) {
         guard options.recordsOrder || options.replay != nil else { return }
-        // With several windows, each has its own order, and a worker may read one window before an update and another
-        // one after it.
+        // A window holds a part of a server's model. With several windows, each has its own order, and a worker may
+        // read one window before an update and another one after it.
         if (algorithm as? any GradientServerAlgorithm)?.layout.windowCount == 1 { return }
         throw InputError(
             at: options.replay == nil ? .recordOrder : .replay, found: "\(Setting.algorithm) \(options.algorithm)",
@@ -97,8 +100,9 @@ extension RunPlan {
         else { return options.epochs }
         let steps = steps(of: algorithm)
         let epochs = Double(steps.total) * steps.rows / rowsPerEpoch
-        // Subtract a little, so that a rounding error does not add an epoch.
-        return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
+        let roundingError = 1e-9  // must not add an epoch
+        let mostEpochs = 1e9
+        return max(1, Int(min(mostEpochs, (epochs - roundingError).rounded(.up))))
     }
 
     /// The epochs in which even the worker with the fewest rows makes its `steps`.
@@ -107,8 +111,9 @@ extension RunPlan {
         let rows = (0..<workers).map {
             Partition(rowCount: rowCount, blockLength: blockLength, rank: $0, workers: workers).rowCount
         }
-        let perEpoch = (Double(max(1, rows.min() ?? 1)) / Double(max(1, options.rowsPerUpdate))).rounded(.up)
-        return max(1, Int((Double(steps) / perEpoch).rounded(.up)))
+        let fewestRows = max(1, rows.min() ?? 1)
+        let stepsPerEpoch = (Double(fewestRows) / Double(max(1, options.rowsPerUpdate))).rounded(.up)
+        return max(1, Int((Double(steps) / stepsPerEpoch).rounded(.up)))
     }
 
     /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.

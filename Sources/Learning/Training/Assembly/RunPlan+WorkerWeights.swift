@@ -3,7 +3,8 @@
 internal import Platform
 
 extension RunPlan {
-    /// See `TrainingRun.whyWorkersCountEqually`. The workers must have unequal numbers of rows.
+    /// A phrase that says why all workers count the same; nil if the run weights them by their rows. Call this only if
+    /// the workers have unequal numbers of rows.
     func whyWorkersCountEqually() throws(InputError) -> String? {
         let effect = "each worker counts the same, however many rows it has"
         if hasEqualVotes, let rule = options.exchange.aggregate {

@@ -45,10 +45,12 @@ extension RunRecord {
             return "the run is too short to try more (\(option) changes it)"
         }
 
+        /// The choice as an entry of the record, with a sentence that explains it.
         package var figure: AlgorithmFigure {
             let isEstimate = trial.isEmpty && estimates != nil
             let verb = if isEstimate { "should be" } else if workers == 1 { "is" } else { "are" }
-            let verdict = trial.isEmpty && !isEstimate ? "\(verb) used" : "\(verb) best"
+            let wasCompared = !trial.isEmpty || isEstimate
+            let verdict = wasCompared ? "\(verb) best" : "\(verb) used"
             var text: FigureText =
                 "\(workers) worker\(workers == 1 ? "" : "s") \(verdict) for this job, of up to \(cores) ("
             if isEstimate {
@@ -60,8 +62,10 @@ extension RunRecord {
                 let layout = speed.workers == 1 ? nil : speed.layout.map { " \($0)" }
                 text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)\(layout ?? "")"
             }
-            if trial.contains(where: { $0.workers > workers && $0.rowsPerSecond > chosenSpeed }) {
-                text += "; more workers must gain \(Int((100 * (Shortlist.minSpeedUp - 1)).rounded()))%"
+            let moreWereFaster = trial.contains { $0.workers > workers && $0.rowsPerSecond > chosenSpeed }
+            if moreWereFaster {
+                let requiredPercent = Int((100 * (Shortlist.minSpeedUp - 1)).rounded())
+                text += "; more workers must gain \(requiredPercent)%"
             }
             text += "); \(Setting.workers.description) sets their number"
             return AlgorithmFigure("workerChoice", self, text: text, isRemark: true)

@@ -29,14 +29,15 @@ extension TrainingOptions {
         }
         // The total number of evaluations or of visited rows must fit an Int, too.
         try require((1...1_000_000_000).contains(epochs), .epochs, epochs, "1 to 1000000000")
-        try require((1...1_000_000_000).contains(rounds ?? 1), .rounds, rounds ?? 1, "1 to 1000000000")
+        if let rounds { try require((1...1_000_000_000).contains(rounds), .rounds, rounds, "1 to 1000000000") }
         try require(
             (1...Int(Int32.max)).contains(batchSize), .batchSize, batchSize, "1 to \(Int32.max)")
         try require(
             (0...1_000_000).contains(evaluationsPerEpoch), .evaluationsPerEpoch, evaluationsPerEpoch,
             "0 to 1000000")
+        let stopsByLoss = targetLoss != nil || patience != nil
         try require(
-            evaluationsPerEpoch > 0 || targetLoss == nil && patience == nil, .evaluationsPerEpoch,
+            evaluationsPerEpoch > 0 || !stopsByLoss, .evaluationsPerEpoch,
             "0 with \(Setting.targetLoss) or \(Setting.earlyStop)", "at least 1")
         if let targetAccuracy {
             let setting = Setting("target-accuracy")
@@ -44,11 +45,9 @@ extension TrainingOptions {
             try require(targetAccuracy > 0 && targetAccuracy <= 1, setting, targetAccuracy, "above 0 and at most 1")
         }
         precondition(epochsPerEvaluation >= 1, "epochsPerEvaluation is \(epochsPerEvaluation)")
-        try require(targetLoss?.isFinite ?? true, .targetLoss, targetLoss ?? 0, "a number")
-        try require(
-            maxSeconds.map { $0 > 0 && $0.isFinite } ?? true, .maxSeconds, maxSeconds ?? 0,
-            "a positive number")
-        try require((patience ?? 1) >= 1, .earlyStop, patience ?? 1, "at least 1")
+        if let targetLoss { try require(targetLoss.isFinite, .targetLoss, targetLoss, "a number") }
+        if let limit = maxSeconds { try require(limit > 0 && limit.isFinite, .maxSeconds, limit, "a positive number") }
+        if let patience { try require(patience >= 1, .earlyStop, patience, "at least 1") }
         if let every = staleness.givenPeriod {
             try require((1...1_000_000_000).contains(every), .stalenessEvery, every, "1 to 1000000000")
         }
@@ -61,23 +60,21 @@ extension TrainingOptions {
         let decay = rule.weightDecay
         try require(
             decay >= 0 && Float(decay).isFinite, .weightDecay, decay, "at least 0, finite as a float")
-        try require(
-            rule.denseShare.map { $0 > 0 && Float($0).isNormal } ?? true, .denseShare, rule.denseShare ?? 0,
-            "a number above 0")
-        try require(
-            rule.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, rule.clipNorm ?? 0,
-            "above 0")
+        if let share = rule.denseShare {
+            try require(share > 0 && Float(share).isNormal, .denseShare, share, "a number above 0")
+        }
+        if let norm = rule.clipNorm { try require(norm > 0 && norm.isFinite, .clipGradient, norm, "above 0") }
         let warmUp = rule.warmUpEpochs
         try require(warmUp >= 0 && warmUp.isFinite, .warmUp, warmUp, "at least 0 epochs")
-        try require(startSpread.map { $0 > 0 && $0 <= 1e9 } ?? true, .start, startSpread ?? 0, "above 0, at most 1e9")
+        if let spread = startSpread { try require(spread > 0 && spread <= 1e9, .start, spread, "above 0, at most 1e9") }
         try checkSteps()
         try clock.checkTimes()
         let facts = algorithm.facts
         if !faults.isNone && !facts.options.contains(.faults) {
-            let others = Algorithm.builtIn.map { $0.facts }.filter { $0.options.contains(.faults) }
+            let supporting = Algorithm.builtIn.map { $0.facts }.filter { $0.options.contains(.faults) }
             throw InputError(
                 at: .faults, found: "\(faults) with \(algorithm.name), \(facts.underFaults)",
-                expected: others.map(\.name).joined(separator: ", "))
+                expected: supporting.map(\.name).joined(separator: ", "))
         }
     }
 }

@@ -1,4 +1,7 @@
 // Derives the options of a tuning trial, a pilot or a control run from those of a run.
+//
+// A tuning trial tries one step size. A pilot trains on a sample of the rows. `attached.probing` asks for extra
+// evaluations of the loss between the regular ones.
 
 internal import DataRows
 internal import Messaging
@@ -10,8 +13,8 @@ extension TrainingOptions {
     /// whether the loss ever rose.
     private var evaluationsOfTrial: Int { hasTarget ? 24 : 6 }
 
-    /// The options for a tuning trial: no stop rules, no padding, and enough evaluations of the training loss to show
-    /// its curve. If the user asked for more evaluations, they are kept.
+    /// The options for a tuning trial: no stop rules, no padding of gradients, and enough evaluations of the training
+    /// loss to show its curve. If the user asked for more evaluations, they are kept.
     package func forTuningTrial(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
         trial.clock.removePadding()
@@ -28,13 +31,14 @@ extension TrainingOptions {
         trial.samplesTrainingRows =
             problem.rowCount >= EvaluationBudget.fewRows && (!hasTarget || problem.summary.test != nil)
         // A host program's model gets fewer evaluations, because their cost is unknown.
-        let wanted = evaluationsOfTrial / (problem.capabilities.isHosted ? 3 : 1)
+        let evaluations = evaluationsOfTrial / (problem.capabilities.isHosted ? 3 : 1)
         if let steps, evaluationsPerEpoch <= 1 {
-            trial.stepsPerEvaluation = min(stepsPerEvaluation ?? steps, max(1, steps / wanted))
+            trial.stepsPerEvaluation = min(stepsPerEvaluation ?? steps, max(1, steps / evaluations))
             trial.evaluationsPerEpoch = 1
         } else if stepsPerEvaluation == nil {
-            trial.evaluationsPerEpoch = max(evaluationsPerEpoch, (wanted - 1) / max(1, epochs) + 1)
-            trial.epochsPerEvaluation = hasTarget ? 1 : max(1, epochs / wanted)
+            let perEpochRoundedUp = (evaluations - 1) / max(1, epochs) + 1
+            trial.evaluationsPerEpoch = max(evaluationsPerEpoch, perEpochRoundedUp)
+            trial.epochsPerEvaluation = hasTarget ? 1 : max(1, epochs / evaluations)
         }
         if trial.pausesDelayClients {
             trial.evaluationsPerEpoch = 0
@@ -43,7 +47,8 @@ extension TrainingOptions {
         return trial
     }
 
-    /// The same training without stop rules, logs and traces. It pauses after each epoch.
+    /// The same training without stop rules, logs and traces. It pauses after each epoch, unless that would delay
+    /// asynchronous clients.
     package var withoutOutputs: TrainingOptions {
         var pass = self
         pass.targetLoss = nil
@@ -80,7 +85,8 @@ extension TrainingOptions {
             single.partition = nil
             single.attached.rowGroups = nil
         }
-        if (try? RunParts.check(problem, workers: 1, single)) == nil {
+        let runsAlone = (try? RunParts.check(problem, workers: 1, single)) != nil
+        if !runsAlone {
             single.algorithm = Algorithm(GradientAggregation.self)
             single.exchange = ExchangeOptions()
         }
@@ -103,32 +109,33 @@ extension TrainingOptions {
     /// The options for a pilot on a sample of the rows. The pilot makes the same kind of steps as the run, and measures
     /// nothing. Its result depends neither on the run's seed nor on the machine.
     package func forPilot(sendsMessages: Bool) throws(InputError) -> TrainingOptions {
-        var trial = TrainingOptions(algorithm)
-        trial.batchSize = batchSize
-        trial.order = order
-        trial.orderVariant = orderVariant
-        trial.stepRule = stepRule
-        trial.optimizerKinds = optimizerKinds
-        trial.exchange = exchange
-        trial.startParameters = startParameters
-        trial.searchesLine = searchesLine
-        trial.derived.shareOfUsualBatch = derived.shareOfUsualBatch
-        trial.evaluationsPerEpoch = 0
-        trial.trainLoss = .never
-        trial.staleness = .off
-        trial.attached.probing = .off
-        trial.epochs = epochs
-        trial.stepSize = stepSize
-        if partition?.groupColumn == nil { trial.partition = partition }
+        var pilot = TrainingOptions(algorithm)
+        pilot.batchSize = batchSize
+        pilot.order = order
+        pilot.orderVariant = orderVariant
+        pilot.stepRule = stepRule
+        pilot.optimizerKinds = optimizerKinds
+        pilot.exchange = exchange
+        pilot.startParameters = startParameters
+        pilot.searchesLine = searchesLine
+        pilot.derived.shareOfUsualBatch = derived.shareOfUsualBatch
+        pilot.evaluationsPerEpoch = 0
+        pilot.trainLoss = .never
+        pilot.staleness = .off
+        pilot.attached.probing = .off
+        pilot.epochs = epochs
+        pilot.stepSize = stepSize
+        if partition?.groupColumn == nil { pilot.partition = partition }
         guard sendsMessages else {
-            trial.maxSeconds = clock.kind.isModel ? nil : maxSeconds
-            trial.exchange.collective = nil
-            return trial
+            pilot.maxSeconds = clock.kind.isModel ? nil : maxSeconds
+            pilot.exchange.collective = nil
+            return pilot
         }
-        trial.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
-        trial.clock.computeSeconds = 1
+        // On this clock, every gradient takes the same time, and messages take none.
+        pilot.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+        pilot.clock.computeSeconds = 1
         // Without a codec, all collectives give the same sum, and some do not work on this clock.
-        if exchange.codec == nil { trial.exchange.collective = nil }
-        return trial
+        if exchange.codec == nil { pilot.exchange.collective = nil }
+        return pilot
     }
 }

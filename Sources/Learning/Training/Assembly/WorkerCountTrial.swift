@@ -5,8 +5,8 @@ internal import DataRows
 package import Measurement
 package import Platform
 
-/// Times a few worker counts on the run's problem. For `hogwild` on sparse rows it also times layouts, which an
-/// estimate shortlists first. If the job is too short for a trial, the estimate decides alone.
+/// Times a few worker counts on the run's problem. For `hogwild` on sparse rows it also times layouts, which say
+/// what the workers share of the model. An estimate shortlists those first, and decides alone if the job is too short.
 package struct WorkerCountTrial {
     /// Returns the rows per second of N `workers` in a layout, or nil if they cannot run.
     package typealias Timing = @Sendable (_ workers: Int, _ layout: String?) -> Double?
@@ -58,7 +58,8 @@ package struct WorkerCountTrial {
         -> Bool
     {
         guard estimates.count > 1, let best = estimates.map(\.rowsPerSecond).max() else { return false }
-        return min(Double(options.epochs) * Double(rows) / best, options.maxSeconds ?? .infinity) >= minRunSeconds
+        let runSeconds = Double(options.epochs) * Double(rows) / best
+        return min(runSeconds, options.maxSeconds ?? .infinity) >= minRunSeconds
     }
 
     /// Returns the fastest number of workers. If `timesLayouts` is false and an estimate is available, no trial is
@@ -69,20 +70,20 @@ package struct WorkerCountTrial {
         }
         let start = monotonicNanoseconds()
         let distances = CoreDistances(try place(cores))
-        let estimated = choosesLayout ? LayoutEstimate(plan, problem, distances)?.candidates(cores: cores) : nil
-        let estimates = estimated.map(Self.bestOfEachCount)
+        let candidates = choosesLayout ? LayoutEstimate(plan, problem, distances)?.candidates(cores: cores) : nil
+        let estimates = candidates.map(Self.bestOfEachCount)
         var timed: [WorkerCandidate] = []
-        if let estimated, let estimates {
+        if let candidates, let estimates {
             if timesLayouts, Self.isWorthwhile(after: estimates, rows: problem.rowCount, plan.options) {
-                let best = estimates.reduce(1) { max($0, $1.rowsPerSecond) }
-                timed = time(Shortlist(estimated: estimated), runSeconds: rows / best)
+                let bestRowsPerSecond = estimates.reduce(1) { max($0, $1.rowsPerSecond) }
+                timed = time(Shortlist(estimated: candidates), runSeconds: rows / bestRowsPerSecond)
             }
         } else {
-            // Each worker gets at least a block of rows.
+            // Without an estimate, only worker counts are timed. Each worker gets at least a block of rows.
             let most = max(1, min(cores, problem.rowCount / RowOrder.blockRows))
             timed = time(Shortlist(upTo: most, distances), runSeconds: LayoutEstimate.serialSeconds(plan, problem))
         }
-        let winner = Shortlist.winner(timed) ?? estimated.flatMap(Shortlist.winner) ?? WorkerCandidate(workers: 1)
+        let winner = Shortlist.winner(timed) ?? candidates.flatMap(Shortlist.winner) ?? WorkerCandidate(workers: 1)
         return RunRecord.WorkerChoice(
             workers: winner.workers, layout: winner.layout?.rawValue, cores: cores, trial: timed.map(Self.entry),
             estimates: estimates, trialSeconds: Double(monotonicNanoseconds() - start) / 1e9)
@@ -106,7 +107,9 @@ package struct WorkerCountTrial {
     private func time(_ shortlist: Shortlist, runSeconds: Double) -> [WorkerCandidate] {
         shortlist.search { candidate in
             if let timing { return timing(candidate.workers, candidate.layout?.rawValue) }
-            return try? rowsPerSecond(candidate, passSeconds: min(0.02, max(0.001, runSeconds / 200)))
+            // A pass takes 0.5 percent of the run's time, but between 1 and 20 ms.
+            let passSeconds = min(0.02, max(0.001, runSeconds / 200))
+            return try? rowsPerSecond(candidate, passSeconds: passSeconds)
         }
     }
 
@@ -130,7 +133,7 @@ package struct WorkerCountTrial {
         let stepSize = trial.step.size
         let epochs = plan.options.epochs
         var preparingSeconds = 0.0
-        var settlingSeconds = Double.infinity
+        var finalMergeSeconds = Double.infinity
         var rowSeconds = Double.infinity
         for epoch in 0..<3 {
             let prepared = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))
@@ -145,9 +148,10 @@ package struct WorkerCountTrial {
             if trainer.rowsDone > before {
                 rowSeconds = min(rowSeconds, trainingSeconds / Double(trainer.rowsDone - before))
             }
-            settlingSeconds = min(settlingSeconds, trainer.settlingSeconds)
+            finalMergeSeconds = min(finalMergeSeconds, trainer.settlingSeconds)
         }
         // Extrapolate to the whole run, which fills its copies once and merges them into the model after each epoch.
-        return rows / max(1e-9, preparingSeconds + Double(epochs) * settlingSeconds + rows * rowSeconds)
+        let runSeconds = preparingSeconds + Double(epochs) * finalMergeSeconds + rows * rowSeconds
+        return rows / max(1e-9, runSeconds)
     }
 }

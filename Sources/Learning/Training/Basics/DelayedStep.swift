@@ -12,22 +12,23 @@ package struct DelayedStep: Sendable {
         "scales the step size by the staleness tau. `delay-adaptive` multiplies it by N / max(N, tau), `inverse` by 1 / (1 + tau), and `table:FILE` reads lines of tau,factor"
     )
 
-    private enum Law: Sendable {
+    private enum Rule: Sendable {
         case constant
         /// The delay-adaptive step size of Mishchenko et al. 2022 and Koloskova et al. 2022.
         case adaptive(workers: Float)
         case inverse
+        /// The factor for each tau from 0. The last one also applies to all larger tau.
         case table([Float])
     }
 
-    private let law: Law
+    private let rule: Rule
 
     /// Leaves gamma unchanged.
-    static let constant = DelayedStep(law: .constant)
+    static let constant = DelayedStep(rule: .constant)
 
-    private init(law: Law) { self.law = law }
+    private init(rule: Rule) { self.rule = rule }
 
-    var isConstant: Bool { if case .constant = law { true } else { false } }
+    var isConstant: Bool { if case .constant = rule { true } else { false } }
 
     /// Reads the setting; `workers` is N.
     ///
@@ -36,11 +37,11 @@ package struct DelayedStep: Sendable {
     init(_ settings: inout NamedSettings, workers: Int) throws(InputError) {
         let text = settings.take("step") ?? "constant"
         switch text {
-        case "constant": law = .constant
-        case "delay-adaptive": law = .adaptive(workers: Float(workers))
-        case "inverse": law = .inverse
+        case "constant": rule = .constant
+        case "delay-adaptive": rule = .adaptive(workers: Float(workers))
+        case "inverse": rule = .inverse
         case _ where text.hasPrefix("table:") && text != "table:" && text != "table:-":
-            law = .table(try Self.table(String(text.dropFirst("table:".count))))
+            rule = .table(try Self.table(String(text.dropFirst("table:".count))))
         default:
             let words = ["constant", "delay-adaptive", "inverse"]
             let hint = words.nearest(to: text).map { "; did you mean \($0)?" } ?? ""
@@ -52,7 +53,7 @@ package struct DelayedStep: Sendable {
 
     /// The step size at staleness `tau`.
     @inline(__always) func size(_ gamma: Float, tau: UInt64) -> Float {
-        switch law {
+        switch rule {
         case .constant: gamma
         case .adaptive(let workers): gamma * (workers / max(workers, Float(tau)))
         case .inverse: gamma / (1 + Float(tau))
@@ -63,7 +64,7 @@ package struct DelayedStep: Sendable {
     /// A checksum of the table's factors; nil without a table. It identifies the table, because the setting's text has
     /// only the file name.
     var tableChecksum: UInt64? {
-        guard case .table(let factors) = law else { return nil }
+        guard case .table(let factors) = rule else { return nil }
         return unsafe factors.withUnsafeBytes { unsafe Checksum.of($0) }
     }
 
@@ -83,13 +84,13 @@ package struct DelayedStep: Sendable {
                 throw refuse("tau,factor such as 8,0.5")
             }
             guard factor >= 0, factor.isFinite else { throw refuse("a factor of at least 0, finite as a float") }
-            let least = factors.count
-            guard least > 0 || tau == 0 else { throw refuse("tau 0 in the first line") }
-            guard (least...largestTau).contains(tau) else {
-                throw refuse("tau above \(least - 1) (the previous line's tau) and at most \(largestTau)")
+            let nextTau = factors.count
+            guard nextTau > 0 || tau == 0 else { throw refuse("tau 0 in the first line") }
+            guard (nextTau...largestTau).contains(tau) else {
+                throw refuse("tau above \(nextTau - 1) (the previous line's tau) and at most \(largestTau)")
             }
             if let last = factors.last {
-                factors += Array(repeating: last, count: tau - least)
+                factors += Array(repeating: last, count: tau - nextTau)
             }
             factors.append(factor)
         }

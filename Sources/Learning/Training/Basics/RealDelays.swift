@@ -4,7 +4,8 @@
 internal import Measurement
 internal import Platform
 
-/// The effect of `--compute` and `--straggler` on the native clock.
+/// The effect of `--compute` and `--straggler` on real threads. The first pads each gradient to a given time, and the
+/// second stretches it by a factor. For both, the worker stalls after the gradient: see `Slowdown`.
 struct RealDelays {
     /// The output gives a real value if it differs from the requested one by more than this share.
     private static let tolerance = 0.2
@@ -18,15 +19,16 @@ struct RealDelays {
         /// The mean time of a minibatch, in a unit that is the same for all workers; nil if it was not measured.
         var time: Double?
 
-        /// The mean factor that the worker was asked for.
-        fileprivate var factor: Double { tally.map { $0.minibatches > 0 ? $0.factors / $0.minibatches : 1 } ?? 1 }
+        /// The mean factor that the worker was asked for; 1 if it never stalled.
+        fileprivate var factor: Double { perMinibatch(\.factors) ?? 1 }
         /// The mean time of a minibatch without that factor, as the worker's own stalls have timed it.
-        fileprivate var usualSeconds: Double? {
-            tally.flatMap { $0.minibatches > 0 ? $0.usualSeconds / $0.minibatches : nil }
-        }
+        fileprivate var usualSeconds: Double? { perMinibatch(\.usualSeconds) }
         /// The mean time of a minibatch, including its stall.
-        fileprivate var stalledSeconds: Double? {
-            tally.flatMap { $0.minibatches > 0 ? $0.seconds / $0.minibatches : nil }
+        fileprivate var stalledSeconds: Double? { perMinibatch(\.seconds) }
+
+        private func perMinibatch(_ sum: (Slowdown.Tally) -> Double) -> Double? {
+            guard let tally, tally.minibatches > 0 else { return nil }
+            return sum(tally) / tally.minibatches
         }
     }
 
@@ -53,13 +55,14 @@ struct RealDelays {
     private var straggler: AlgorithmFigure? {
         let stragglers = workers.indices.filter { workers[$0].factor > 1 }
         if stragglers.isEmpty { return nil }
-        let ofOthers = Self.median(workers.filter { $0.factor == 1 }.compactMap(\.time))
+        let timeOfOthers = Self.median(workers.filter { $0.factor == 1 }.compactMap(\.time))
         let measured = stragglers.compactMap { rank in
-            Self.realFactor(of: workers[rank], ofOthers: ofOthers).map {
+            Self.realFactor(of: workers[rank], timeOfOthers: timeOfOthers).map {
                 (rank: rank, real: $0, asked: workers[rank].factor)
             }
         }
-        guard let worst = measured.max(by: { abs($0.real / $0.asked - 1) < abs($1.real / $1.asked - 1) }) else {
+        func deviation(_ real: Double, _ asked: Double) -> Double { abs(real / asked - 1) }
+        guard let worst = measured.max(by: { deviation($0.real, $0.asked) < deviation($1.real, $1.asked) }) else {
             let text: FigureText = "gradients are too short to slow them by an exact factor\(advice)"
             return AlgorithmFigure("stragglerIsInexact", true, text: text, isRemark: true)
         }
@@ -77,8 +80,8 @@ struct RealDelays {
     }
 
     /// Compares a straggler with the other workers, or else with its own computations.
-    private static func realFactor(of worker: Worker, ofOthers: Double?) -> Double? {
-        if let ofOthers, let own = worker.time { return own / ofOthers }
+    private static func realFactor(of worker: Worker, timeOfOthers: Double?) -> Double? {
+        if let timeOfOthers, let own = worker.time { return own / timeOfOthers }
         guard let usual = worker.usualSeconds, usual >= shortestTimedSeconds else { return nil }
         return worker.stalledSeconds.map { $0 / usual }
     }

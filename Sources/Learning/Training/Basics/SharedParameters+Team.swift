@@ -6,8 +6,10 @@ internal import Synchronization
 
 /// The part of `count` floats that belongs to one of N `ranks`: whole cache lines.
 func lines(of rank: Int, among ranks: Int, floats count: Int) -> Range<Int> {
-    let lines = (count + lineFloats - 1) / lineFloats
-    return min(count, lines * rank / ranks * lineFloats)..<min(count, lines * (rank + 1) / ranks * lineFloats)
+    let lineCount = (count + lineFloats - 1) / lineFloats
+    let start = lineCount * rank / ranks * lineFloats
+    let end = lineCount * (rank + 1) / ranks * lineFloats
+    return min(count, start)..<min(count, end)
 }
 
 extension SharedParameters {
@@ -30,7 +32,7 @@ extension SharedParameters {
         inParts(team) { unsafe other.copy($0, sparingZerosOf: floats) }
     }
 
-    /// Makes the kernel allocate the pages of a model that is still 0.
+    /// Makes the operating system allocate the pages of a model that is still 0.
     func allocatePages(team: WorkerTeam) {
         inParts(team) { part in
             for j in stride(from: part.lowerBound, to: part.upperBound, by: Self.pageFloats) { unsafe floats[j] = 0 }

@@ -3,7 +3,7 @@
 internal import SwitchModel
 
 /// Stretches a worker's computations by spinning, as if its processor were slower. Waits and transfers keep their
-/// speed.
+/// speed. One such spin is a stall. All times are on the log's clock, which only runs while the worker computes.
 final class Slowdown: @unchecked Sendable {
     // Sendable: only the worker's thread uses it, or the coordinator while the worker waits.
 
@@ -25,7 +25,7 @@ final class Slowdown: @unchecked Sendable {
     private let factor: @Sendable (_ step: UInt64) -> Double
     /// The cost of reading the clock once. It does not count as computation.
     private var readingSeconds: Double?
-    /// The worker's seconds of computation that need no further stall.
+    /// The time up to which the worker's computation needs no further stall.
     private(set) var settledSeconds = 0.0
     /// The time by which the last stall overshot.
     private var creditSeconds = 0.0
@@ -36,7 +36,7 @@ final class Slowdown: @unchecked Sendable {
     struct Tally {
         /// The number of minibatches. A step may have several.
         var minibatches = 0.0
-        /// The straggler's factor of each minibatch.
+        /// The sum of the straggler's factors over these minibatches.
         var factors = 0.0
         /// The seconds of computation with padding, but without that factor.
         var usualSeconds = 0.0
@@ -60,10 +60,10 @@ final class Slowdown: @unchecked Sendable {
         var now = log.computingSeconds
         let begin = now
         if count == 0 { settledSeconds = min(now, settledSeconds + Self.setUpSeconds) }
-        let work = max(0, now - settledSeconds - (readingSeconds ?? measureReading()))
-        let usual = max(work, minibatches * paddedSeconds)
+        let workSeconds = max(0, now - settledSeconds - (readingSeconds ?? measureReading()))
+        let usualSeconds = max(workSeconds, minibatches * paddedSeconds)
         let factor = factor(step)
-        let end = settledSeconds + factor * usual - creditSeconds
+        let end = settledSeconds + factor * usualSeconds - creditSeconds
         while now < end {
             if now - begin > Self.briefSeconds && (mustEnd() || isInterrupted()) { break }
             now = log.computingSeconds
@@ -71,7 +71,7 @@ final class Slowdown: @unchecked Sendable {
         if now >= end {
             tally.minibatches += minibatches
             tally.factors += minibatches * factor
-            tally.usualSeconds += usual
+            tally.usualSeconds += usualSeconds
             tally.seconds += now - settledSeconds
         }
         creditSeconds = min(max(0, now - end), Self.mostCreditSeconds)

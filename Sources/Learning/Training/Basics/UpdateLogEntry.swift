@@ -1,11 +1,11 @@
 // Defines an entry of the log of updates.
 
-/// One update of the model in a window: which worker made it, at which version its gradient was computed, and how many
-/// updates came before it.
+/// One update of the model: which worker made it, at which version its gradient was computed, and how many updates came
+/// before it.
 public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
     /// The rank of the worker that computed the gradient.
     public let worker: Int
-    /// The index of the window, if the model is split over several.
+    /// The index of the part of the model, if that is split over several windows of servers; otherwise 0.
     public let chunk: Int
     /// The number of the worker's minibatch, from 0.
     public let minibatch: UInt64

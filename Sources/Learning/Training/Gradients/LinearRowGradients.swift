@@ -26,7 +26,7 @@ protocol PendingGradients {
     private let model: UnsafeMutablePointer<Float>
     private let slots: PageBuffer<(row: Int, derivative: Float)>
 
-    /// All later calls must pass the same `x`.
+    /// Keeps the address of `x`, and ignores the vectors that later calls pass. They must pass the same `x`.
     init(_ problem: LinearProblem, x: Vector, slots: Int) throws(InputError) {
         self.problem = problem
         unsafe model = x.floats.baseAddress!
@@ -55,6 +55,7 @@ protocol PendingGradients {
         for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row &+ 1] {
             unsafe x[Int(rows.indices[k])].addProduct(-stepSize, derivative * rows.values[k])
         }
+        // The index is -1 if the model has no intercept.
         if unsafe step.interceptIndex >= 0 { unsafe x[step.interceptIndex].addProduct(-stepSize, derivative) }
     }
 

@@ -4,34 +4,34 @@ public import DataRows
 internal import Kernels
 public import Platform
 
-/// An endless sequence of minibatches of exactly B rows from one worker's partition. When an epoch's order is used up,
-/// the next one follows.
+/// An endless sequence of minibatches of exactly B rows from one worker's partition.
 ///
-/// The rows depend only on the order, the seed, the rank and N.
+/// The worker visits its rows in passes, one for each epoch. A pass is a sequence of blocks of adjacent rows, which a
+/// `RowOrder` arranges. The rows depend only on that order, the seed, the rank and the number of workers N.
 @safe public final class RowSampler: @unchecked Sendable {
     // Sendable: only the worker's thread uses it during a run, and only the coordinator between runs.
 
     private let schedule: RowSchedule
     /// The worker's own rows, if `--partition` assigns them; the schedule then orders positions in this list.
     private let assignedRows: ArraySlice<UInt32>?
-    /// The number of orders that have begun. An order is one pass over the worker's rows.
-    private var ordersBegun = 0
+    /// The number of passes that have begun.
+    private var passesBegun = 0
     /// Whether `prepareFirstOrder` has been called.
-    private var hasFirstOrder = false
-    /// Rows left in the current order.
+    private var isFirstPassPrepared = false
+    /// Rows left in the current pass.
     private var rowsLeft = 0
     /// The current block, and its remaining rows.
     private var block = 0
     private var restOfBlock = 0..<0
-    /// The B rows chosen by `advance`, as indices in 0 ..< M; empty before the first call.
+    /// The B rows chosen by `advance`, as indices of training rows; empty before the first call.
     public private(set) var chosen: [Int] = []
     /// The minibatch in `chosen`. Its step is -1 before the first call.
     private(set) var minibatch: MinibatchName
     private let batchSize: Int
-    /// Whether an order begins at a random row, which the schedule chooses. Every row is then equally likely to be the
-    /// first. Otherwise an order begins with its first block.
+    /// Whether a pass begins at a random row, which the schedule chooses. Every row is then equally likely to be the
+    /// first. Otherwise a pass begins with its first block.
     private let beginsAnywhere: Bool
-    /// Whether the rows at the end of an order are skipped if they do not fill a minibatch.
+    /// Whether the rows at the end of a pass are skipped if they do not fill a minibatch.
     private var dropsLast = false
     /// The worker's slowdown, which must not stretch the time for ordering the rows.
     var slowdown: Slowdown?
@@ -41,7 +41,7 @@ public import Platform
 
     /// The sampler for rank `rank` of `workers`, over `rowCount` rows of the data called `name`.
     ///
-    /// With `beginsAnywhere`, an order begins at a random row, otherwise with its first. Throws if the worker has no
+    /// With `beginsAnywhere`, a pass begins at a random row, otherwise with its first. Throws if the worker has no
     /// rows.
     public convenience init(
         _ order: RowOrder, rowCount: Int, rank: Int, workers: Int, seed: UInt64, batchSize: Int, name: String,
@@ -115,13 +115,13 @@ public import Platform
         return self
     }
 
-    /// Lists and shuffles the rows of the first order now, so that the first step does not have to. Call it before the
+    /// Lists and shuffles the rows of the first pass now, so that the first step does not have to. Call it before the
     /// first row is chosen.
     func prepareFirstOrder() {
-        guard ordersBegun == 0 else { return }
+        guard passesBegun == 0 else { return }
         schedule.prepare(epoch: 0)
         chosen.reserveCapacity(batchSize)
-        hasFirstOrder = true
+        isFirstPassPrepared = true
     }
 
     /// Chooses the next B rows.
@@ -133,14 +133,14 @@ public import Platform
         for i in chosen.indices { chosen[i] = nextRow() }
     }
 
-    /// The fast path for blocks of one row. Returns false if it does not apply, as near the end of an order. Prefetches
-    /// the rows of a later minibatch, and the places of still later ones, because the processor cannot predict them.
+    /// The fast path for blocks of one row. Returns false if it does not apply, as near the end of a pass. Prefetches
+    /// the rows of a later minibatch, and the offsets of still later ones, because the processor cannot predict them.
     private func advanceByScatteredRows() -> Bool {
         let count = chosen.count
-        let distance = max(8, count)
-        let reach = count &+ 2 &* distance
-        guard schedule.blockLength == 1, assignedRows == nil, restOfBlock.isEmpty, rowsLeft > reach,
-            block &+ reach < schedule.blockCount
+        let rowsAhead = max(8, count)
+        let rowsNeeded = count &+ 2 &* rowsAhead
+        guard schedule.blockLength == 1, assignedRows == nil, restOfBlock.isEmpty, rowsLeft > rowsNeeded,
+            block &+ rowsNeeded < schedule.blockCount
         else { return false }
         let next = unsafe schedule.starts + (block &+ 1)
         for i in 0..<count { chosen[i] = unsafe Int(next[i]) }
@@ -149,9 +149,9 @@ public import Platform
         // Of a large minibatch, the first rows would leave the cache before their turn.
         guard count <= 128, let rows = unsafe prefetched else { return true }
         for i in 0..<count {
-            let soon = unsafe Int(next[i &+ distance])
+            let soon = unsafe Int(next[i &+ rowsAhead])
             unsafe rows.prefetch(soon..<soon &+ 1)
-            unsafe prefetchForReading(rows.rowOffsets + Int(next[i &+ 2 &* distance]))
+            unsafe prefetchForReading(rows.rowOffsets + Int(next[i &+ 2 &* rowsAhead]))
         }
         return true
     }
@@ -180,7 +180,7 @@ public import Platform
         return Int(assignedRows[assignedRows.startIndex + position])
     }
 
-    /// Writes the next rows, as far as they are known without a new order. Returns their number.
+    /// Writes the next rows, as far as they are known without a new pass. Returns their number.
     func peek(into upcoming: UnsafeMutableBufferPointer<Int>) -> Int {
         guard assignedRows == nil else { return 0 }
         var (block, restOfBlock) = (block, restOfBlock)
@@ -194,31 +194,31 @@ public import Platform
         return min(rowsLeft, upcoming.count)
     }
 
-    /// Moves to the next block, or to a new order if the current one is used up.
+    /// Moves to the next block, or to a new pass if the current one is used up.
     @inline(never) private func beginBlock() {
         if rowsLeft > 0 {
             block = block + 1 == schedule.blockCount ? 0 : block + 1
             restOfBlock = rows(ofBlock: block)
             return prefetchNextBlock()
         }
-        if ordersBegun > 0 || !hasFirstOrder { prepareNextOrder() }
-        ordersBegun += 1
+        if passesBegun > 0 || !isFirstPassPrepared { prepareNextPass() }
+        passesBegun += 1
         rowsLeft = schedule.partition.rowCount
         let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
         block = beginning.block
         restOfBlock = rows(ofBlock: block).dropFirst(beginning.row)
     }
 
-    /// Prefetches the start of the next block, and the place of the one after it.
+    /// Prefetches the start of the next block, and the row offset of the one after it.
     private func prefetchNextBlock() {
         guard let stored = unsafe prefetched, assignedRows == nil, block &+ 2 < schedule.blockCount else { return }
         unsafe stored.prefetch(rows(ofBlock: block &+ 1))
         unsafe prefetchForReading(stored.rowOffsets + Int(schedule.starts[block &+ 2]))
     }
 
-    private func prepareNextOrder() {
-        guard let slowdown else { return schedule.prepare(epoch: ordersBegun) }
-        slowdown.excuse { schedule.prepare(epoch: ordersBegun) }
+    private func prepareNextPass() {
+        guard let slowdown else { return schedule.prepare(epoch: passesBegun) }
+        slowdown.excuse { schedule.prepare(epoch: passesBegun) }
     }
 
     private func rows(ofBlock block: Int) -> Range<Int> {

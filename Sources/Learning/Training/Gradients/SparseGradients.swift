@@ -9,12 +9,15 @@ internal import Platform
 /// read, computed and changed. Without a penalty and clipping, the results are bit-identical to computing with
 /// dense vectors.
 ///
-/// Each minibatch has a numbered slot. A run is a range of adjacent parameters: see `ParameterRun`.
+/// Each minibatch has a numbered slot. A run is a range of adjacent parameters (`ParameterRun`), and a use is one
+/// occurrence of a run in a row. A step calls `choose`, then `compute` or `copy` and `computeAtCopy`, then `descend`.
 @safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
     /// B, the batch size, or the number of rows that `choose` was last given.
     private var batch: Int
+    /// The worker's weight in the mean over all workers. Every gradient is multiplied by it.
     private let weight: Float
+    /// Scratch space for the problem's `addGradient`.
     private let outputs: PageBuffer<Float>
     /// The rows of each minibatch, the parameters that they use, and the gradient values for those parameters.
     private let chosen: PageBuffer<Int>
@@ -23,19 +26,21 @@ internal import Platform
     private let counts: PageBuffer<Counts>
     /// The buffer capacity per minibatch.
     private let capacity: Counts
-    /// The most runs that the rows of a minibatch have together.
+    /// The most uses in a minibatch.
     private let mostUses: Int
+    /// Whether every run has the length 1.
     private let hasSingleParameters: Bool
     /// Lists a parameter only once, although several rows use it. Nil for single rows and for most plain steps.
     private let merger: RunMerger?
-    /// The runs of rows before they are merged, or those of the row that `expect` was given.
+    /// The runs of rows before they are merged, or the `expectedRuns` runs of the row that `expect` was given.
     private let unmerged: PageBuffer<ParameterRun>
     private var expectedRuns = 0
     /// If no parameter is listed twice, `copy` gathers them into `gathered`, which is laid out like `values`. A step
-    /// then touches no long vector but the model. Nil if the copy is in a whole vector.
+    /// then touches no long vector but the model. The width is the length of a feature's run. It is nil if `copy`
+    /// writes to a whole vector instead.
     private let gatheredWidth: Int?
     private let gathered: PageBuffer<Float>
-    /// The buffers of `RenumberedRows`.
+    /// For `RenumberedRows`: where each use begins in `gathered`, in units of the width, and the offsets of one row.
     private let places: PageBuffer<UInt32>
     private let offsets: PageBuffer<Int>
     /// The penalty is part of the gradient, except that plain SGD takes an implicit step with that of the features.
@@ -63,30 +68,32 @@ internal import Platform
         clipNorm = plan.options.stepRule.clipNorm
         batch = plan.options.rowsPerUpdate
         weight = Float(sampler?.weight ?? 1)
-        let row = problem.largestRow
+        let largestRow = problem.largestRow
         let d = problem.parameterCount
         let merges = batch > 1 && (optimizer != nil || clipNorm != nil || problem.hasDensePart)
+        // Merged runs have each of the d parameters at most once, and the merger needs one spare entry.
         let limit = merges ? d + 1 : .max
-        mostUses = batch * row.runs
-        capacity = Counts(runs: min(mostUses, limit), parameters: min(batch * row.parameters, limit))
-        hasSingleParameters = row.runs == row.parameters
+        mostUses = batch * largestRow.runs
+        capacity = Counts(runs: min(mostUses, limit), parameters: min(batch * largestRow.parameters, limit))
+        hasSingleParameters = largestRow.runs == largestRow.parameters
         outputs = try PageBuffer(count: problem.gradientScratchCount)
         chosen = try PageBuffer(count: slots.multiplied(by: batch))
         runs = try PageBuffer(count: slots.multiplied(by: capacity.runs))
         values = try PageBuffer(count: slots.multiplied(by: capacity.parameters))
         counts = try PageBuffer(count: slots)
-        // A probe needs the copy in a whole vector.
+        // A `GradientProbe` needs the copy in a whole vector.
         let gathers = (batch == 1 || merges) && plan.options.attached.gradientProbe == nil
         gatheredWidth = gathers ? problem.gatheredWidth : nil
         gathered = try PageBuffer(count: gatheredWidth == nil ? 0 : values.count)
         merger = merges ? try RunMerger(mostRuns: mostUses, width: gatheredWidth ?? 1) : nil
-        unmerged = try PageBuffer(count: merges ? mostUses : row.runs)
-        places = try PageBuffer(count: merges ? slots.multiplied(by: mostUses) : row.runs)
+        unmerged = try PageBuffer(count: merges ? mostUses : largestRow.runs)
+        places = try PageBuffer(count: merges ? slots.multiplied(by: mostUses) : largestRow.runs)
         offsets = try PageBuffer(count: 2)
         prefetches = CoreCache.isExceeded(byParameters: d + (optimizer?.state.count ?? 0))
         unsafe state = optimizer.map { unsafe (UnsafeRawPointer($0.state.pointer), $0.state.count / max(1, d)) }
-        let ofOneRow = unsafe places.pointer
-        for k in 0..<row.runs { unsafe ofOneRow[k] = UInt32(k) }
+        // Without a merger, use k is always at place k.
+        let usePlaces = unsafe places.pointer
+        for k in 0..<largestRow.runs { unsafe usePlaces[k] = UInt32(k) }
     }
 
     /// Whether `copy` and `computeAtCopy` use the vectors that they get.
@@ -116,7 +123,7 @@ internal import Platform
         for i in 0..<expectedRuns { unsafe runs[i].prefetch(in: model) }
     }
 
-    /// Returns the number of parameters, counted once for each row that uses them.
+    /// Stores the runs of minibatch `slot`. Returns the number of its parameters, counted once for each row using them.
     private func findParameters(_ slot: Int, prefetching model: UnsafeRawPointer?) -> Int {
         let slotRuns = unsafe runs.pointer + slot &* capacity.runs
         let all = unsafe listRuns(slot, in: merger == nil ? slotRuns : unmerged.pointer)
@@ -162,20 +169,20 @@ internal import Platform
         _ slot: Int, _ body: (_ run: ParameterRun, _ values: UnsafeMutablePointer<Float>) -> Void
     ) {
         let runs = unsafe runs(of: slot)
-        var place = unsafe values.pointer + slot &* capacity.parameters
+        var runValues = unsafe values.pointer + slot &* capacity.parameters
         if hasSingleParameters {
-            for i in 0..<runs.count { unsafe body(ParameterRun(first: runs[i].first, count: 1), place + i) }
+            for i in 0..<runs.count { unsafe body(ParameterRun(first: runs[i].first, count: 1), runValues + i) }
             return
         }
         for i in 0..<runs.count {
             let run = unsafe runs[i]
             // Two calls, so that the compiler removes the loops over a single parameter.
             if run.count == 1 {
-                unsafe body(ParameterRun(first: run.first, count: 1), place)
+                unsafe body(ParameterRun(first: run.first, count: 1), runValues)
             } else {
-                unsafe body(run, place)
+                unsafe body(run, runValues)
             }
-            unsafe place += run.count
+            unsafe runValues += run.count
         }
     }
 
@@ -217,6 +224,7 @@ internal import Platform
             Void
     ) {
         guard gathered.count == 0 else {
+            // `gathered` is laid out like `values`, so every run's copy is the same distance from its values.
             let distance = unsafe gathered.pointer - values.pointer
             return unsafe forEachRun(slot) { unsafe body($0, $1, $1 + distance) }
         }
@@ -264,7 +272,8 @@ internal import Platform
         return isFinite
     }
 
-    /// Adds the penalty's gradient. `place` says where a run of `uses(of:)` begins in `x` and in `gradient`.
+    /// Adds the penalty's gradient. Without an optimizer it skips the features, which `descend` shrinks instead.
+    /// `place` says where a use begins in `x` and in `gradient`.
     @inline(__always) private func addPenalty(
         _ slot: Int, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         place: (_ use: Int, ParameterRun) -> Int
@@ -278,6 +287,7 @@ internal import Platform
         }
     }
 
+    /// Limits the norm that the gradient had before it was multiplied by `weight`.
     private func clip(_ slot: Int, to limit: Double) {
         let count = unsafe counts.pointer[slot].parameters
         let gradient = unsafe values.pointer + slot &* capacity.parameters
@@ -307,6 +317,7 @@ internal import Platform
                 unsafe target[j].addProduct(-stepSize, values[k])
             }
         }
+        // Plain SGD applies the features' penalty as an implicit step.
         guard let penalty, optimizer == nil else { return }
         let runs = unsafe uses(of: slot)
         let size = stepSize * weight / Float(batch)

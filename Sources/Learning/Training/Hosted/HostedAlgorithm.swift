@@ -7,7 +7,8 @@ internal import Messaging
 internal import Platform
 
 /// An algorithm that a host program defines. Each rank asks the host for its next operation, performs it, and returns
-/// the result.
+/// the result. The model is with the workers, in a window (a server's vector that workers pull and push to), or with a
+/// server that runs a loop of the host: see `location`.
 ///
 /// If the host declares the settings `topology`, `period` and `participants`, they have the same meaning as in the
 /// built-in algorithms. All settings reach the host as text.
@@ -25,7 +26,9 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     let graph: GraphSettings?
     let collective: PlainSum?
     let serverOptimizer: ServerOptimizer?
+    /// Samples the clients of each round.
     let draw: ClientDraw
+    /// The local steps between two exchanges.
     let period: Int
     let count = WorkCount()
     let progress: any HostedProgress
@@ -44,7 +47,10 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         location = program.location
         host = program.link.makeInstance()
         let values = algorithm.values
-        self.settings = values.map { "\($0.key)=\($0.value)" + (program.hasValues ? "\0" : "\n") }.joined()
+        // Settings that were given as separate values may contain line breaks.
+        let terminator = program.hasValues ? "\0" : "\n"
+        self.settings = values.map { "\($0.key)=\($0.value)" + terminator }.joined()
+        // Mark all settings as read, because the host interprets them.
         for key in values.keys { _ = settings.take(key) }
 
         var given = try NamedSettings(program.completed(algorithm.tree), at: settings.place)
@@ -61,15 +67,13 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
                 ServerProgress(count, perRound: countsSteps ? nil : draw.count * period)
             } else {
                 SynchronousProgress(
-                    count, workers: workers,
-                    countsSteps: countsSteps,
-                    waitsForAll: location.hasOwnModels)
+                    count, workers: workers, countsSteps: countsSteps, waitsForAll: location.hasOwnModels)
             }
         membership = HostedMembership(workers: workers, faults: options.faults)
         unreadOptions = UnreadOptions(options)
         consistencyCheck = location == .rankZero ? ModelConsistencyCheck(of: algorithm.name) : nil
         serverOptimizer = location.hasWindow ? try ServerOptimizer(for: run) : nil
-        // On real clocks the default is the ring, so that threads and processes give the same bits.
+        // Without a modelled network the default is the ring, so that threads and processes give the same bits.
         let takesRing = options.exchange.collective == nil && !run.hasPorts
         collective =
             if location.hasServer {
@@ -92,7 +96,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         return location.hasServerProgram ? 1 : period
     }
     /// The number of tasks that a rank can run concurrently. Each needs a stack, which takes two of the 65,530 memory
-    /// mappings that Linux allows by default.
+    /// mappings that Linux allows by default. So all ranks and their tasks get at most 24,000 stacks together.
     var lanes: Int { max(0, min(8, 24_000 / plan.workers - 1)) }
     var serverEnds: Bool { location.hasServerProgram }
     var minibatchesPerRound: Int? { location.hasServerProgram ? draw.count * period : nil }
@@ -104,7 +108,8 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
 
     var exchange: ExchangeShape {
         let elements = plan.problem.parameterCount
-        var shape = collective == nil ? .server(elements: elements) : ExchangeShape(name: "own", bytes: 4 * elements)
+        let bytes = MemoryLayout<Float>.stride * elements
+        var shape = collective == nil ? .server(elements: elements) : ExchangeShape(name: "own", bytes: bytes)
         shape.isAsynchronous = location.hasWindow
         if collective != nil { shape.period = period }
         shape.chosenCollective = collective?.exchange.chosenCollective
@@ -133,6 +138,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
             VirtualRank(communicator).map { VirtualRankBackend(algorithm: self, worker: worker, rank: $0) }
             ?? ProcessRankBackend(self, worker, communicator)
         let rank = HostedRank(self, worker, backend)
+        // A client only answers the server, which makes the pauses for evaluations.
         if location.hasServerProgram && !worker.isServer { return try communicator.withoutPauses(rank.run) }
         try rank.run()
     }

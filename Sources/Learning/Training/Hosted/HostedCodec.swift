@@ -36,7 +36,7 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
         self.unitError = unitError
     }
 
-    /// Room for an index and a value for every element, and for a header.
+    /// Room for an index and a value of 4 bytes each for every element, and for a header of the host's own.
     var maximumEncodedBytes: Int { 8 * count + 1024 }
     var hasFixedSize: Bool { false }
     var memoryBytes: Int { 4 * count }
@@ -44,12 +44,14 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
     var relativeErrorBound: Double? { nil }
     func largestError(within limit: Double) -> Double? { unitError.map { $0 * limit } }
 
+    /// Stores the shapes for the host; nil if it does not want them, or already has them.
     func layered(_ shapes: [[Int]]) -> (any Codec)? {
         if self.shapes == nil { return nil }
         self.shapes = shapes
         return self
     }
 
+    /// Makes a timed call to the host, after sending it any stored shapes. Nil if the job is cancelled.
     private func ask(_ call: HostCall) -> HostAnswer? {
         if let shapes = shapes.take() { _ = host.ask(.shapes(shapes)) }
         let start = monotonicNanoseconds()
@@ -85,6 +87,7 @@ final class HostedCodec: LayeredCodec, DelegatingCodec {
 
     func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
+        // Move the scratch space into a local variable, because `decode` uses `self` while the span is alive.
         var buffer: [Float] = []
         swap(&buffer, &decoded)
         if buffer.isEmpty { buffer = [Float](repeating: 0, count: count) }

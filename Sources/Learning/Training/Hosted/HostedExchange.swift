@@ -11,6 +11,7 @@ internal import Platform
 final class HostedExchange {
     /// The state that a rank's main loop and its tasks share.
     final class RankState {
+        /// Nil on a server, and without a graph.
         let neighbourhood: Neighbourhood?
         /// The next round of the graph.
         var round: UInt64 = 0
@@ -24,6 +25,7 @@ final class HostedExchange {
 
     private let algorithm: HostedAlgorithm
     private let link: any RankLink
+    /// The number of the background task; 0 for the rank's main loop.
     private let task: Int
     private let asker = RequestQueue.Asker()
     let shared: RankState
@@ -59,8 +61,9 @@ final class HostedExchange {
             algorithm.unreadOptions.note(answer.operation)
             if task == 0 && !answer.ignoresStepSize { algorithm.unreadOptions.noteStepSize() }
             var result: HostResult?
-            let factor = answer.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
-            let bytes = try link.exchange(sizeFactor: factor) { result = try perform(answer.operation) }
+            // `--as-parameters` scales all messages. Undo that if their size does not depend on the model.
+            let sizeFactor = answer.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
+            let bytes = try link.exchange(sizeFactor: sizeFactor) { result = try perform(answer.operation) }
             if answer.hasFixedSize && bytes > 0 { algorithm.count.fixedBytes += bytes }
             guard let result else { return true }
             next = resume(with: result)
@@ -68,6 +71,7 @@ final class HostedExchange {
         return false
     }
 
+    /// Performs a communication operation and returns its result; nil if the host's loop has ended.
     func perform(_ operation: HostOperation) throws -> HostResult? {
         switch operation {
         case .end: return nil
@@ -80,11 +84,11 @@ final class HostedExchange {
             try communicator.barrier()
             return .done
         case .neighbours:
-            let (mixing, place) = try nextRound("neighbours")
+            let (mixing, roundInPeriod) = try nextRound("neighbours")
             return .neighbours(
-                targets: mixing.graph.targets(of: rank, round: place),
-                sources: mixing.graph.sources(of: rank, round: place),
-                weights: mixing.incoming(of: rank, round: place))
+                targets: mixing.graph.targets(of: rank, round: roundInPeriod),
+                sources: mixing.graph.sources(of: rank, round: roundInPeriod),
+                weights: mixing.incoming(of: rank, round: roundInPeriod))
         case .send(let bytes, let content, let peer):
             let passage = algorithm.membership.passage(from: rank, to: peer, at: step)
             try link.send(content, byteCount: bytes, to: peer, passage)
@@ -109,10 +113,11 @@ final class HostedExchange {
         return .vector(vector.memory())
     }
 
+    /// Averages the vector with those of the rank's neighbours in the next round of the graph.
     private func mix(_ vector: Vector) throws -> HostResult {
         let round = shared.round
-        let (mixing, place) = try nextRound("mix")
-        try algorithm.membership.require(mixing.graph.sources(of: rank, round: place), at: step, for: rank)
+        let (mixing, roundInPeriod) = try nextRound("mix")
+        try algorithm.membership.require(mixing.graph.sources(of: rank, round: roundInPeriod), at: step, for: rank)
         let result = if let mixed, mixed.count == vector.count { mixed } else { try Vector(count: vector.count) }
         mixed = result
         try shared.neighbourhood?.mix(vector, into: result, round: round, step: step, over: communicator)
@@ -120,17 +125,19 @@ final class HostedExchange {
     }
 
     /// Advances to the next round of the graph. Returns the mixing matrix, and the round's place in its period.
-    private func nextRound(_ operation: String) throws(InputError) -> (Mixing, place: Int) {
+    private func nextRound(_ operation: String) throws(InputError) -> (Mixing, roundInPeriod: Int) {
         let mixing = try required(algorithm.graph, operation, "a topology").mixing
         _ = try required(shared.neighbourhood, operation, "a worker")
         defer { shared.round += 1 }
         return (mixing, Int(shared.round % UInt64(mixing.graph.period)))
     }
 
+    /// Receives from `peer`, or from any other rank that runs a loop of the host if `peer` is nil.
     private func receive(from peer: Int?, until deadline: Double?) throws -> HostResult {
         let count = algorithm.location.hasServerProgram ? communicator.count : algorithm.plan.workers
         let peers = peer.map { [$0] } ?? (0..<count).filter { $0 != rank }
-        if peers.count > 1 || deadline != nil { algorithm.count.hasRaced = true }
+        let dependsOnTiming = peers.count > 1 || deadline != nil
+        if dependsOnTiming { algorithm.count.hasRaced = true }
         guard let (sender, content) = try link.receive(from: peers, until: deadline) else { return .absent }
         latestSender = sender
         return .message(sender: sender, content: content)

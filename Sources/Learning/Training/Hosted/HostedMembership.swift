@@ -26,14 +26,14 @@ final class HostedMembership: @unchecked Sendable {
     /// The latest step that a rank has begun.
     private(set) var newestStep: UInt64 = 0
     /// The number of workers that have not ended and are not waiting in `skip`.
-    private var active: Int
+    private var activeWorkers: Int
     /// The ranks that wait in `skip`.
     private var skipping: [Int] = []
     /// The number of messages so far, by sender and receiver.
-    private var messages: [SIMD2<Int>: UInt64] = [:]
+    private var messageCounts: [SIMD2<Int>: UInt64] = [:]
 
     init(workers: Int, faults: Faults) {
-        active = workers
+        activeWorkers = workers
         self.faults = faults
     }
 
@@ -41,8 +41,8 @@ final class HostedMembership: @unchecked Sendable {
     func passage(from: Int, to: Int, at step: UInt64) -> Faults.Passage {
         if departureSteps[to] != nil { return .missing }
         if faults.isNone || to < 0 { return .arrives }
-        defer { messages[SIMD2(from, to), default: 0] += 1 }
-        return faults.passage(from: from, to: to, round: step, message: messages[SIMD2(from, to)] ?? 0)
+        defer { messageCounts[SIMD2(from, to), default: 0] += 1 }
+        return faults.passage(from: from, to: to, round: step, message: messageCounts[SIMD2(from, to)] ?? 0)
     }
 
     /// Throws if one of `peers` takes no part in this step.
@@ -67,10 +67,10 @@ final class HostedMembership: @unchecked Sendable {
     /// Suspends an absent worker until another worker has finished `step`. An absence thus lasts as long as the steps
     /// of the other workers.
     func skip(_ step: UInt64, on link: VirtualRank) throws {
-        while newestStep <= step && active > 1 {
+        while newestStep <= step && activeWorkers > 1 {
             let rank = link.communicator.rank
             skipping.append(rank)
-            active -= 1
+            activeWorkers -= 1
             while skipping.contains(rank) { try link.suspend() }
         }
         begin(step + 1, on: link)
@@ -79,13 +79,13 @@ final class HostedMembership: @unchecked Sendable {
     /// Records that the rank of `link` has finished its program.
     func end(on link: VirtualRank) {
         members[link.communicator.rank] = nil
-        active -= 1
+        activeWorkers -= 1
         wakeAbsentWorkers(by: link)
     }
 
     private func wakeAbsentWorkers(by link: VirtualRank) {
         skipping.forEach(link.resume)
-        active += skipping.count
+        activeWorkers += skipping.count
         skipping = []
     }
 }

@@ -16,7 +16,8 @@ final class HostedOptimizer: Optimizer {
             guard setup.weightDecay == 0 else {
                 throw InputError(at: .weightDecay, "cannot be combined with your optimizer \(name); set it there")
             }
-            try MemoryCount.add(Int(min(0x1p60, bytesPerFloat * Double(setup.count))))
+            let mostBytes = 0x1p60  // keeps the conversion to Int from overflowing
+            try MemoryCount.add(Int(min(mostBytes, bytesPerFloat * Double(setup.count))))
             return HostedOptimizer(link.makeInstance(), first: setup.parameters.lowerBound)
         }
     }

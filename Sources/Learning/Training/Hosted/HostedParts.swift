@@ -40,6 +40,7 @@ package struct HostedParts: Sendable {
     package private(set) var stepSizes: [String: StepSize] = [:]
 
     private var fingerprints: [String: String] = [:]
+    /// The connection to the host for each of its parts, by name.
     private var links: [String: HostLink] = [:]
 
     package init() {}
@@ -52,6 +53,7 @@ package struct HostedParts: Sendable {
             links[name] = link
             switch part.kind {
             case .optimizer(let stepSize, let isAdaptive, let stateBytes):
+                // Without a problem of the host, the model's size is unknown, and the state counts as empty.
                 let bytes = Double(stateBytes) / Double(problem?.parameterCount ?? .max)
                 optimizers.append(
                     HostedOptimizer.kind(name, link, stepSize: stepSize, isAdaptive: isAdaptive, bytesPerFloat: bytes))
@@ -76,12 +78,11 @@ package struct HostedParts: Sendable {
 
     /// The names of the optimizers, codecs and schedules of the host that a run uses.
     private func names(usedBy options: TrainingOptions) -> [String] {
-        let names =
-            [
-                options.stepRule.optimizer.facts.name, options.exchange.codec?.description,
-                options.stepSize.annealing?.hosted?.name,
-            ]
-            + Algorithm.outerOptimizerKeys.map { options.algorithm.tree[$0]?.text }
+        let optimizer: String? = options.stepRule.optimizer.facts.name
+        let codec = options.exchange.codec?.description
+        let schedule = options.stepSize.annealing?.hosted?.name
+        let outerOptimizers = Algorithm.outerOptimizerKeys.map { options.algorithm.tree[$0]?.text }
+        let names: [String?] = [optimizer, codec, schedule] + outerOptimizers
         return names.compactMap(\.self).filter { links[$0] != nil }
     }
 

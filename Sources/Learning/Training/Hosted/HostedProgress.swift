@@ -1,8 +1,8 @@
 // Measures the progress of a host program's algorithm. It converts the number of computed gradients into steps of the
 // run's schedule, which decide the step sizes, the evaluations and the end of the run.
 //
-// Sendable: only one rank runs at a time. A loop that computes no gradients still makes progress, so that every run
-// ends.
+// A loop that computes no gradients still makes progress, so that every run ends. `WorkCount.computed` counts the
+// finished gradients, and `WorkCount.evaluated` those that the model includes. Sendable: only one rank runs at a time.
 
 /// Converts the gradients that the ranks have computed into steps of the run's schedule.
 protocol HostedProgress: AnyObject, Sendable {
@@ -22,7 +22,7 @@ extension HostedProgress {
     var gradientLimit: Int? { nil }
 }
 
-/// The progress of workers that push to a shared window. Each gradient counts as one step once its worker has pushed.
+/// The progress of workers that push to a server's model. Each gradient counts as one step once its worker has pushed.
 final class WindowProgress: HostedProgress, @unchecked Sendable {
     let gradientLimit: Int?
     private let count: WorkCount
@@ -44,7 +44,8 @@ final class WindowProgress: HostedProgress, @unchecked Sendable {
         pushed[rank] = gradients
         guard apply(before) else { return before..<before }
         count.evaluated += newGradients
-        steps += UInt64(count.computed == 0 ? 1 : newGradients)
+        let computesNoGradients = count.computed == 0
+        steps += UInt64(computesNoGradients ? 1 : newGradients)
         return before..<steps
     }
 }
@@ -66,7 +67,8 @@ final class ServerProgress: HostedProgress, @unchecked Sendable {
     }
 
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 {
-        if count.computed == count.evaluated { idleRounds += 1 } else { idleRounds = 0 }
+        let hasNewGradients = count.computed != count.evaluated
+        idleRounds = hasNewGradients ? 0 : idleRounds + 1
         count.evaluated = count.computed
         guard let perRound else { return step }
         // A server may spend one round on each queued gradient, so the first `perRound` idle rounds do not count.
@@ -85,7 +87,7 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     /// For each worker: its latest step, and the gradients that it computed before that step. `work` is the same count,
     /// plus 1 for each step without a gradient.
     private var workers: [(step: UInt64, gradients: Int, work: Int)]
-    /// The steps that only some workers have reached.
+    /// For each local step that only some workers have reached: its schedule step, these workers, and their gradients.
     private var pendingSteps: [UInt64: (progress: UInt64, arrived: Int, gradients: Int)] = [:]
     private var latestEstimate: UInt64 = 0
 
@@ -100,14 +102,16 @@ final class SynchronousProgress: HostedProgress, @unchecked Sendable {
 
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 {
         let newGradients = gradients - workers[rank].gradients
-        workers[rank] = (step, gradients, workers[rank].work + (step == 0 ? newGradients : max(1, newGradients)))
-        var entry = pendingSteps[step] ?? (countsSteps ? step : estimate(at: step), 0, 0)
+        let newWork = step == 0 ? newGradients : max(1, newGradients)
+        workers[rank] = (step, gradients, workers[rank].work + newWork)
+        var entry = pendingSteps[step] ?? (progress: countsSteps ? step : estimate(at: step), arrived: 0, gradients: 0)
         entry.arrived += 1
         entry.gradients += gradients
-        pendingSteps[step] = entry.arrived < workers.count ? entry : nil
+        let haveAllArrived = entry.arrived >= workers.count
+        pendingSteps[step] = haveAllArrived ? nil : entry
         if !waitsForAll {
             count.evaluated = count.computed
-        } else if pendingSteps[step] == nil {
+        } else if haveAllArrived {
             count.evaluated = entry.gradients
         }
         return entry.progress

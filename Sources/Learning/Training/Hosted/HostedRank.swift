@@ -13,7 +13,7 @@ final class HostedRank {
     private var stepsBegun = UInt64(0)
     /// The number of the latest step, as the host sees it.
     private var step = UInt64(0)
-    /// The version of the window at the latest pull.
+    /// The version of the server's model (its window) at the latest pull.
     private var readVersion = UInt64(0)
     /// The number of gradients that this rank has computed.
     private var gradients = 0
@@ -39,8 +39,9 @@ final class HostedRank {
             rank: worker.rank, workers: worker.workers, x: worker.x.memory(), gradient: worker.gradient.memory(),
             rows: worker.isServer ? 0 : worker.rowCount, weight: worker.isServer ? 0 : worker.sampler.weight,
             seed: algorithm.plan.options.seed, settings: algorithm.settings)
-        let isAnswered = try exchange.serve(from: exchange.ask(start), perform)
-        if !isAnswered || communicator.endsBefore != .max { worker.mayStrandPeers = true }
+        let isCancelled = try !exchange.serve(from: exchange.ask(start), perform)
+        // After an early end, other ranks may still wait for this one. `endsBefore` is .max until a rank asks to stop.
+        if isCancelled || communicator.endsBefore != .max { worker.mayStrandPeers = true }
         try link.finish()
     }
 
@@ -70,10 +71,9 @@ final class HostedRank {
             try exchange.require(
                 !algorithm.location.hasWindow && tau >= 0, "recordStaleness", "a tau from 0, and no window")
             if worker.isServer {
-                backend.record(
-                    staleness: tau,
-                    of: try exchange.required(
-                        exchange.latestSender, "recordStaleness", "a message of a worker before it"))
+                let client = try exchange.required(
+                    exchange.latestSender, "recordStaleness", "a message of a worker before it")
+                backend.record(staleness: tau, of: client)
             } else {
                 worker.recordStaleness(UInt64(tau))
             }
@@ -89,10 +89,11 @@ final class HostedRank {
         return .done
     }
 
-    /// Begins the next step. Steps in which this worker is absent are skipped.
+    /// Begins the next step, and skips those in which this worker is absent. Returns `.absent` if the run is over.
     private func nextStep() throws -> HostResult {
         while true {
             let progress = try backend.progress(at: stepsBegun, gradients: gradients)
+            // Check the model once before each pause for an evaluation, and at the end of the run.
             let mayEvaluate = progress >= worker.pauses.next
             if mayEvaluate { try checkModel() }
             let next = try worker.nextStep(at: progress)
@@ -119,6 +120,7 @@ final class HostedRank {
         let minibatches = worker.minibatches
         let rows = algorithm.plan.options.batchSize
         algorithm.count.begun += 1
+        // The first closure gives the cost of the computation: that of one minibatch.
         try worker.compute(steps: 1) { _ in
             1
         } body: {

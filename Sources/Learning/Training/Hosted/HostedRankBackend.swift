@@ -2,7 +2,7 @@
 
 internal import Messaging
 
-/// What a worker sends to a window.
+/// What a worker sends to a window, which is the server's model.
 enum HostedPush {
     case gradient(Vector)
     /// A message in the host's own format. `content` is nil if the host keeps the data and only reports their size.
@@ -28,6 +28,7 @@ enum PushOutcome {
 protocol HostedRankBackend: AnyObject {
     var link: any RankLink { get }
 
+    /// Runs the rank's whole program, with the backend's set-up and clean-up.
     func run(_ program: () throws -> Void) throws
     /// Call this after each gradient.
     func note(gradients: Int)

@@ -25,6 +25,7 @@ final class ModelConsistencyCheck: @unchecked Sendable {
                 sums[lane] = x.withSpan { x in
                     var sum = 0.0
                     for i in range {
+                        // The top bit of a multiplicative hash of i^2 decides whether the float's sign bit is flipped.
                         let sign = (UInt32(truncatingIfNeeded: i &* i) &* 0x9E37_79B9) & 0x8000_0000
                         sum += Double(Float(bitPattern: x[i].bitPattern ^ sign))
                     }

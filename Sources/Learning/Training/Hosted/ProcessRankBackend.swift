@@ -3,8 +3,9 @@
 internal import Messaging
 internal import Platform
 
-/// The backend for MPI. The ranks share no memory, so they attach their gradient counts to their messages.
+/// The backend for MPI. The ranks share no memory, so each attaches its gradient count to its messages, as a stamp.
 final class ProcessRankBackend: HostedRankBackend {
+    /// The cases of `HostedPush`, as a number in a message.
     fileprivate enum Kind: Int { case gradient, own }
 
     private let algorithm: HostedAlgorithm
@@ -15,13 +16,14 @@ final class ProcessRankBackend: HostedRankBackend {
     /// The number of this rank's gradients, plus 1 for each step without a gradient.
     private var work = 0
     /// The work per step, averaged over all workers.
-    private var rate = 1.0
+    private var workPerStep = 1.0
     var link: any RankLink { rank }
 
     init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ communicator: Communicator) {
         self.algorithm = algorithm
         self.worker = worker
         rank = ProcessRank(communicator, origin: worker.run.beginSeconds)!
+        // The server sends the staleness of this rank's messages as notes: see `record`.
         rank.readNotes(of: worker.server) { worker.recordStaleness(UInt64($0)) }
     }
 
@@ -43,15 +45,17 @@ final class ProcessRankBackend: HostedRankBackend {
             algorithm.count.computed = rank.stamps.values.reduce(0, +)
             return algorithm.progress.begin(step, of: worker.rank, gradients: gradients)
         }
-        work += max(step == 0 ? 0 : 1, gradients - algorithm.count.evaluated)
+        let newGradients = gradients - algorithm.count.evaluated
+        work += max(step == 0 ? 0 : 1, newGradients)
         algorithm.count.evaluated = gradients
         if algorithm.countsSteps { return step }
-        // All workers must pause and stop at the same steps, so they need the same rate. Agreeing on it blocks them, so
-        // they only do that when the step is a power of two.
+        // All workers must pause and stop at the same steps, so they need the same estimate. Agreeing on it blocks
+        // them, so they only do that when the step is a power of two.
         if step.nonzeroBitCount == 1 {
-            rate = Double(try rank.share(work).reduce(0, +)) / Double(worker.workers) / Double(step)
+            let totalWork = try rank.share(work).reduce(0, +)
+            workPerStep = Double(totalWork) / Double(worker.workers) / Double(step)
         }
-        progress = max(progress, UInt64((Double(step) * rate).rounded()))
+        progress = max(progress, UInt64((Double(step) * workPerStep).rounded()))
         return progress
     }
 
@@ -65,6 +69,7 @@ final class ProcessRankBackend: HostedRankBackend {
             taskExchange.shared.round = exchange.shared.round
             // Fetch the task's first operation now. Later the host may be computing, and cannot answer then.
             let first = taskExchange.resume(with: .done)
+            // The task has its own count of rounds, so the main loop must skip the round that the task uses.
             if case .mix = first?.operation { exchange.shared.round += 1 }
             return { _ = try taskExchange.serve(from: first, taskExchange.perform) }
         }
@@ -77,8 +82,10 @@ final class ProcessRankBackend: HostedRankBackend {
             let receipt = try unsafe window.submit(
                 bytes, byteCount: message.bytes, read: read, kind: kind.rawValue, stamp: gradients)
             progress = receipt.progress
-            if receipt.part < 0 { return .dropped }
-            worker.countedStepSize = worker.stepSize(ofUpdate: progress - UInt64(receipt.part))
+            // The server's `handler` sends the number of schedule steps of the push in `part`, or -1 if it dropped it.
+            let stepsOfPush = receipt.part
+            if stepsOfPush < 0 { return .dropped }
+            worker.countedStepSize = worker.stepSize(ofUpdate: progress - UInt64(stepsOfPush))
             return .applied(t: receipt.t)
         }
         switch message {

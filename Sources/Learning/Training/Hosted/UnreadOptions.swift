@@ -7,6 +7,7 @@ internal import Synchronization
 /// Detects options that the user gave but that had no effect, because the host's loop never called an operation that
 /// reads them.
 final class UnreadOptions: Sendable {
+    /// The kinds of operation that read options.
     private enum Reader: Int, CaseIterable {
         case optimizer, stepSize, gradient, collective
 
@@ -47,7 +48,10 @@ final class UnreadOptions: Sendable {
     /// The bits that this process has set. Another process passes them to `merge`.
     var readers: Int { seen.load(ordering: .relaxed) }
 
-    func merge(_ more: Int) { if more & ~readers != 0 { _ = seen.bitwiseOr(more, ordering: .relaxed) } }
+    func merge(_ bits: Int) {
+        let newBits = bits & ~readers
+        if newBits != 0 { _ = seen.bitwiseOr(bits, ordering: .relaxed) }
+    }
 
     func note(_ operation: HostOperation) {
         switch operation {

@@ -29,13 +29,13 @@ final class VirtualRankBackend: HostedRankBackend {
     }
 
     func beginStep(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool {
-        guard worker.isStopped || membership.departureSteps[worker.rank] != nil else {
+        let isAbsent = worker.isStopped || membership.departureSteps[worker.rank] != nil
+        guard isAbsent else {
             membership.begin(step, on: rank)
             return true
         }
-        try exchange.require(
-            worker.rank > 0 || algorithm.location != .rankZero, "nextStep",
-            "a model other than that of an absent worker")
+        let holdsEvaluatedModel = worker.rank == 0 && algorithm.location == .rankZero
+        try exchange.require(!holdsEvaluatedModel, "nextStep", "a model other than that of an absent worker")
         if !worker.isStopped { worker.noteAbsence(at: step) }
         try membership.skip(step, on: rank)
         return false
@@ -53,10 +53,10 @@ final class VirtualRankBackend: HostedRankBackend {
     func startTask(beside exchange: HostedExchange) throws -> Int {
         let number = rank.start { [algorithm, worker, shared = exchange.shared, step = exchange.step] number, lane in
             let taskExchange = HostedExchange(algorithm, lane, shared, task: number, step: step)
-            if try !taskExchange.serve(from: taskExchange.resume(with: .done), taskExchange.perform) {
-                worker.mayStrandPeers = true
-            }
+            let hasFinished = try taskExchange.serve(from: taskExchange.resume(with: .done), taskExchange.perform)
+            if !hasFinished { worker.mayStrandPeers = true }
         }
+        // With more workers, there are no stacks for tasks: see `HostedAlgorithm.lanes`.
         return try exchange.required(number, "startTask", "at most 12,000 workers")
     }
 
@@ -65,6 +65,7 @@ final class VirtualRankBackend: HostedRankBackend {
     {
         guard membership.passage(from: worker.rank, to: worker.server, at: exchange.step) == .arrives else {
             try rank.losePush(byteCount: message.bytes, to: worker.server)
+            // A lost push still advances the schedule.
             _ = algorithm.progress.push(of: worker.rank, gradients: gradients) { _ in true }
             return .lost
         }
@@ -81,7 +82,7 @@ final class VirtualRankBackend: HostedRankBackend {
         return isUpdate ? .applied(t: t) : .dropped
     }
 
-    /// Returns false if the host drops the message.
+    /// Applies a push to the server's model `x`. Returns false if the host drops the message.
     private func apply(_ message: HostedPush, to x: Vector, tau: UInt64, size: Float, _ exchange: HostedExchange)
         -> Bool
     {

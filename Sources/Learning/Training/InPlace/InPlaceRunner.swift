@@ -19,7 +19,7 @@ struct InPlaceSetup {
     let evaluator: any ProblemEvaluator
     /// One model for each worker, in a control run that measures the speed without sharing. Otherwise empty.
     let privateModels: [SharedParameters]
-    /// Nil for plain steps.
+    /// Nil for plain SGD without clipping.
     let sparsity: InPlaceSparsity?
     let optimizers: InPlaceOptimizers
 
@@ -33,8 +33,8 @@ struct InPlaceSetup {
         self.stop = stop
         model = try SharedParameters(count: problem.parameterCount)
         kept = try SharedParameters(count: problem.parameterCount)
-        privateModels = try (0..<(plan.options.attached.controlModels == .oneForEachWorker ? team.count : 0)).map {
-            _ throws(InputError) in
+        let privateModelCount = plan.options.attached.controlModels == .oneForEachWorker ? team.count : 0
+        privateModels = try (0..<privateModelCount).map { _ throws(InputError) in
             try SharedParameters(count: problem.parameterCount)
         }
         sparsity = InPlaceSparsity(plan)
@@ -57,13 +57,13 @@ struct InPlaceSetup {
 
     /// The step sizes of `schedule` within one epoch.
     func steps(of schedule: StepSize, epoch: Int) -> EpochStepSize {
-        let steps = schedule.during(epoch: epoch)
-        guard schedule.annealing != nil else { return steps }
+        let sizes = schedule.during(epoch: epoch)
+        guard schedule.annealing != nil else { return sizes }
         let options = plan.options
         let workers = Double(plan.workers)
-        let updatesOfWorker = (Double(problem.rowCount) / workers / Double(options.rowsPerUpdate)).rounded(.up)
-        let length = options.steps.map(Double.init) ?? updatesOfWorker * Double(options.epochs)
-        return steps.falling(until: workers * length * options.attached.annealedShare)
+        let updatesPerEpoch = (Double(problem.rowCount) / workers / Double(options.rowsPerUpdate)).rounded(.up)
+        let updatesPerWorker = options.steps.map(Double.init) ?? updatesPerEpoch * Double(options.epochs)
+        return sizes.falling(until: workers * updatesPerWorker * options.attached.annealedShare)
     }
 
     /// The initial model x_0; empty if it is all zeros.
@@ -72,7 +72,7 @@ struct InPlaceSetup {
     }
 }
 
-/// A segment of an epoch, the same for all workers.
+/// The part of an epoch between two possible evaluations. It is the same for all workers.
 struct Segment {
     /// The epoch has `count` equal segments; this is number `index`, from 0.
     let index: Int
@@ -113,10 +113,12 @@ final class InPlaceRunner: Runner {
         if run.plan.options.keepsUpdateLog { try RowStepTrainer.checkUpdateLog(run) }
         trainer = try algorithm.makeTrainer(for: run)
         try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
-        // The initial parameters and the result are arrays. Each exists while both buffers keep their addresses.
+        // The initial parameters, and later the result, are an array of floats. It needs address space next to `model`
+        // and `kept`.
         if run.model.count > SharedParameters.blockLength { try MemoryCount.reserve(4 * run.model.count) }
     }
 
+    /// Allocates the pages of the models, loads the initial model, and lets the trainer initialise its buffers.
     func fill() throws(InputError) {
         // Allocate the pages before the first evaluation reads the model. Some Linux kernels give no huge pages to
         // memory that is read before it is written.
@@ -129,6 +131,7 @@ final class InPlaceRunner: Runner {
         if usesMostPages && !run.plan.options.attached.isTrial { run.kept.allocatePages(team: run.team) }
         switch run.plan.options.attached.controlModels {
         case .shared:
+            // This touches all pages of the model before the timing begins.
             keep()
             run.model.copy(from: run.kept, team: run.team)
         case .oneForEachWorker:
@@ -161,7 +164,9 @@ final class InPlaceRunner: Runner {
     /// How often the first segment is halved for extra evaluations; 0 if it is too short to be divided.
     private var halvings: Int {
         let wanted = run.plan.halvingsOfFirstSegment
-        return wanted > 0 && trainer.mostSegments >> wanted >= run.plan.options.evaluationsPerEpoch ? wanted : 0
+        guard wanted > 0 else { return 0 }
+        let isLongEnough = (trainer.mostSegments >> wanted) >= run.plan.options.evaluationsPerEpoch
+        return isLongEnough ? wanted : 0
     }
 
     /// Locates a segment as part `index` of `count` equal parts of its epoch. The first segment may be split for extra
@@ -169,37 +174,41 @@ final class InPlaceRunner: Runner {
     private func place(of segment: Int, perEpoch: Int) -> (epoch: Int, index: Int, count: Int) {
         let regularSegment = segment - halvings
         if regularSegment > 0 { return (regularSegment / perEpoch, regularSegment % perEpoch, perEpoch) }
-        return (0, min(1, segment), perEpoch << min(halvings, 1 - regularSegment))
+        // With 2 halvings, segments 0, 1 and 2 are the first quarter, the second quarter and the second half.
+        let timesHalved = min(halvings, 1 - regularSegment)
+        return (0, min(1, segment), perEpoch << timesHalved)
     }
 
     func train(
-        segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
+        segment: Int, of perEpoch: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
-        let (epoch, index, count) = place(of: segment, perEpoch: count)
+        let (epoch, index, count) = place(of: segment, perEpoch: perEpoch)
+        // Computed on each use, because `prepare` may override the step size.
         var gamma: EpochStepSize { run.steps(of: trainer.stepSizeOverride?.size ?? run.stepSize, epoch: epoch) }
         if index == 0 {
             let preparation = try trainer.prepare(epoch: epoch, stepSize: gamma)
             state.orderSeconds += preparation
             state.seconds += preparation
         }
-        let begin = state.seconds
+        let secondsBefore = state.seconds
         let start = monotonicNanoseconds()
-        func note(_ seconds: Double) {
-            state.seconds = begin + seconds
+        func updateState(_ seconds: Double) {
+            state.seconds = secondsBefore + seconds
             state.epochs = Double(trainer.rowsDone) / Double(max(1, run.problem.rowCount))
             state.updates = trainer.updates
         }
         let limit = run.plan.options.maxSeconds
         let segment = Segment(
-            index: index, count: count, stepSize: gamma, deadline: limit.map { monotonicNanoseconds(in: $0 - begin) },
+            index: index, count: count, stepSize: gamma,
+            deadline: limit.map { monotonicNanoseconds(in: $0 - secondsBefore) },
             steps: run.plan.options.steps.map { UInt64($0) }, stop: run.stop)
         let (seconds, isFinite) = try trainer.train(segment) {
-            note(Double(monotonicNanoseconds() - start) / 1e9)
+            updateState(Double(monotonicNanoseconds() - start) / 1e9)
             progress(state.progress)
         }
-        note(seconds)
-        // The trainer does not count the time in which threads wake up, but the deadline does. A segment that it has
-        // cut short must end the run. Otherwise the next one would begin, and the rest of this one would be skipped.
+        updateState(seconds)
+        // The trainer does not count the time in which threads wake up, but the deadline does. A segment that the
+        // deadline cut short must end the run. Otherwise the next one would begin, and the rest of this be skipped.
         if segment.expiry.isRequested, let limit { state.seconds = max(state.seconds, limit) }
         if !isFinite { return .notFinite }
         let hasAllSteps = segment.steps.map { trainer.updates >= $0 * UInt64(run.team.count) } ?? false
@@ -239,6 +248,7 @@ extension ProblemEvaluator {
     /// Evaluates a model in shared memory. No worker may write to it meanwhile.
     func figures(_ wanted: EvaluationFigures, at model: SharedParameters) throws(InputError) -> ModelFigures {
         try model.withSpan { x throws(InputError) in
+            // If the evaluator has no direct way to the norm, it returns nil, and the whole gradient is computed.
             var norm = wanted.contains(.gradient) ? try gradientNormSquared(at: x) : nil
             var wanted = wanted
             if norm != nil { wanted.remove(.gradient) }

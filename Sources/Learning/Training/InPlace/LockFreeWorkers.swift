@@ -16,11 +16,11 @@ final class LockFreeWorkers: Sendable {
     /// The number of items of the current list that workers have taken.
     private let taken = PaddedCounter()
     private let recorders: [StalenessRecorder]
-    private let records: Bool
+    private let recordsStaleness: Bool
 
     init(_ run: InPlaceSetup) throws(InputError) {
         team = run.team
-        records = run.team.count > 1 && run.plan.options.staleness != .off
+        recordsStaleness = run.team.count > 1 && run.plan.options.staleness != .off
         try MemoryCount.add(StalenessRecorder.memoryBytes, times: run.team.count)
         recorders = (0..<run.team.count).map { _ in StalenessRecorder() }
     }
@@ -32,7 +32,9 @@ final class LockFreeWorkers: Sendable {
     /// model before the label, and its write after the label.
     @inline(__always) func label() -> UInt64 { labels.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue }
 
-    @inline(__always) func record(staleness tau: UInt64, rank: Int) { if records { recorders[rank].record(tau) } }
+    @inline(__always) func record(staleness tau: UInt64, rank: Int) {
+        if recordsStaleness { recorders[rank].record(tau) }
+    }
 
     /// Calls `body` once for each item in 0 ..< count, unless the segment ends early. Workers take `chunk` items at a
     /// time. If `body` returns false, a value was not finite, and the segment is halted.
@@ -58,6 +60,6 @@ final class LockFreeWorkers: Sendable {
         guard team.count > 1 else { return }
         result.variesBy = .threads
         result.staleness = StalenessSummary(
-            .staleness, method: records ? .exact : .off, every: records ? 1 : 0, recorders: recorders)
+            .staleness, method: recordsStaleness ? .exact : .off, every: recordsStaleness ? 1 : 0, recorders: recorders)
     }
 }

@@ -2,9 +2,10 @@
 
 internal import DataRows
 
-/// An iterator that cuts a range of a worker's blocks into pieces. A piece has whole blocks, unless fewer rows are
-/// asked for than a block has.
+/// An iterator that cuts a range of a worker's blocks into pieces. A block is a group of adjacent rows in the epoch's
+/// order. A piece has whole blocks, unless fewer rows are asked for than a block has.
 struct RowPieces {
+    /// `partOfBlock` is nil for whole blocks. Otherwise it has the rows of the one block, counted from its start.
     typealias Piece = (blocks: Range<Int>, partOfBlock: Range<Int>?, rows: Int)
 
     private let schedule: RowSchedule

@@ -9,11 +9,14 @@ internal import SwitchModel
 
 /// Trains a model in place with a team of workers. It owns the workers, their counters and the measurement of their
 /// staleness.
+///
+/// An epoch consists of segments, between which the run may evaluate. A segment consists of stretches, which fit into
+/// the logs of staleness. In a stretch, each worker trains on pieces of its rows, and checks the clock after each.
 class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: constants, values with their own synchronisation, and workers, each touched only by its own thread.
 
-    /// The most rows between two checks of the clock and the stop request, and the most time of padded gradients.
-    private static let betweenClockChecks = (rows: 2_048.0, paddedSeconds: 1e-3)
+    /// The limits of a piece: its rows, and its time if `--compute` pads each gradient to a given duration.
+    private static let pieceLimit = (rows: 2_048.0, paddedSeconds: 1e-3)
 
     let run: InPlaceSetup
     let workers: [SharedWorker]
@@ -31,7 +34,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     private(set) var copies: (any ModelCopies)?
     var stepSizeOverride: ResolvedStepSize?
     private(set) var settlingSeconds = 0.0
-    private var overTime = StalenessOverTime()
+    private var stalenessOverTime = StalenessOverTime()
     /// Rows visited by each worker; `updateCounts` has their updates.
     private let rowsVisited: WorkerCounters
     /// The barrier at which all workers wait at the start of `work`; nil if they need none.
@@ -53,11 +56,12 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         self.recording = options.staleness
         self.delayed = delayed
         batchSize = options.rowsPerUpdate
-        let padded = Self.betweenClockChecks.paddedSeconds / (run.plan.paddedSeconds ?? 0) * Double(batchSize)
-        rowsPerClockCheck = max(1, Int(min(Self.betweenClockChecks.rows, padded)))
+        // Without padding, the division by 0 gives infinity, and only the limit on the rows applies.
+        let rowsInTimeLimit = Self.pieceLimit.paddedSeconds / (run.plan.paddedSeconds ?? 0) * Double(batchSize)
+        rowsPerClockCheck = max(1, Int(min(Self.pieceLimit.rows, rowsInTimeLimit)))
         let count = options.algorithm.facts.isSerial ? 1 : run.team.count
-        let comparesSteps = algorithm != nil && options.attached.gradientProbe != nil
-        let makeLossStep = comparesSteps ? try problem.makeSteps(spreadsPenalty: false) : nil
+        let measuresGradientError = algorithm != nil && options.attached.gradientProbe != nil
+        let makeLossStep = measuresGradientError ? try problem.makeSteps(spreadsPenalty: false) : nil
         var workers: [SharedWorker] = []
         for rank in 0..<count {
             let schedule = try RowSchedule(
@@ -178,10 +182,12 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
                 { rank in
                     guard rank < self.workers.count else { return }
                     let worker = self.workers[rank]
-                    let first = worker.schedule.blockCount * segment.index / segment.count
-                    let count = worker.schedule.blockCount * (segment.index + 1) / segment.count - first
-                    let blocks = first + count * stretch / stretches..<first + count * (stretch + 1) / stretches
-                    self.work(worker, segment, blocks, windows) { rows in
+                    let segmentStart = worker.schedule.blockCount * segment.index / segment.count
+                    let segmentEnd = worker.schedule.blockCount * (segment.index + 1) / segment.count
+                    let segmentBlocks = segmentEnd - segmentStart
+                    let stretchStart = segmentStart + segmentBlocks * stretch / stretches
+                    let stretchEnd = segmentStart + segmentBlocks * (stretch + 1) / stretches
+                    self.work(worker, segment, stretchStart..<stretchEnd, windows) { rows in
                         self.rowsVisited.add(UInt64(rows), rank: rank)
                         self.updateCounts.publish(worker.updates, rank: rank)
                     }
@@ -197,14 +203,14 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             order?.append(workers.compactMap(\.probe))
         }
         if let parts = sampler?.parts(workers) {
-            let sum = UInt64((parts.total.meanUpdates * Double(updates)).rounded())
-            overTime.note(updates: updates, count: updates, sum: sum)
+            let sumOfTau = UInt64((parts.total.meanUpdates * Double(updates)).rounded())
+            stalenessOverTime.note(updates: updates, count: updates, sum: sumOfTau)
         }
         return (seconds, !workers.contains { $0.sawNonFinite })
     }
 
     /// Trains a worker on the blocks `range` of its order, in pieces. After each piece it passes the number of rows to
-    /// `reportRows`, and checks the clock and the stop request.
+    /// `reportRows`, and checks the clock and the stop request. `windows` says when updates get time stamps.
     func work(
         _ worker: SharedWorker, _ segment: Segment, _ range: Range<Int>, _ windows: ProbeWindows?,
         reportRows: (_ rows: Int) -> Void
@@ -226,6 +232,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
             worker.isAtEpochEnd = pieces.isAtEpochEnd
             let pendingBefore = worker.pendingRows
             train(worker, blocks: piece.blocks, stepSize: segment.stepSize)
+            // The rows of an incomplete minibatch count with the piece that completes it.
             reportRows(piece.rows + pendingBefore - worker.pendingRows)
             if worker.sawNonFinite { segment.halt.request() }
             if segment.isOver { return }
@@ -236,7 +243,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     private func rowsOfPiece(for worker: SharedWorker, in segment: Segment) -> Int {
         let usual = worker.slowdown == nil ? max(rowsPerClockCheck, worker.schedule.blockLength) : rowsPerClockCheck
         guard let steps = segment.steps else { return usual }
-        return min(usual, Int(steps - worker.updates).multiplied(by: batchSize) - worker.pendingRows)
+        let rowsToLastStep = Int(steps - worker.updates).multiplied(by: batchSize) - worker.pendingRows
+        return min(usual, rowsToLastStep)
     }
 
     /// Trains a worker on some blocks of its order, on the worker's thread.
@@ -253,7 +261,8 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         sampler?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
         if run.plan.options.keepsUpdateLog { result.updateLog = updateLog }
-        if copies == nil, status != .diverged && status != .interrupted && seconds > 0 {
+        let endedNormally = status != .diverged && status != .interrupted
+        if copies == nil, endedNormally, seconds > 0 {
             result.staleness.measurementCost = try recordingCost(
                 rowsPerSecond: Double(rowsDone) / seconds, seconds: seconds)
         }
@@ -276,6 +285,7 @@ extension RowStepTrainer {
         let recorders = workers.map { $0.copy?.staleness ?? $0.staleness }
         if recording == .off { return StalenessSummary(method: .off, every: 0, recorders: recorders) }
         guard let sampler else {
+            // There are no time stamps: the workers have copies, or their algorithm does not stamp its updates.
             var summary = StalenessSummary(
                 copies == nil ? .staleness : .mergeDelay, method: .exact, every: 1, recorders: recorders)
             if copies != nil {
@@ -301,7 +311,7 @@ extension RowStepTrainer {
                 readSpans: readSpans, logPeriod: sampler.thresholds.logPeriod)
         }
         summary.addOverlap(workers.map(\.logResult), sampler.period > 1 ? sampler.estimate : nil)
-        summary.overTime = overTime.summary
+        summary.overTime = stalenessOverTime.summary
         if sampler.countsOnlyTogether { summary.whileAllWork = true }
         summary.clock = StampClock.best.source.rawValue
         let updateTicks = workers.reduce(0) { $0 + $1.logResult.updateTicks }
@@ -333,41 +343,41 @@ extension RowStepTrainer {
         let options = run.plan.options
         let stop = run.stop
         let rowCount = run.problem.rowCount
-        guard let algorithm, !options.algorithm.facts.isSerial && run.team.count > 1, recording != .off, rowCount > 0
-        else {
-            return nil
-        }
-        let budget: Double
+        let hasSeveralWorkers = !options.algorithm.facts.isSerial && run.team.count > 1
+        guard let algorithm, hasSeveralWorkers, recording != .off, rowCount > 0 else { return nil }
+        let budgetSeconds: Double
         switch options.recordingCost {
         case .never: return nil
-        case .whereCheap: budget = seconds / 20
-        case .always: budget = Self.maxSeconds
+        case .whereCheap: budgetSeconds = seconds / 20
+        case .always: budgetSeconds = Self.maxSeconds
         }
-        guard budget >= 2 * Double(Self.minPairs + 1) * Self.secondsPerPass else { return nil }
+        // One more pair warms up.
+        guard budgetSeconds >= 2 * Double(Self.minPairs + 1) * Self.secondsPerPass else { return nil }
         let rowsPerPass = max(1, rowsPerSecond * Self.secondsPerPass)
-        let parts = max(1, Int(Double(rowCount) / rowsPerPass))
-        let passes = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
+        // A pass is either a part of an epoch or several whole epochs.
+        let passesPerEpoch = max(1, Int(Double(rowCount) / rowsPerPass))
+        let epochsPerPass = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
         let stepSize = run.stepSize.during(epoch: 0)
-        let on = try RowStepTrainer(algorithm, run, delayed: delayed)
-        let off = try RowStepTrainer(algorithm, run, recording: .off, delayed: delayed)
-        for trainer in [on, off] { _ = try trainer.prepare(epoch: 0, stepSize: stepSize) }
+        let recorded = try RowStepTrainer(algorithm, run, delayed: delayed)
+        let unrecorded = try RowStepTrainer(algorithm, run, recording: .off, delayed: delayed)
+        for trainer in [recorded, unrecorded] { _ = try trainer.prepare(epoch: 0, stepSize: stepSize) }
         func pass(_ trainer: RowStepTrainer) -> Double {
             var seconds = 0.0
-            for _ in 0..<passes {
-                let segment = Segment(index: 0, count: parts, stepSize: stepSize, deadline: nil, stop: stop)
+            for _ in 0..<epochsPerPass {
+                let segment = Segment(index: 0, count: passesPerEpoch, stepSize: stepSize, deadline: nil, stop: stop)
                 seconds += trainer.train(segment, order: nil) {}.seconds
             }
             return seconds
         }
-        let end = monotonicNanoseconds() + UInt64(budget * 1e9)
-        _ = (pass(off), pass(on))
+        let end = monotonicNanoseconds() + UInt64(budgetSeconds * 1e9)
+        _ = (pass(unrecorded), pass(recorded))
         var secondsWith = [Double]()
         var secondsWithout = [Double]()
         while !stop.isRequested && monotonicNanoseconds() < end {
             // Alternate the order within a pair, so that neither trainer always goes first.
             let recordsFirst = secondsWith.count % 2 == 0
-            let first = pass(recordsFirst ? on : off)
-            let second = pass(recordsFirst ? off : on)
+            let first = pass(recordsFirst ? recorded : unrecorded)
+            let second = pass(recordsFirst ? unrecorded : recorded)
             // A pass that a signal cut short is not comparable.
             guard !stop.isRequested && first > 0 && second > 0 else { break }
             secondsWith.append(recordsFirst ? first : second)

@@ -2,11 +2,11 @@
 
 internal import Platform
 
-/// An algorithm whose workers race on one shared model, and that supports `RunAttachments.controlModels`.
+/// An algorithm whose workers race on one shared model, and that supports control runs in which each has its own.
 protocol SharingOneModel {
     /// Alternative algorithms that share less memory, the most promising first.
     func remedies(for run: RunPlan) -> [SharingRemedy]
-    /// See `TrainingOptions.algorithmWithCopies`.
+    /// The same algorithm with the most promising private copies for its workers; nil if they cannot have copies.
     func withCopies(for run: RunPlan, on placement: Placement) -> Algorithm?
     /// Whether its settings give the workers private copies after all.
     var asksForCopies: Bool { get }

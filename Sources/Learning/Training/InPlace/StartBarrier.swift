@@ -41,7 +41,8 @@ final class StartBarrier: Sendable {
 
     /// The time from the first worker's beginning to the last worker's end.
     var seconds: Double {
-        let first = (0..<workers).reduce(UInt64.max) { min($0, begins[$1]) }
-        return Double((0..<workers).reduce(first) { max($0, ends[$1]) } - first) / 1e9
+        let firstBegin = (0..<workers).reduce(UInt64.max) { min($0, begins[$1]) }
+        let lastEnd = (0..<workers).reduce(firstBegin) { max($0, ends[$1]) }
+        return Double(lastEnd - firstBegin) / 1e9
     }
 }

@@ -24,11 +24,12 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     private let keepsTimeline: Bool
     /// The value of `--straggler`, if there is one.
     private let straggler: String?
-    /// The total nanoseconds in which the team was not training, and the time at which it last stopped.
-    private let paused: UnsafeMutablePointer<Atomic<UInt64>>
-    private var stopped: UInt64
+    /// The total time in which the team was not training. The clock of the logs subtracts it.
+    private let pausedNanoseconds: UnsafeMutablePointer<Atomic<UInt64>>
+    /// When the latest pause began, on the monotonic clock.
+    private var pauseStart: UInt64
     /// The seconds of computation in each log that belong to no gradient.
-    private var togetherSeconds = 0.0
+    private var overheadSeconds = 0.0
 
     /// Gives each worker its log and its slowdown. Nil if the run needs neither.
     init?(_ workers: [SharedWorker], _ plan: RunPlan) {
@@ -38,9 +39,9 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
         paddedSeconds = plan.paddedSeconds
         keepsTimeline = keptEvents > 0
         straggler = plan.stragglerText
-        unsafe paused = .allocate(capacity: 1)
-        unsafe paused.initialize(to: Atomic(0))
-        let clock = unsafe ThreadLog.Clock(paused: paused)
+        unsafe pausedNanoseconds = .allocate(capacity: 1)
+        unsafe pausedNanoseconds.initialize(to: Atomic(0))
+        let clock = unsafe ThreadLog.Clock(paused: pausedNanoseconds)
         logs = workers.map { _ in ThreadLog(keptEvents: keptEvents, threads: workers.count, clock) }
         for (worker, log) in zip(workers, logs) {
             worker.log = log
@@ -49,10 +50,10 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
             log.enter(.waiting)
         }
         slowdowns = workers.compactMap(\.slowdown)
-        stopped = monotonicNanoseconds()
+        pauseStart = monotonicNanoseconds()
     }
 
-    deinit { unsafe paused.deallocate() }
+    deinit { unsafe pausedNanoseconds.deallocate() }
 
     /// Makes the workers log their merges. Call this after they have been given their copies.
     func logMerges(of workers: [SharedWorker]) {
@@ -63,6 +64,7 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     func resume(_ segment: Segment) {
         var stallSegment = segment
         if paddedSeconds != nil {
+            // The minimum prevents an overflow.
             stallSegment.deadline = segment.deadline.map { $0 + min(Self.graceNanoseconds, .max - $0) }
         }
         for slowdown in slowdowns { slowdown.mustEnd = { [stallSegment] in stallSegment.isOver } }
@@ -71,11 +73,11 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
 
     private func resume() {
         // Relaxed: starting the team publishes it.
-        unsafe paused.pointee.add(monotonicNanoseconds() - stopped, ordering: .relaxed)
+        unsafe pausedNanoseconds.pointee.add(monotonicNanoseconds() - pauseStart, ordering: .relaxed)
     }
 
     /// Stops the clock of the logs. Call this after the team has ended.
-    func pause() { stopped = monotonicNanoseconds() }
+    func pause() { pauseStart = monotonicNanoseconds() }
 
     /// Runs `body`, and logs its duration as the same activity for all workers. Stragglers do not stretch it.
     func together<Result>(_ activity: Activity, _ body: () -> Result) -> Result {
@@ -84,7 +86,7 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
         for log in logs { log.enter(activity) }
         defer {
             for log in logs { log.enter(.waiting) }
-            togetherSeconds += logs[0].computingSeconds - before
+            overheadSeconds += logs[0].computingSeconds - before
             for slowdown in slowdowns { slowdown.settle() }
             pause()
         }
@@ -97,8 +99,9 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
             result.figures.append(AlgorithmFigure("straggler", straggler, text: "stragglers \(straggler)"))
         }
         let delays = zip(workers, logs).map { worker, log in
-            let seconds = worker.updates > 0 ? (log.computingSeconds - togetherSeconds) / Double(worker.updates) : nil
-            return RealDelays.Worker(worker.slowdown, otherwise: seconds)
+            let gradientSeconds = log.computingSeconds - overheadSeconds
+            let secondsPerUpdate = worker.updates > 0 ? gradientSeconds / Double(worker.updates) : nil
+            return RealDelays.Worker(worker.slowdown, otherwise: secondsPerUpdate)
         }
         result.figures += RealDelays(paddedSeconds: paddedSeconds, workers: delays).figures
     }

@@ -21,9 +21,9 @@ internal import Synchronization
         unsafe counters.deallocate()
     }
 
-    /// Publishes how many updates a worker has made. Relaxed: it publishes no other data.
-    @inline(__always) func publish(_ updates: UInt64, rank: Int) {
-        unsafe counters[rank].value.store(updates, ordering: .relaxed)
+    /// Sets a worker's count. Relaxed: it publishes no other data.
+    @inline(__always) func publish(_ count: UInt64, rank: Int) {
+        unsafe counters[rank].value.store(count, ordering: .relaxed)
     }
 
     /// The count that a worker published last. Relaxed, as above.

@@ -100,30 +100,31 @@ final class AdamMoments: SavableOptimizer {
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
         if range.isEmpty { return }
-        let count = (steps[range.lowerBound] ?? earlierSteps) + 1
-        steps[range.lowerBound] = count
+        let step = (steps[range.lowerBound] ?? earlierSteps) + 1
+        steps[range.lowerBound] = step
         let beta1 = settings.beta1
         let beta2 = settings.beta2
         let epsilon = settings.epsilon
         let l2: Float = settings.decouplesWeightDecay ? 0 : decay
         let shrinkFactor: Float = settings.decouplesWeightDecay ? 1 - stepSize * decay : 1
-        let size: Float = settings.correctsBias ? stepSize / Self.reached(beta1, steps: count) : stepSize
-        let correction: Float = settings.correctsBias ? 1 / Self.reached(beta2, steps: count) : 1
+        let correctedSize: Float = settings.correctsBias ? stepSize / Self.reached(beta1, steps: step) : stepSize
+        let squareCorrection: Float = settings.correctsBias ? 1 / Self.reached(beta2, steps: step) : 1
         let x = unsafe x.floats.baseAddress!
         let g = unsafe gradient.floats.baseAddress!
         let m = unsafe mean.floats.baseAddress!
         let v = unsafe meanSquare.floats.baseAddress!
-        if count == 1 && !settings.correctsBias {
+        if step == 1 && !settings.correctsBias {
             unsafe (v + range.lowerBound).update(repeating: epsilon * epsilon, count: range.count)
         }
+        // `share` is a factor on the gradient, and `flushed` turns tiny values into 0.
         for j in range {
             let slope: Float = unsafe share * g[j] + l2 * x[j]
             let firstMoment: Float = unsafe beta1 * m[j] + (1 - beta1) * slope
             let secondMoment: Float = unsafe beta2 * v[j] + (1 - beta2) * slope * slope
             unsafe m[j] = flushed(firstMoment)
             unsafe v[j] = flushed(secondMoment)
-            let root: Float = (correction * secondMoment).squareRoot()
-            unsafe x[j] = flushed(shrinkFactor * x[j] - size * firstMoment / (root + epsilon))
+            let root: Float = (squareCorrection * secondMoment).squareRoot()
+            unsafe x[j] = flushed(shrinkFactor * x[j] - correctedSize * firstMoment / (root + epsilon))
         }
     }
 }

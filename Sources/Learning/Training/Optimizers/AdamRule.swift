@@ -3,7 +3,8 @@
 internal import Kernels
 internal import Losses
 
-/// The rule of `AdamMoments`. Its state is m and v. If it is lazy, it is `torch.optim.SparseAdam`.
+/// The rule of `AdamMoments`. Its state is m and v, the moving averages of the gradient and of its square. A lazy rule
+/// skips the coordinates that no row has touched, like `torch.optim.SparseAdam`.
 struct AdamRule: CoordinateRule {
     private let isLazy: Bool
     private let settings: AdamMoments.Settings
@@ -23,8 +24,9 @@ struct AdamRule: CoordinateRule {
         epsilon = settings.epsilon
         gain1 = 1 - settings.beta1
         gain2 = 1 - settings.beta2
-        let squared = settings.beta1 * settings.beta1
-        let bound = squared < settings.beta2 ? gain2 * (1 - squared / settings.beta2) : 0
+        // m^2 <= v (1 - beta1)^2 / ((1 - beta2) (1 - beta1^2 / beta2)), if beta1^2 < beta2. Otherwise it has no bound.
+        let beta1Squared = settings.beta1 * settings.beta1
+        let bound = beta1Squared < settings.beta2 ? gain2 * (1 - beta1Squared / settings.beta2) : 0
         leastRatio = bound.squareRoot() / gain1
     }
 
@@ -35,6 +37,7 @@ struct AdamRule: CoordinateRule {
     mutating func begin(step: Int) {
         let reached = Self.reached(settings.beta2, steps: step)
         guard settings.correctsBias else {
+            // v starts at epsilon^2 instead of 0. This much of that is left.
             initialSquare = epsilon * epsilon * (1 - reached)
             return
         }
@@ -59,6 +62,7 @@ struct AdamRule: CoordinateRule {
 
     @inline(__always)
     func direction<Place: Lanes>(of g: Place.Floats, at place: Place, _ state: ParameterPointer) -> Place.Floats {
+        // The state interleaves groups of eight m and eight v.
         let place = place.paired
         let squares = unsafe state + PairedState.group
         let m = unsafe (gain1 * g).addingProduct(settings.beta1, place.load(state))

@@ -9,7 +9,7 @@ internal import Platform
 /// An optimizer that can also step a list of coordinates.
 ///
 /// For a list, it only replaces the gradient by a direction. The caller then takes a plain step along that, in its own
-/// way: under a lock, atomically, or with a journal.
+/// way: under a lock, atomically, or with a journal. A run is a range of adjacent parameters.
 @safe final class CoordinateOptimizer: SavableOptimizer, GradientConverter {
     /// A dense step works on this many floats at a time, which stay in the first-level cache.
     private static let blockLength = 256
@@ -17,7 +17,7 @@ internal import Platform
     private(set) var rule: any CoordinateRule
     let state: SharedParameters
     /// The address of `state`. Passing the object would change a reference count that workers share.
-    private let floats: ParameterPointer
+    private let stateAddress: ParameterPointer
     /// The weight decay that is a term of the gradient, and the one that is a term of the direction.
     private let decay: (coupled: Float, decoupled: Float)
     /// The number of workers that share the state.
@@ -34,9 +34,10 @@ internal import Platform
 
     init(_ rule: any CoordinateRule, _ setup: OptimizerSetup, decouplesWeightDecay: Bool = false) throws(InputError) {
         self.rule = rule
+        // With two floats per parameter, the state has groups of eight first floats and eight second ones.
         let groups = setup.count / PairedState.group + 1
         state = try SharedParameters(count: groups.multiplied(by: PairedState.group * rule.stateCount))
-        unsafe floats = state.pointer
+        unsafe stateAddress = state.pointer
         decay = decouplesWeightDecay ? (0, setup.weightDecay) : (setup.weightDecay, 0)
         workers = 1
         savedCount = setup.count
@@ -46,7 +47,7 @@ internal import Platform
     init(sharing other: CoordinateOptimizer, rank: Int, workers: Int) {
         rule = other.rule
         state = other.state
-        unsafe floats = other.floats
+        unsafe stateAddress = other.stateAddress
         decay = other.decay
         self.workers = workers
         savedCount = rank == 0 ? other.savedCount : 0
@@ -93,7 +94,7 @@ internal import Platform
 
     func convert(_ gradient: GradientRuns) {
         beginStep()
-        unsafe rule.convert(gradient, floats)
+        unsafe rule.convert(gradient, stateAddress)
     }
 
     /// Converts one run of the current step. `values` and `x` begin at that run. Only weight decay needs `x`.
@@ -104,14 +105,14 @@ internal import Platform
         if decay.coupled != 0 { unsafe addScaled(into: values, x!, scale: decay.coupled, count: run.count) }
         unsafe withUnsafePointer(to: run) {
             let runs = unsafe UnsafeBufferPointer(start: $0, count: 1)
-            unsafe rule.convert(GradientRuns(runs: runs, values: values, isDense: isDense), floats)
+            unsafe rule.convert(GradientRuns(runs: runs, values: values, isDense: isDense), stateAddress)
         }
         if decay.decoupled != 0 { unsafe addScaled(into: values, x!, scale: decay.decoupled, count: run.count) }
     }
 
-    /// Takes a part of the current step. There must be no weight decay.
+    /// Takes the part of the current step that belongs to `gradient`, straight on the model. Needs a weight decay of 0.
     func descend(along gradient: OuterProduct, _ write: ModelWrite) {
-        unsafe rule.descend(along: gradient, write, floats)
+        unsafe rule.descend(along: gradient, write, stateAddress)
     }
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {

@@ -6,6 +6,9 @@ internal import Losses
 /// Turns a gradient into the direction of a step, x -= gamma direction, and updates the optimizer's state.
 ///
 /// A rule never reads back what it has stored: another worker may have overwritten that, even with 0.
+///
+/// `Lanes` are the one, four or eight coordinates that one vector operation handles. A run is a range of adjacent
+/// coordinates. A gradient's `later` coordinates come next, so their state is prefetched.
 protocol CoordinateRule: Sendable {
     /// The floats of state for each coordinate, which start as zeros: 1, or 2 in a `PairedState`.
     var stateCount: Int { get }
@@ -97,6 +100,7 @@ extension CoordinateRule {
         }
     }
 
+    /// Replaces the `values` of one run by their directions.
     @inline(__always) private func convert(
         _ values: UnsafeMutablePointer<Float>, of run: ParameterRun, _ state: ParameterPointer, _ zeros: ZeroGradient
     ) {
@@ -108,6 +112,7 @@ extension CoordinateRule {
         forEachGroup(of: run) { k, place in
             let eight = unsafe values + k
             if zeros != .makesStep {
+                // Skip eight zeros at once, by testing their bits.
                 let words = unsafe UnsafeRawPointer(eight).loadUnaligned(as: SIMD4<UInt64>.self)
                 if words.x | words.y | words.z | words.w == 0 { return }
             }
@@ -131,6 +136,7 @@ extension CoordinateRule {
         var k = 0
         while k < run.count {
             let j = run.first &+ k
+            // With two floats of state, only the eight coordinates of one aligned group are adjacent.
             if k &+ 8 <= run.count && (stateCount == 1 || j.isMultiple(of: PairedState.group)) {
                 group(k, AdjacentLanes(first: j))
                 k &+= 8

@@ -6,11 +6,12 @@ internal import Messaging
 internal import Platform
 
 extension RunPlan {
-    /// The row sampler of a worker. `rows` is the result of `partitions()`.
+    /// The row sampler of a worker. `rows` has the rows that `--partition` gives each worker; nil without it.
     func sampler(_ rows: RowPartitions?, worker: Int) throws(InputError) -> RowSampler {
         let partitions = partitionCount
-        // Asynchronous workers visit their rows as `sgd` does.
-        let beginsAnywhere = !options.algorithm.facts.evaluates.countsUpdates
+        // Asynchronous workers begin each pass at its first row, as `sgd` does. Others begin at a random row.
+        let isAsynchronous = options.algorithm.facts.evaluates.countsUpdates
+        let beginsAnywhere = !isAsynchronous
         if let own = try samplerOfOwnFile(worker: worker, beginsAnywhere: beginsAnywhere) { return own }
         if let rows {
             return try RowSampler(
@@ -30,10 +31,10 @@ extension RunPlan {
     func samplerOfOwnFile(worker: Int, beginsAnywhere: Bool) throws(InputError) -> RowSampler? {
         guard let layout = options.clock.processes, let weight = weightOfFile(worker: worker) else { return nil }
         let own = layout.ranks(among: workers)
-        let process = layout.group.process
+        let seedOfProcess = options.seed &+ (UInt64(layout.group.process) << 32)
         let sampler = try RowSampler(
             options.order, rowCount: problem.rowCount, rank: worker - own.lowerBound, workers: own.count,
-            seed: options.seed &+ UInt64(process) << 32, batchSize: options.batchSize, name: problem.summary.train.name,
+            seed: seedOfProcess, batchSize: options.batchSize, name: problem.summary.train.name,
             beginsAnywhere: beginsAnywhere)
         sampler.weightOfFile = weight
         return sampler.following(self)
@@ -49,10 +50,10 @@ extension RunPlan {
         guard let release = capabilities.releaseRows, !samplers.contains(where: \.drawsFromAllRows) else { return }
         var isKept = [Bool](repeating: false, count: problem.rowCount)
         for sampler in samplers { for row in sampler.ownRows { isKept[row] = true } }
-        var next = 0
-        while let first = isKept[next...].firstIndex(of: false) {
-            next = isKept[first...].firstIndex(of: true) ?? isKept.count
-            release(first..<next)
+        var gapEnd = 0
+        while let gapStart = isKept[gapEnd...].firstIndex(of: false) {
+            gapEnd = isKept[gapStart...].firstIndex(of: true) ?? isKept.count
+            release(gapStart..<gapEnd)
         }
     }
 }

@@ -15,6 +15,7 @@ struct InPlaceOptimizers {
 
     init(for run: RunPlan, workers: Int) throws(InputError) {
         guard let rule = run.inPlaceStepRule, let sharing = run.optimizerStateSharing else { return }
+        // In a control run that gives each worker its own model, the workers share no state either.
         let isShared = sharing == .shared && run.options.attached.controlModels != .oneForEachWorker
         let made = try (0..<(isShared ? 1 : workers)).map { _ throws(InputError) in
             try rule.makeOptimizer(for: 0..<run.problem.parameterCount, isInPlace: true)

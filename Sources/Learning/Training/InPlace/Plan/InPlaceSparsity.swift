@@ -5,13 +5,14 @@ internal import Platform
 
 /// Decides which coordinates a step of `hogwild` or `sgd` touches, if it has an optimizer or is clipped.
 struct InPlaceSparsity {
-    /// Up to this many features in the rows of a minibatch, sparse gradients may take more memory than dense ones.
+    /// A minibatch whose rows have at most this many features together takes sparse steps, even if these need more
+    /// memory than dense ones. With more features, it does so only up to an eighth of the parameter count.
     private static let fewFeatures = 1 << 22
 
     private let run: RunPlan
     private let rule: StepRule
 
-    /// Nil unless the run has an `inPlaceStepRule`.
+    /// Nil for other algorithms, and for plain SGD without clipping.
     init?(_ run: RunPlan) {
         guard let rule = run.inPlaceStepRule else { return nil }
         self.run = run
@@ -43,9 +44,10 @@ struct InPlaceSparsity {
         return AlgorithmFigure("denseStepsBy", cause.name, text: "\(note)", isRemark: true)
     }
 
-    /// The option that makes the steps on sparse rows dense.
+    /// The option that makes the steps on sparse rows dense; nil if they stay sparse.
     private var causeOfDenseSteps: Setting? {
         if !skipsZeros { return rule.momentum != 0 ? .momentum : .optimizer }
+        // Importance sampling, a variant of the row order, wraps the problem in one without `sparseRows`.
         guard let problem = run.capabilities.sparseRows else { return .order }
         if !problem.hasSparseGradients && !run.spreadsPenaltyOverGradients { return .l2 }
         let features = run.options.rowsPerUpdate.multiplied(by: problem.largestRow.runs)

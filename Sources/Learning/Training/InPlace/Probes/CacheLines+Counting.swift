@@ -5,6 +5,7 @@ internal import Kernels
 internal import Measurement
 
 extension RunRecord.CacheLines {
+    /// The sample has at most `mostRows` rows. It has fewer, down to 32, if they would write more than `mostLines`.
     private static let mostRows = 2_048
     private static let mostLines = 1 << 16
     private static let hottestKept = 5
@@ -12,14 +13,16 @@ extension RunRecord.CacheLines {
     /// Counts the lines in a sample of rows that is spread evenly over the data.
     init(of problem: any InPlaceProblem) {
         guard let features = problem.sparseFeatures else {
+            // A dense row writes every line.
             let lines = Double((problem.parameterCount + lineFloats - 1) / lineFloats)
             self.init(perRow: lines, inCommon: lines, sampledRows: nil, hottest: [])
             return
         }
+        // Each table of the model has `width` adjacent parameters for every feature.
         let tables = features.tables
-        let entriesPerRow = Double(problem.summary.train.nonzeros) / Double(problem.rowCount) + 1
-        let affordable = Int(Double(Self.mostLines) / (entriesPerRow * Double(tables.lines)))
-        let sampled = min(problem.rowCount, Self.mostRows, max(32, affordable))
+        let entriesPerRow = Double(problem.summary.train.nonzeros) / Double(problem.rowCount) + 1  // with the intercept
+        let affordableRows = Int(Double(Self.mostLines) / (entriesPerRow * Double(tables.lines)))
+        let sampled = min(problem.rowCount, Self.mostRows, max(32, affordableRows))
 
         var lines: [Int: Use] = [:]
         var entries: [FeatureEntry] = []
@@ -71,7 +74,7 @@ extension RunRecord.CacheLines {
         private(set) var rowsOfFeatures = 0
         private(set) var features: ClosedRange<UInt32>?
         private(set) var hasIntercept = false
-        private var lastRow = -1
+        private var lastRow: Int?
 
         /// `feature` is nil for the intercept, which is the last entry of a row.
         mutating func add(row: Int, feature: UInt32?) {
@@ -83,7 +86,8 @@ extension RunRecord.CacheLines {
                 return
             }
             if isNewRow { rowsOfFeatures += 1 }
-            features = min(feature, features?.lowerBound ?? feature)...max(feature, features?.upperBound ?? feature)
+            let known = features ?? (feature...feature)
+            features = min(feature, known.lowerBound)...max(feature, known.upperBound)
         }
     }
 }

@@ -19,12 +19,13 @@ struct WriteCount: Equatable {
     ///
     /// Workers lose writes mainly while they run at the same time. On a busy machine, a short pass may get all cores or
     /// only one, whatever the run got. Its count then says nothing about the run.
-    static func first(withOverlap ofRun: Double, of pass: () throws(InputError) -> WriteCount?) throws(InputError)
-        -> WriteCount?
-    {
+    static func first(
+        withOverlap runOverlap: Double, of pass: () throws(InputError) -> WriteCount?
+    ) throws(InputError) -> WriteCount? {
         for _ in 0..<mostPasses {
             guard let count = try pass() else { return nil }
-            if abs(count.overlap - ofRun) <= max(0.01, ofRun / 5) { return count }
+            let tolerance = max(0.01, runOverlap / 5)
+            if abs(count.overlap - runOverlap) <= tolerance { return count }
         }
         return nil
     }
@@ -39,9 +40,9 @@ extension RowStepTrainer {
         guard let sampler, !run.plan.options.attached.isTrial, status != .interrupted, seconds > 0, updates > 0 else {
             return
         }
-        let share = min(1, secondsToCount(after: seconds) / seconds)
-        let rows = min(Self.mostCountedRows, max(1, share * Double(result.samples)))
-        // A straggler can stall for much longer than the time limit has let the run last.
+        let shareOfRun = min(1, secondsToCount(after: seconds) / seconds)
+        let rows = min(Self.mostCountedRows, max(1, shareOfRun * Double(result.samples)))
+        // A straggler can stall for longer than the run took, so the passes get a deadline, with a second to spare.
         let deadline = monotonicNanoseconds(in: 1 + secondsToCount(after: seconds))
         let overlap = sampler.concurrentUpdates(workers) / Double(updates)
         let count = try WriteCount.first(withOverlap: overlap) { () throws(InputError) in
@@ -54,9 +55,9 @@ extension RowStepTrainer {
 
     /// Makes a pass over about `rows` rows on a model of zeros. Returns nil if nothing was written.
     ///
-    /// The workers run the same loop on the same rows as in training, but each write adds a constant. The sum of the
-    /// model then shows how many writes have survived. Watching single writes during the run would not do: the atomic
-    /// instruction that detects a loss also makes it rarer.
+    /// The workers run the same loop on the same rows as in training, but each write adds the constant
+    /// `countedWrite`. The sum of the model then shows how many writes have survived. Watching single writes during the
+    /// run would not do: the atomic instruction that detects a loss also makes it rarer.
     func countWrites(rows: Double, deadline: UInt64?) throws(InputError) -> WriteCount? {
         guard let sampler, !run.stop.isRequested else { return nil }
         let rowCount = Double(run.problem.rowCount)
@@ -64,8 +65,8 @@ extension RowStepTrainer {
             index: 0, count: min(mostSegments, max(1, Int(rowCount / rows))), stepSize: run.stepSize.during(epoch: 0),
             deadline: deadline, stop: run.stop)
 
-        let ofRow = run.problem.capabilities.sparseRows?.largestRow.parameters ?? run.model.count
-        let widest = max(ofRow, run.problem.outputCount)
+        let parametersOfRow = run.problem.capabilities.sparseRows?.largestRow.parameters ?? run.model.count
+        let widest = max(parametersOfRow, run.problem.outputCount)
         let ones = try PageBuffer<Float>(count: widest)
         unsafe ones.pointer.update(repeating: 1, count: widest)
         run.model.copyChanges(from: try SharedParameters(count: run.model.count), team: run.team)
@@ -81,8 +82,9 @@ extension RowStepTrainer {
         let sum = Blocks.sum(of: run.model.count) { [model = run.model] block in
             block.reduce(0.0) { $0 + Double(model[$1]) }
         }
+        let survivingWrites = sum / Double(countedWrite)
         return WriteCount(
-            written: written, lost: Double(written) - sum / Double(countedWrite),
+            written: written, lost: Double(written) - survivingWrites,
             overlap: (sampler.concurrentUpdates(workers) - before.concurrent) / Double(updates - before.updates))
     }
 

@@ -7,7 +7,9 @@ internal import Platform
 internal import Synchronization
 
 /// Measures staleness in Hogwild. It gives each worker a log (`UpdateProbe`), chooses the time windows in which updates
-/// get time stamps, and computes tau from the logs.
+/// get time stamps, and computes the staleness tau from the logs.
+///
+/// A segment is the training between two evaluations. It is divided into stretches whose entries fit into the logs.
 final class StalenessSampler {
     /// The memory limit for all workers' logs together, in bytes.
     static let maxLogBytes = 64 << 20
@@ -36,6 +38,7 @@ final class StalenessSampler {
     /// The approximate number of updates by one worker in an epoch.
     private let updatesPerEpoch: Int
     private let rowsPerUpdate: Int
+    /// The entries that one worker's log has room for.
     private let capacity: Int
     private let ticksPerSecond: Double
     /// The duration of one update in clock ticks. It is an estimate until some updates have been timed.
@@ -56,9 +59,10 @@ final class StalenessSampler {
         let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
         // A rough time for one update: 20 ns for each row, and 3 ns for each parameter of the row.
         let seconds = max(Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow), options.clock.paddedSeconds ?? 0)
-        let share = min(1, Double(workers.count) / Double(options.attached.maxComparedWorkers))
+        // Runs that are compared must use the same method. So count the updates of a worker in the largest of them.
+        let shareOfLargestRun = min(1, Double(workers.count) / Double(options.attached.maxComparedWorkers))
         let updates = options.steps.map(Double.init) ?? Double(updatesPerEpoch) * Double(options.epochs)
-        period = Self.samplingPeriod(options, updates: share * updates, seconds: seconds)
+        period = Self.samplingPeriod(options, updates: shareOfLargestRun * updates, seconds: seconds)
         countsOnlyTogether = options.attached.countsTauWhileAllTrain && !options.keepsUpdateLog
         capacity = Self.capacity(
             every: period, updates: updatesPerEpoch, rowsPerUpdate: batch, maxLogBytes: maxLogBytes / workers.count)
@@ -84,12 +88,12 @@ final class StalenessSampler {
         guard case .sampled(let given) = options.staleness, !options.keepsUpdateLog else { return 1 }
         if let given { return given }
         if seconds > maxSampledUpdateSeconds { return 1 }
-        let share = updates / Double(minSampledUpdates)
-        if share >= 1 { return StalenessRecording.defaultPeriod }
+        let shareOfMinimum = updates / Double(minSampledUpdates)
+        if shareOfMinimum >= 1 { return StalenessRecording.defaultPeriod }
         // If the workers were chosen for speed, each may have few updates, and stamping all would undo most of their
         // gain. A shorter period keeps the size of the sample instead.
         let isForSpeed = options.attached.chosenLayout != nil && !options.needsStaleness
-        return isForSpeed ? max(1, Int(share * Double(StalenessRecording.defaultPeriod))) : 1
+        return isForSpeed ? max(1, Int(shareOfMinimum * Double(StalenessRecording.defaultPeriod))) : 1
     }
 
     /// The number of entries that a worker's log has room for: all that an epoch needs, or as many as fit into
@@ -101,11 +105,17 @@ final class StalenessSampler {
 
     /// The largest number of log entries that `updates` updates of one worker need.
     ///
-    /// If all updates are stamped, that is one entry for each update, and some for moments between updates. Otherwise
-    /// it is one entry for each update in a window, with a reserve, and two for each check of the clock.
+    /// If all updates are stamped, each needs an entry. Otherwise each update in a window does, with a fourfold
+    /// reserve, and each check of the clock needs two. In both cases, there are some entries between updates.
     private static func maxEntries(every period: Int, updates: Int, rowsPerUpdate: Int) -> Int {
-        let moments = 64 + 4 * (updates * min(rowsPerUpdate, 2_048) / 2_048 + 1)
-        return period == 1 ? updates + moments : 4 * updates / period + updates / 32 + moments
+        // A worker trains in pieces of about this many rows, or of one update if that has more.
+        let rowsPerPiece = 2_048
+        let pieces = updates * min(rowsPerUpdate, rowsPerPiece) / rowsPerPiece + 1
+        let betweenUpdates = 64 + 4 * pieces
+        if period == 1 { return updates + betweenUpdates }
+        let inWindows = 4 * updates / period
+        let forClockChecks = updates / 32
+        return inWindows + forClockChecks + betweenUpdates
     }
 
     /// The number of stretches into which to divide a segment, so that the log has room for each stretch. An epoch has
@@ -113,7 +123,8 @@ final class StalenessSampler {
     func stretchCount(segments: Int) -> Int {
         let updates = (updatesPerEpoch + segments - 1) / segments
         let required = Self.maxEntries(every: period, updates: updates, rowsPerUpdate: rowsPerUpdate)
-        return (required + capacity - Self.spareEntries - 1) / (capacity - Self.spareEntries)
+        let entriesPerStretch = capacity - Self.spareEntries
+        return (required + entriesPerStretch - 1) / entriesPerStretch
     }
 
     /// The stamping windows of the next stretch.
@@ -141,8 +152,8 @@ final class StalenessSampler {
             comparison.merge(probes, in: windows(every: StalenessRecording.defaultPeriod, from: start), team: team)
         }
         if updates > 0 && seconds > 0 {
-            let running = min(workers.count, Affinity.processCPUCount)
-            updateTicks = seconds * Double(running) / Double(updates) * ticksPerSecond
+            let runningAtOnce = min(workers.count, Affinity.processCPUCount)
+            updateTicks = seconds * Double(runningAtOnce) / Double(updates) * ticksPerSecond
         }
     }
 

@@ -29,6 +29,7 @@ struct ReplicaPlan: Equatable, Sendable {
         let nodes = workers.map { $0.memoryNode ?? 0 }
         var cacheOf: [Int: Int] = [:]
         for (index, cpus) in caches.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
+        // Workers whose cache is unknown form one group, with the key -1.
         let cacheOfRank = workers.map { $0.cpu.flatMap { cacheOf[$0] } ?? -1 }
         let groups: [[Int]] =
             switch layout {
@@ -44,20 +45,26 @@ struct ReplicaPlan: Equatable, Sendable {
         }
         var copyOfRank = workers.map { _ in 0 }
         var copies = [Copy(parent: 0, members: [], owner: 0, children: 0)]
-        /// Adds `replicas` to the tree below the copy `parent`. They are grouped by each of `keys` in turn, from the
-        /// coarsest grouping to the finest. A replica belongs to the node and the cache of its first worker.
-        func add(_ replicas: [[Int]], below parent: Int, by keys: ArraySlice<[Int]>) {
-            let parts =
-                keys.first.map { key in Self.groups(replicas.map { key[$0[0]] }) } ?? replicas.indices.map { [$0] }
-            if parts.count == 1 { return add(replicas, below: parent, by: keys.dropFirst()) }
-            for part in parts.map({ $0.map { replicas[$0] } }) {
+        /// Adds `replicas`, each a list of ranks, to the tree below the copy `parent`. Each of `levels` has a key for
+        /// every rank, such as its node, and groups the replicas by the key of their first rank. The coarsest is first.
+        func add(_ replicas: [[Int]], below parent: Int, by levels: ArraySlice<[Int]>) {
+            let branches: [[Int]] =
+                if let keyOfRank = levels.first {
+                    Self.groups(replicas.map { ranks in keyOfRank[ranks[0]] })
+                } else {
+                    replicas.indices.map { [$0] }
+                }
+            if branches.count == 1 { return add(replicas, below: parent, by: levels.dropFirst()) }
+            for indices in branches {
+                let firstRanks = replicas[indices[0]]
+                let isReplica = indices.count == 1
                 copies[parent].children += 1
                 copies.append(
-                    Copy(parent: parent, members: part.count == 1 ? part[0] : [], owner: part[0][0], children: 0))
-                if part.count > 1 {
-                    add(part, below: copies.count - 1, by: keys.dropFirst())
+                    Copy(parent: parent, members: isReplica ? firstRanks : [], owner: firstRanks[0], children: 0))
+                if isReplica {
+                    for rank in firstRanks { copyOfRank[rank] = copies.count - 1 }
                 } else {
-                    for rank in part[0] { copyOfRank[rank] = copies.count - 1 }
+                    add(indices.map { replicas[$0] }, below: copies.count - 1, by: levels.dropFirst())
                 }
             }
         }
@@ -68,14 +75,14 @@ struct ReplicaPlan: Equatable, Sendable {
 
     /// Groups the positions of equal keys, in the order of their first occurrence.
     private static func groups(_ keys: [Int]) -> [[Int]] {
-        var places: [Int: Int] = [:]
+        var groupOfKey: [Int: Int] = [:]
         var groups: [[Int]] = []
-        for (rank, key) in keys.enumerated() {
-            if let place = places[key] {
-                groups[place].append(rank)
+        for (position, key) in keys.enumerated() {
+            if let group = groupOfKey[key] {
+                groups[group].append(position)
             } else {
-                places[key] = groups.count
-                groups.append([rank])
+                groupOfKey[key] = groups.count
+                groups.append([position])
             }
         }
         return groups
@@ -84,11 +91,11 @@ struct ReplicaPlan: Equatable, Sendable {
     /// The number of copies that workers update; 1 if they update the model itself.
     var replicas: Int { max(1, copies.count { !$0.members.isEmpty }) }
 
-    /// All copies except the model, each after the copy that it is merged into.
+    /// The indices of all copies except the model, each after the copy that it is merged into.
     var upwards: Range<Int> { 1..<max(1, copies.count) }
 
-    /// The approximate extra memory for the copies, in bytes. Each copy stores every parameter twice: its current value
-    /// and its value at the last merge. All copies share one curvature per parameter.
+    /// The approximate extra memory for the copies, in bytes. Each copy has two floats per parameter: its current
+    /// value and its value at the last merge. All copies share one curvature of 2 bytes per parameter.
     func memoryBytes(parameters: Int) -> Int {
         copies.isEmpty ? 0 : parameters.multiplied(by: 8 * upwards.count + 2)
     }

@@ -1,6 +1,9 @@
 // Holds the copies of the model in hogwild's layouts with replicas, and merges them. Workers merge their replicas while
 // they train. Between segments, the team makes all copies equal.
 //
+// The copies form a tree (`ReplicaPlan`): copy 0 is the model, and the leaves are the replicas that workers update. A
+// merge adds a share of a copy's changes to its parent, and gives the copy the result.
+//
 // Memory model, while workers train: a replica with one worker is accessed only by that worker. A replica with several
 // workers is accessed with relaxed atomics, like a shared model. For everything else a thread must hold the lock of the
 // chunk that it accesses: for the values at the last merge, for the copies that others are merged into, and for the
@@ -15,11 +18,11 @@ internal import Synchronization
 
 /// One copy of the model.
 final class ReplicaCopy: @unchecked Sendable {
-    // Sendable: `values`, `pending`, `mergers` and `steps` are atomic.
+    // Sendable: `values`, `pending`, `mergers` and `stepSizeSum` are atomic.
     // While workers train, everything else is accessed only under the lock of a chunk, and the counts under the first
     // chunk's lock.
 
-    /// The number of floats that share a lock.
+    /// The length of a chunk: the floats that share a lock.
     static let chunkFloats = 4_096
     /// Merges of longer vectors skip the cache lines that have not changed. Shorter vectors fit into the caches and are
     /// merged as a whole.
@@ -34,12 +37,13 @@ final class ReplicaCopy: @unchecked Sendable {
     /// For each cache line, the version in which it last changed. Empty if vectors are merged as a whole, or if no
     /// other copy is merged into this one.
     fileprivate let stamps: PageBuffer<UInt32>
-    /// For each chunk, its version, and the version of the parent's chunk after the last merge with the parent.
+    /// For each chunk, its version, which grows with each merge that may change the chunk.
     fileprivate let versions: PageBuffer<UInt32>
+    /// For each chunk, the parent's version after the last merge with it. Lines with a later stamp are new here.
     fileprivate let seen: PageBuffer<UInt32>
     /// For each rank, how many of its updates this copy contains.
     fileprivate let counts: PageBuffer<UInt64>
-    fileprivate let claims: Claims
+    fileprivate let locks: ChunkLocks
     /// One staleness recorder for each worker that updates this copy, in the order of `plan.members`.
     let staleness: [StalenessRecorder]
     /// Entry [i][r] counts the updates of rank r that were missed by the updates of this copy's i-th worker.
@@ -48,15 +52,15 @@ final class ReplicaCopy: @unchecked Sendable {
     fileprivate let mergers = PaddedCounter()
     /// The merges into this copy since its own last merge. Relaxed: it only decides when to merge.
     fileprivate let pending = Atomic(0)
-    private let steps = Atomic<Float>(0)
+    private let stepSizeSum = Atomic<Float>(0)
     /// The sum of the step sizes of the rows whose changes this copy has not merged into its parent yet. Relaxed: it
     /// only weights a merge.
     ///
     /// For a replica, its first worker sets it at the end of a segment. For other copies, it changes under the first
     /// chunk's lock.
     var stepsUnmerged: Float {
-        get { steps.load(ordering: .relaxed) }
-        set { steps.store(newValue, ordering: .relaxed) }
+        get { stepSizeSum.load(ordering: .relaxed) }
+        set { stepSizeSum.store(newValue, ordering: .relaxed) }
     }
     /// The curvature measured on the unmerged rows at the end of a segment. Only the first worker of a replica sets it.
     var lastCurvature = MeasuredCurvature(ratio: 0)
@@ -88,7 +92,7 @@ final class ReplicaCopy: @unchecked Sendable {
         versions = try PageBuffer(count: shape.chunks)
         seen = try PageBuffer(count: shape.chunks)
         counts = try PageBuffer(count: ranks)
-        claims = Claims(shape.chunks)
+        locks = ChunkLocks(shape.chunks)
         staleness = plan.members.map { _ in StalenessRecorder() }
         delayedBy = plan.members.map { _ in [UInt64](repeating: 0, count: ranks) }
     }
@@ -102,30 +106,30 @@ final class ReplicaCopy: @unchecked Sendable {
 }
 
 /// One lock per chunk, each on its own cache lines.
-@safe private final class Claims: @unchecked Sendable {
+@safe private final class ChunkLocks: @unchecked Sendable {
     // Sendable: locks, which never move.
 
-    private struct Claim: ~Copyable {
+    private struct PaddedLock: ~Copyable {
         let lock = FutexLock()
         let padding = InlineArray<15, UInt64>(repeating: 0)
     }
 
-    private let claims: UnsafeMutablePointer<Claim>
+    private let cells: UnsafeMutablePointer<PaddedLock>
     private let count: Int
 
     init(_ count: Int) {
         self.count = count
-        unsafe claims = .allocate(capacity: count)
-        for chunk in 0..<count { unsafe (claims + chunk).initialize(to: Claim()) }
+        unsafe cells = .allocate(capacity: count)
+        for chunk in 0..<count { unsafe (cells + chunk).initialize(to: PaddedLock()) }
     }
 
     deinit {
-        unsafe claims.deinitialize(count: count)
-        unsafe claims.deallocate()
+        unsafe cells.deinitialize(count: count)
+        unsafe cells.deallocate()
     }
 
-    func take(_ chunk: Int) { unsafe claims[chunk].lock.lock() }
-    func leave(_ chunk: Int) { unsafe claims[chunk].lock.unlock() }
+    func lock(_ chunk: Int) { unsafe cells[chunk].lock.lock() }
+    func unlock(_ chunk: Int) { unsafe cells[chunk].lock.unlock() }
 }
 
 /// All copies of a run's model.
@@ -135,10 +139,10 @@ final class ReplicaCopy: @unchecked Sendable {
     let copies: [ReplicaCopy]
     /// The same copies as unmanaged references. Between segments all ranks visit each copy at once, and would contend
     /// for its reference count.
-    private let uncounted: [Unmanaged<ReplicaCopy>]
+    private let unmanagedCopies: [Unmanaged<ReplicaCopy>]
     let chunks: Int
     /// The largest number of workers that may merge into one copy at a time. It is small compared to the number of
-    /// chunks, so that workers rarely wait for a lock.
+    /// chunks, so that workers rarely wait for a lock. It is `.max`, for no limit, if merges must not be postponed.
     let mostMergers: Int
     /// After this many rows without a merge, a worker merges even if it has to wait for the parent copy.
     let latestRows: Int
@@ -168,7 +172,7 @@ final class ReplicaCopy: @unchecked Sendable {
                 try ReplicaCopy(copy, model: index == 0 ? model : nil, parameters: model.count, ranks: ranks))
         }
         self.copies = copies
-        unsafe uncounted = copies.map { unsafe .passUnretained($0) }
+        unsafe unmanagedCopies = copies.map { unsafe .passUnretained($0) }
         chunks = (model.count + ReplicaCopy.chunkFloats - 1) / ReplicaCopy.chunkFloats
         mostMergers = period.isStableAtAnyPeriod ? max(1, chunks / 8) : .max
         publishedUpdates = WorkerCounters(workers: ranks)
@@ -193,6 +197,7 @@ final class ReplicaCopy: @unchecked Sendable {
         }
     }
 
+    /// Fills the copies from the model, and makes each worker step on its replica. Returns the seconds of copying.
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
         let seconds = team.run { rank in if rank < workers.count { self.copyModel(rank: rank) } }
         for worker in workers {
@@ -234,20 +239,21 @@ final class ReplicaCopy: @unchecked Sendable {
         defer { if !isUrgent { leave(parent) } }
         let shares = shares(index, steps: steps, measured)
         for chunk in (first..<first + chunks).lazy.map({ [chunks] in $0 % chunks }) {
-            copy.claims.take(chunk)
-            parent.claims.take(chunk)
+            copy.locks.lock(chunk)
+            parent.locks.lock(chunk)
             mergePart(index, chunk, 0..<ReplicaCopy.chunkFloats, shares)
             if chunk == 0 {
                 copy.stepsUnmerged = 0
                 parent.stepsUnmerged += steps
             }
-            parent.claims.leave(chunk)
-            copy.claims.leave(chunk)
+            parent.locks.unlock(chunk)
+            copy.locks.unlock(chunk)
         }
-        guard parentIndex != 0, parent.pending.add(1, ordering: .relaxed).newValue >= parent.plan.children else {
-            return true
-        }
+        if parentIndex == 0 { return true }
+        let mergesReceived = parent.pending.add(1, ordering: .relaxed).newValue
+        guard mergesReceived >= parent.plan.children else { return true }
         // Merge the parent upwards. If its own parent is busy, restore the count, so that the next worker tries again.
+        // The count is checked again, because another worker may have taken it meanwhile.
         let pending = parent.pending.exchange(0, ordering: .relaxed)
         if pending >= parent.plan.children,
             merge(parentIndex, from: first, steps: parent.stepsUnmerged, measured, isUrgent: isUrgent)
@@ -279,12 +285,13 @@ final class ReplicaCopy: @unchecked Sendable {
         var steps = steps
         while index != 0 {
             let copy = copies[index]
+            // A copy with children passes on the steps of all of them.
             steps *= Float(max(1, copy.plan.children))
             let shares = shares(index, steps: steps, measured)
             let parent = copies[copy.plan.parent]
             for (chunk, places) in coordinates {
-                copy.claims.take(chunk)
-                parent.claims.take(chunk)
+                copy.locks.lock(chunk)
+                parent.locks.lock(chunk)
                 let base = unsafe copy.base.pointer
                 for j in places {
                     unsafe mergeSharedChanges(
@@ -293,8 +300,8 @@ final class ReplicaCopy: @unchecked Sendable {
                 }
                 if copy.marks.count > 0 { noteChanged(places, of: parent, chunk) }
                 if copy.stamps.count > 0 { noteChanged(places, of: copy, chunk) }
-                parent.claims.leave(chunk)
-                copy.claims.leave(chunk)
+                parent.locks.unlock(chunk)
+                copy.locks.unlock(chunk)
             }
             index = copy.plan.parent
         }
@@ -339,14 +346,14 @@ final class ReplicaCopy: @unchecked Sendable {
     private func settle(rank: Int, of ranks: Int, steps: [Float], _ measured: [MeasuredCurvature]) {
         let count = copies[0].values.count
         // Long vectors are merged by whole chunks. Short ones are divided more finely, so that all ranks have a part.
-        let unit = count > ReplicaCopy.longestWhole ? ReplicaCopy.chunkFloats : 4 * lineFloats
-        let units = (count + unit - 1) / unit
-        var first = units * rank / ranks * unit
-        let end = units * (rank + 1) / ranks * unit
-        while first < end {
-            let (chunk, start) = first.quotientAndRemainder(dividingBy: ReplicaCopy.chunkFloats)
-            let floats = start..<min(ReplicaCopy.chunkFloats, start + end - first)
-            first += floats.count
+        let unitFloats = count > ReplicaCopy.longestWhole ? ReplicaCopy.chunkFloats : 4 * lineFloats
+        let units = (count + unitFloats - 1) / unitFloats
+        var next = units * rank / ranks * unitFloats
+        let end = units * (rank + 1) / ranks * unitFloats
+        while next < end {
+            let (chunk, offset) = next.quotientAndRemainder(dividingBy: ReplicaCopy.chunkFloats)
+            let floats = offset..<min(ReplicaCopy.chunkFloats, offset + end - next)
+            next += floats.count
             // Merges towards the model first, so that the model gets all changes, and then back to the replicas.
             for index in plan.upwards.reversed() {
                 mergePart(index, chunk, floats, shares(index, steps: steps[index], measured[index]))
@@ -374,8 +381,10 @@ final class ReplicaCopy: @unchecked Sendable {
     /// Merges `floats` of a chunk, or the whole chunk if vectors are merged by lines. No other thread may merge this
     /// part at the same time.
     private func mergePart(_ index: Int, _ chunk: Int, _ floats: Range<Int>, _ shares: MergeShares) {
-        unsafe uncounted[index]._withUnsafeGuaranteedRef { copy in
-            unsafe uncounted[copy.plan.parent]._withUnsafeGuaranteedRef { mergePart(copy, $0, chunk, floats, shares) }
+        unsafe unmanagedCopies[index]._withUnsafeGuaranteedRef { copy in
+            unsafe unmanagedCopies[copy.plan.parent]._withUnsafeGuaranteedRef {
+                mergePart(copy, $0, chunk, floats, shares)
+            }
         }
     }
 
@@ -398,7 +407,7 @@ final class ReplicaCopy: @unchecked Sendable {
                     since: copy.base.pointer + first, count: count, shares: shares.from(first))
             }
         }
-        if chunk == 0 && floats.lowerBound == 0 { self.count(copy, into: parent) }
+        if chunk == 0 && floats.lowerBound == 0 { mergeCounts(copy, into: parent) }
     }
 
     /// Merges only those cache lines of a chunk that have changed in the copy or in its parent.
@@ -408,52 +417,52 @@ final class ReplicaCopy: @unchecked Sendable {
     ) {
         let perChunk = ReplicaCopy.chunkFloats / lineFloats
         let lines = chunk * perChunk..<(chunk + 1) * perChunk
-        let versions = unsafe parent.versions.pointer + chunk
-        let stamps = unsafe parent.stamps.pointer
-        let version = unsafe versions.pointee + 1
+        let parentVersion = unsafe parent.versions.pointer + chunk
+        let parentStamps = unsafe parent.stamps.pointer
+        let newVersion = unsafe parentVersion.pointee + 1
         let seen = unsafe copy.seen.pointer + chunk
         if copy.plan.children > 0 {
             // Cache lines that this copy has just received from its parent must also reach its own children.
-            let ownVersions = unsafe copy.versions.pointer + chunk
+            let ownVersion = unsafe copy.versions.pointer + chunk
             let ownStamps = unsafe copy.stamps.pointer
-            unsafe ownVersions.pointee += 1
-            for line in lines where unsafe stamps[line] > seen.pointee {
-                unsafe ownStamps[line] = ownVersions.pointee
+            unsafe ownVersion.pointee += 1
+            for line in lines where unsafe parentStamps[line] > seen.pointee {
+                unsafe ownStamps[line] = ownVersion.pointee
             }
         }
         let merge = unsafe LineMerge(
             into: parent.values.floats, from: copy.values.pointer, since: copy.base.pointer, marks: marks,
-            stamps: stamps, isShared: isShared, shares: shares)
-        _ = unsafe merge.merge(lines, seen: seen.pointee, version: version)
+            stamps: parentStamps, isShared: isShared, shares: shares)
+        _ = unsafe merge.merge(lines, seen: seen.pointee, version: newVersion)
         if let parentMarks = unsafe parent.lineMarks {
             // Cache lines that an intermediate copy has just received from a child must also reach its own parent.
-            for line in lines where unsafe stamps[line] == version {
+            for line in lines where unsafe parentStamps[line] == newVersion {
                 unsafe parentMarks[line].store(1, ordering: .relaxed)
             }
         }
-        unsafe versions.pointee = version
-        unsafe seen.pointee = version
+        unsafe parentVersion.pointee = newVersion
+        unsafe seen.pointee = newVersion
     }
 
     /// Updates how many of each rank's updates the two copies contain. Called when their first chunk is merged.
     ///
     /// It also records the merge delay: the number of other replicas' updates that a worker's updates had missed when
     /// they were merged.
-    private func count(_ copy: ReplicaCopy, into parent: ReplicaCopy) {
+    private func mergeCounts(_ copy: ReplicaCopy, into parent: ReplicaCopy) {
         let ranks = plan.copyOfRank.count
         let copyCounts = unsafe copy.counts.pointer
         let parentCounts = unsafe parent.counts.pointer
-        for (place, member) in copy.plan.members.enumerated() {
+        for (memberIndex, member) in copy.plan.members.enumerated() {
             let updates = publishedUpdates[member]
-            let batch = unsafe updates &- copyCounts[member]
-            if recordsStaleness && batch > 0 {
+            let newUpdates = unsafe updates &- copyCounts[member]
+            if recordsStaleness && newUpdates > 0 {
                 var unseen: UInt64 = 0
                 for rank in 0..<ranks where plan.copyOfRank[rank] != plan.copyOfRank[member] {
                     let missed = unsafe mergedUpdates[rank] &- copyCounts[rank]
                     unseen &+= missed
-                    copy.delayedBy[place][rank] &+= missed &* batch
+                    copy.delayedBy[memberIndex][rank] &+= missed &* newUpdates
                 }
-                copy.staleness[place].record(unseen, count: batch)
+                copy.staleness[memberIndex].record(unseen, count: newUpdates)
             }
             unsafe copyCounts[member] = updates
         }

@@ -49,7 +49,8 @@ extension RunRecord {
 }
 
 extension RunRecord.Layout {
-    /// The layout's entry in the record. Tables omit it if the workers shared one model as requested.
+    /// The layout's entry in the record. Tables omit it if the workers shared one model as requested. With
+    /// `sumsGradients`, the layout `frequent` sums the gradients of its features instead of copying their weights.
     func figure(sumsGradients: Bool = false) -> AlgorithmFigure {
         guard replicas > 1 || reason != nil else { return AlgorithmFigure("layout", self) }
         var text: FigureText = replicas > 1 ? "\(replicas) replicas of the model (\(name))" : "one shared model"
