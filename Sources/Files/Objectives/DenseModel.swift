@@ -68,7 +68,7 @@ extension DenseModel {
         case sparseRows = "sparse-rows"
     }
 
-    private enum Name {
+    private enum TensorName {
         static let inputs = "standardisation"
         static let targets = "targets"
         static func weight(_ layer: Int) -> String { "layers.\(layer).weight" }
@@ -88,19 +88,21 @@ extension DenseModel {
     /// The penalty is not saved, because predictions do not depend on it.
     package func safeTensors() throws -> SafeTensors {
         var file = SafeTensors(metadata: notes)
+        // `layer.weights` and `layer.biases` are offsets in `parameters`.
         for (k, layer) in network.layers.enumerated() {
             let end = layer.biases + layer.outputs
-            file.tensors[Name.weight(k)] = SafeTensors.Tensor(
+            file.tensors[TensorName.weight(k)] = SafeTensors.Tensor(
                 shape: [layer.outputs, layer.inputs], floats: parameters[layer.weights..<layer.biases])
-            file.tensors[Name.bias(k)] = SafeTensors.Tensor(parameters[layer.biases..<end].map(Double.init))
+            file.tensors[TensorName.bias(k)] = SafeTensors.Tensor(parameters[layer.biases..<end].map(Double.init))
         }
-        for (prefix, columns) in [(Name.inputs, standardisation), (Name.targets, targetStandardisation)] {
-            guard let columns else { continue }
-            file.tensors["\(prefix).offset"] = SafeTensors.Tensor(columns.offsets, type: .double)
-            file.tensors["\(prefix).scale"] = SafeTensors.Tensor(columns.scales, type: .double)
-            file.tensors["\(prefix).fill"] = SafeTensors.Tensor(columns.fills, type: .double)
-            if case let chosen = Set(columns.logarithmicColumns), !chosen.isEmpty {
-                let flags: [Double] = columns.scales.indices.map { chosen.contains($0) ? 1 : 0 }
+        for (prefix, scaling) in [(TensorName.inputs, standardisation), (TensorName.targets, targetStandardisation)] {
+            guard let scaling else { continue }
+            file.tensors["\(prefix).offset"] = SafeTensors.Tensor(scaling.offsets, type: .double)
+            file.tensors["\(prefix).scale"] = SafeTensors.Tensor(scaling.scales, type: .double)
+            file.tensors["\(prefix).fill"] = SafeTensors.Tensor(scaling.fills, type: .double)
+            let logarithmic = Set(scaling.logarithmicColumns)
+            if !logarithmic.isEmpty {
+                let flags: [Double] = scaling.scales.indices.map { logarithmic.contains($0) ? 1 : 0 }
                 file.tensors["\(prefix).logarithm"] = SafeTensors.Tensor(flags)
             }
         }
@@ -155,37 +157,14 @@ extension DenseModel {
         let loss: OutputLoss = try choice(.loss)
 
         var unread = file.tensors
-        var parameters: [Float] = []
-        let count = unread.values.reduce(0) { $0 + $1.shape.reduce(1, *) }
-        try MemoryEstimate.requireRoomForModel(of: count, at: name)
-        parameters.reserveCapacity(count)
-        // The number of inputs, and then the outputs of each layer read so far.
-        var widths: [Int] = []
-        while let weight = unread.removeValue(forKey: Name.weight(max(0, widths.count - 1))) {
-            let k = max(0, widths.count - 1)
-            guard weight.shape.count == 2, widths.isEmpty || weight.shape[1] == widths.last else {
-                throw InputError(
-                    at: "\(name), tensor \(Name.weight(k))", found: "the shape \(weight.shape)",
-                    expected: "[outputs, \(widths.last.map { "\($0)" } ?? "inputs")]")
-            }
-            if widths.isEmpty { widths.append(weight.shape[1]) }
-            widths.append(weight.shape[0])
-            let bias = try Self.vector(Name.bias(k), count: weight.shape[0], from: &unread, name)
-            let weights = weight.floats
-            try Self.checkFinite(weights, "\(name), tensor \(Name.weight(k))")
-            parameters += weights
-            parameters += bias.map { Float($0) }
-        }
-        guard widths.count >= 2 else {
-            throw InputError(at: name, found: "no tensor \(Name.weight(0))", expected: "the layers of a perceptron")
-        }
+        let (widths, parameters) = try Self.takeLayers(from: &unread, name)
         let network: MultilayerPerceptron
         do {
             network = try MultilayerPerceptron(
                 inputs: widths[0], hidden: Array(widths[1..<widths.count - 1]), outputs: widths.last!,
                 activation: activation, loss: loss)
         } catch { throw InputError(at: name, found: error.found, expected: error.expected) }
-        let inputs = try Self.standardisation(Name.inputs, count: network.inputs, from: &unread, name)
+        let inputs = try Self.takeStandardisation(TensorName.inputs, count: network.inputs, from: &unread, name)
         var targets: Standardisation?
         var names: [String] = []
         switch loss {
@@ -195,7 +174,7 @@ extension DenseModel {
                 throw InputError(at: name, found: "two classes with the same name", expected: "different names")
             }
         case .squared:
-            targets = try Self.standardisation(Name.targets, count: network.outputs, from: &unread, name)
+            targets = try Self.takeStandardisation(TensorName.targets, count: network.outputs, from: &unread, name)
         }
         var others = SafeTensors(metadata: file.metadata.filter { Key(rawValue: $0.key) == nil }, tensors: unread)
         let state = try OptimizerState.take(from: &others, parameters: network.parameterCount, name: name)
@@ -214,32 +193,67 @@ extension DenseModel {
         optimizerState = state
         guard let lines = file.metadata[Key.sparseRows.rawValue] else { return }
         trailer = try ModelTrailer(lines, features: network.inputs, at: name)
+        // A network on sparse rows has hidden layers, and predicts either numbered classes or one target.
         guard !network.hidden.isEmpty, network.loss == .softmax || network.outputs == 1,
             names.allSatisfy({ Label(parsing: $0) != nil })
         else { throw InputError(at: name, found: "a damaged network on sparse rows", expected: "one that train wrote") }
     }
 
+    /// Removes the weights and biases from `tensors`, and joins them into the parameter vector. `widths` has the number
+    /// of inputs, and then the outputs of each layer.
+    private static func takeLayers(from tensors: inout [String: SafeTensors.Tensor], _ name: String)
+        throws(InputError) -> (widths: [Int], parameters: [Float])
+    {
+        var parameters: [Float] = []
+        let count = tensors.values.reduce(0) { $0 + $1.shape.reduce(1, *) }
+        try MemoryEstimate.requireRoomForModel(of: count, at: name)
+        parameters.reserveCapacity(count)
+        var widths: [Int] = []
+        var layer = 0
+        while let weight = tensors.removeValue(forKey: TensorName.weight(layer)) {
+            let place = "\(name), tensor \(TensorName.weight(layer))"
+            guard weight.shape.count == 2, layer == 0 || weight.shape[1] == widths.last else {
+                throw InputError(
+                    at: place, found: "the shape \(weight.shape)",
+                    expected: "[outputs, \(widths.last.map { "\($0)" } ?? "inputs")]")
+            }
+            if layer == 0 { widths.append(weight.shape[1]) }
+            widths.append(weight.shape[0])
+            let bias = try takeVector(TensorName.bias(layer), count: weight.shape[0], from: &tensors, name)
+            let weights = weight.floats
+            try checkFinite(weights, place)
+            parameters += weights
+            parameters += bias.map { Float($0) }
+            layer += 1
+        }
+        guard layer > 0 else {
+            throw InputError(
+                at: name, found: "no tensor \(TensorName.weight(0))", expected: "the layers of a perceptron")
+        }
+        return (widths, parameters)
+    }
+
     /// Removes the tensors of a standardisation from `tensors`, and returns it; nil if there are none.
-    private static func standardisation(
+    private static func takeStandardisation(
         _ prefix: String, count: Int, from tensors: inout [String: SafeTensors.Tensor], _ name: String
     ) throws(InputError) -> Standardisation? {
         guard tensors.keys.contains(where: { $0.hasPrefix("\(prefix).") }) else { return nil }
-        let offsets = try vector("\(prefix).offset", count: count, from: &tensors, name)
-        let scales = try vector("\(prefix).scale", count: count, from: &tensors, name)
-        let fills = try vector("\(prefix).fill", count: count, from: &tensors, name)
+        let offsets = try takeVector("\(prefix).offset", count: count, from: &tensors, name)
+        let scales = try takeVector("\(prefix).scale", count: count, from: &tensors, name)
+        let fills = try takeVector("\(prefix).fill", count: count, from: &tensors, name)
         if let bad = scales.first(where: { $0 <= 0 }) {
             throw InputError(at: "\(name), tensor \(prefix).scale", found: "\(bad)", expected: "positive scales")
         }
         var found = Standardisation(offsets: offsets, scales: scales, fills: fills)
-        if prefix == Name.inputs, tensors["\(prefix).logarithm"] != nil {
-            let flags = try vector("\(prefix).logarithm", count: count, from: &tensors, name)
+        if prefix == TensorName.inputs, tensors["\(prefix).logarithm"] != nil {
+            let flags = try takeVector("\(prefix).logarithm", count: count, from: &tensors, name)
             found.logarithmicColumns = flags.indices.filter { flags[$0] != 0 }
         }
         return found
     }
 
     /// Removes a vector of `count` finite numbers from `tensors`, and returns it.
-    private static func vector(
+    private static func takeVector(
         _ key: String, count: Int, from tensors: inout [String: SafeTensors.Tensor], _ name: String
     ) throws(InputError) -> [Double] {
         guard let tensor = tensors.removeValue(forKey: key) else {
@@ -271,8 +285,9 @@ extension DenseModel {
         return Set(unused)
     }
 
-    /// The model with new inputs, whose weights are 0. Its preparation of the rows does not grow.
+    /// The model with new inputs, whose weights are 0. Its `standardisation`, `columns` and `trailer` do not grow.
     package func grown(by growth: FeatureGrowth) throws(InputError) -> DenseModel {
+        /// Inserts zeros into each row of the first layer's weight matrix, with which the parameters begin.
         func spread(_ values: [Float]) -> [Float] {
             growth.spread(values, tables: network.layers[0].outputs, filling: 0)
         }
@@ -362,9 +377,7 @@ extension DenseModel {
     /// classes, or targets in their own unit. The loss of a regression is computed on standardised targets, as in
     /// training.
     package func evaluate(_ rows: DenseDataset, team: WorkerTeam) throws(InputError) -> Evaluation {
-        let rows =
-            try targetStandardisation.map { targets throws(InputError) in try targets.applied(toLabelsOf: rows) }
-            ?? rows
+        let rows = try targetStandardisation?.applied(toLabelsOf: rows) ?? rows
         defer { withExtendedLifetime(rows) {} }
         let evaluator = unsafe try DenseEvaluator(
             objective: network, rows: LabelledRows(packed: rows), name: rows.name, team: team)

@@ -12,7 +12,7 @@ package struct ModelTrailer: Sendable, Equatable {
         /// The feature scales, which are already folded into the weights. They are needed for further training, and to
         /// apply `interceptRemainders`.
         package var scales: FeatureScales?
-        /// See `ModelFile.interceptRemainders`.
+        /// What each intercept loses when it is rounded to a Float; see `ModelFile.interceptRemainders`.
         package var interceptRemainders: [Double]?
         /// The features that have never varied, with their scaled values. Their weights are 0.
         package var constants: ConstantFeatures?
@@ -24,6 +24,7 @@ package struct ModelTrailer: Sendable, Equatable {
         package var reading: ReadingRules?
     }
 
+    /// Whether the training file numbered its features from 0 instead of 1.
     package var countsFromZero = false
     package var details = Details()
     /// How the rows were made from a table; nil for other data.
@@ -110,10 +111,9 @@ package struct ModelTrailer: Sendable, Equatable {
             return true
         }
         guard line.hasPrefix(Self.detailsPrefix) else { return false }
-        guard
-            let found = try? JSONDecoder().decode(
-                Details.self, from: Data(line.trimmingPrefix(Self.detailsPrefix).utf8)),
-            found.history?.isValid != false, found.reading?.isValid != false
+        let json = Data(line.trimmingPrefix(Self.detailsPrefix).utf8)
+        guard let found = try? JSONDecoder().decode(Details.self, from: json),
+            found.history?.isValid ?? true, found.reading?.isValid ?? true
         else { throw InputError(at: place, found: "a damaged preparation", expected: "the line that train wrote") }
         details = found
         return true

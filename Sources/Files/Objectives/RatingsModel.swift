@@ -5,7 +5,8 @@ internal import Platform
 /// A trained matrix factorisation with the names of its users and items.
 package struct RatingsModel: Sendable {
     package let shape: MatrixFactorisation
-    /// The parameter vector x, in the layout of `shape`.
+    /// The parameter vector x: the factors of the users and of the items, and then the biases of both. The last three
+    /// parts begin at `shape.itemFactors`, `shape.userBiases` and `shape.itemBiases`.
     package let parameters: [Float]
     package let users: NameTable
     package let items: NameTable
@@ -35,12 +36,11 @@ package struct RatingsModel: Sendable {
     /// `user` is nil for an unknown user.
     package func best(_ count: Int, for user: Int?, without rated: Set<UInt32> = []) -> [(item: Int, rating: Float)] {
         let user = user.map { UInt32($0) } ?? Rating.unknown
-        let all = predictions(shape.items) { (user, UInt32($0)) }.enumerated().filter {
-            !rated.contains(UInt32($0.offset))
-        }
+        let ratings = predictions(shape.items) { item in (user, UInt32(item)) }
+        let unrated = ratings.indices.filter { !rated.contains(UInt32($0)) }
         // Ties go to the item with the lower number.
-        return all.sorted { ($1.element, $0.offset) < ($0.element, $1.offset) }.prefix(count)
-            .map { (item: $0.offset, rating: $0.element) }
+        let ranked = unrated.sorted { a, b in ratings[a] == ratings[b] ? a < b : ratings[a] > ratings[b] }
+        return ranked.prefix(count).map { (item: $0, rating: ratings[$0]) }
     }
 
     /// Returns the initial parameters for further training in `grown`, a shape that appends new users and items to this
@@ -69,6 +69,7 @@ package struct RatingsModel: Sendable {
     /// Copies a vector in this model's shape to its places in a vector of the shape `grown`.
     private func copying(_ values: [Float], into target: consuming [Float], of grown: MatrixFactorisation) -> [Float] {
         var x = target
+        // Each of the four parts: its range in this model, and its start in `grown`.
         for (old, start) in [
             (0..<shape.itemFactors, 0), (shape.itemFactors..<shape.userBiases, grown.itemFactors),
             (shape.userBiases..<shape.itemBiases, grown.userBiases),
@@ -170,28 +171,29 @@ extension RatingsModel {
                     expected: "a tensor of shape \(shape)")
             }
             let values = tensor.floats
-            guard
-                Blocks.sum(of: values.count, { block in block.count { !values[values.startIndex + $0].isFinite } }) == 0
-            else {
+            let nonFiniteCount = Blocks.sum(of: values.count) { block in
+                block.count { !values[values.startIndex + $0].isFinite }
+            }
+            guard nonFiniteCount == 0 else {
                 throw InputError(
                     at: "\(name), tensor \(key)", found: "a value that is not finite", expected: "finite numbers")
             }
             parts.append(values)
         }
         try MemoryEstimate.requireRoomForModel(of: parts.reduce(0) { $0 + $1.count }, at: name)
+        // Only further training needs the deviation. A file without a usable one counts as having no history.
         let deviation = file.metadata["deviation"].flatMap(Float.init).flatMap { $0.isNormal && $0 > 0 ? $0 : nil }
         self.init(
             shape: try MatrixFactorisation(
                 users: users.count, items: items.count, factors: factors, mean: mean, deviation: deviation ?? 1),
-            parameters: Self.floats(of: parts), users: users, items: items, range: Self.range(in: file))
+            parameters: Self.concatenating(parts), users: users, items: items, range: Self.range(in: file))
         if let rules = file.metadata[ReadingRules.key] { reading = try ReadingRules(json: rules, at: name) }
         if deviation != nil { history = TrainingHistory(json: file.metadata[TrainingHistory.key]) }
         var rest = file
         optimizerState = try OptimizerState.take(from: &rest, parameters: parameters.count, name: name)
     }
 
-    /// The values of all parts in order.
-    private static func floats(of parts: [ArraySlice<Float>]) -> [Float] {
+    private static func concatenating(_ parts: [ArraySlice<Float>]) -> [Float] {
         unsafe Blocks.array(of: parts.reduce(0) { $0 + $1.count }) { block, floats in
             var start = 0
             for part in parts {

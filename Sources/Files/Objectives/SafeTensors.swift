@@ -62,7 +62,6 @@ package struct SafeTensors: Sendable, Equatable {
 
         fileprivate var byteCount: Int { type.byteCount * shape.reduce(1, *) }
 
-        /// Makes a tensor of some floats.
         init(shape: [Int], floats: ArraySlice<Float>) {
             precondition(shape.reduce(1, *) == floats.count, "\(floats.count) values of shape \(shape)")
             self.shape = shape
@@ -128,7 +127,9 @@ package struct SafeTensors: Sendable, Equatable {
     /// Every tensor must be F32 or F64, no key may be repeated, and the tensors must fill the file without gaps or
     /// overlaps, as the format requires.
     package init(parsing bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
-        let headerBytes = min(bytes.count, bytes.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) })
+        // Estimate the memory before the header is parsed. Its little-endian length fits into the first 4 of 8 bytes.
+        let statedLength = bytes.prefix(4).reversed().reduce(0) { $0 << 8 | Int($1) }
+        let headerBytes = min(bytes.count, statedLength)
         var memory = MemoryEstimate(ofNamesIn: bytes.prefix(headerBytes))
         memory.add(bytes.count)
         try memory.requireFit(at: name, "a model")

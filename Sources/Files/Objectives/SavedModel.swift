@@ -11,25 +11,25 @@ package enum SavedModel: Sendable {
 
     /// Whether a regular file begins like a model.
     package static func isModel(_ path: String) -> Bool {
-        var begins = false
+        var beginsLikeModel = false
         // Rejecting the first bytes keeps the rest from being read.
         _ = try? TextFile(path, expected: "a model").contents { head in
-            begins = isDense(head) || head.starts(with: "solver_type".utf8)
+            beginsLikeModel = isTensorFile(head) || head.starts(with: "solver_type".utf8)
             return false
         }
-        return begins
+        return beginsLikeModel
     }
 
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
     package init(contentsOf path: String) throws(InputError) {
         let file = try TextFile(path, expected: "a model in LIBLINEAR's or the safetensors format")
-        try self.init(parsing: file.contents { Self.isDense($0) || Self.isText($0) }, path: path)
+        try self.init(parsing: file.contents { Self.isTensorFile($0) || Self.isText($0) }, path: path)
     }
 
     /// Parses the bytes of a model's file, which a zero byte must follow.
     package init(parsing bytes: consuming [UInt8], path: String) throws(InputError) {
         let name = path == "-" ? "standard input" : path
-        if Self.isDense(bytes) {
+        if Self.isTensorFile(bytes) {
             let file = try SafeTensors(parsing: bytes.dropLast(), name: name)
             // Free the bytes before the tensors are joined, so that the model exists at most twice.
             bytes = []
@@ -51,7 +51,7 @@ package enum SavedModel: Sendable {
         }
     }
 
-    /// How the training rows were prepared; nil unless the model is for sparse rows.
+    /// The part of the file that says how the training rows were prepared; nil unless the model is for sparse rows.
     package var trailer: ModelTrailer? {
         switch self {
         case .linear(let model): model.trailer
@@ -111,7 +111,7 @@ package enum SavedModel: Sendable {
     }
 
     /// The equivalent model for scaled rows, and the scales to apply. It is needed only if scoring the unscaled rows in
-    /// single precision would be too inaccurate, and is nil otherwise.
+    /// single precision would be too inaccurate, and is nil otherwise. Only such a model has `interceptRemainders`.
     package var onScaledRows: (model: SavedModel, scales: FeatureScales)? {
         guard let remainders = trailer?.details.interceptRemainders,
             let scales = trailer?.details.scales?.withoutTargets
@@ -131,13 +131,13 @@ package enum SavedModel: Sendable {
 
     /// Whether the first bytes are those of a safetensors file: the length of the header, whose highest byte is always
     /// 0, and then the header's opening brace.
-    static func isDense(_ head: [UInt8]) -> Bool { head.count > 8 && head[7] == 0 && head[8] == UInt8(ascii: "{") }
+    static func isTensorFile(_ head: [UInt8]) -> Bool { head.count > 8 && head[7] == 0 && head[8] == UInt8(ascii: "{") }
 
-    /// Whether the first bytes may be text.
+    /// Whether the first bytes may be text: none is a control character below the tab.
     static func isText(_ head: [UInt8]) -> Bool { !head.contains { $0 < UInt8(ascii: "\t") } }
 }
 
-/// The bytes of a model file, and the position up to which they have been read.
+/// A reader of LIBLINEAR's text format: header lines such as `nr_class 2`, the line `w`, and then the weights.
 struct ModelText: ~Copyable {
     static let expectedFile = "a model in LIBLINEAR's format"
     private static let keys = ["solver_type", "nr_class", "label", "nr_feature", "bias"]
@@ -148,8 +148,12 @@ struct ModelText: ~Copyable {
     /// The text, followed by a zero byte.
     private let bytes: [UInt8]
     private var position = 0
+    /// The number of the line that was read last, from 1.
     private var line = 0
+    /// For each key of the header, its line and the words after it.
     private var header: [String: (line: Int, words: [String])] = [:]
+    /// The position of the final zero byte.
+    private var textEnd: Int { bytes.count - 1 }
 
     /// Reads the header, up to the line `w`. A zero byte must end the text.
     init(_ bytes: [UInt8], name: String) throws(InputError) {
@@ -173,15 +177,15 @@ struct ModelText: ~Copyable {
 
     /// Reads the lines after the header, each with `columns` weights.
     ///
-    /// There is one line for each feature. If the model has intercepts, one more line follows. The intercepts are its
-    /// numbers times the header's `bias` value.
+    /// There is one line for each feature. If the header's `bias` is not negative, one more line follows. Its numbers
+    /// times `bias` are the intercepts.
     mutating func readWeights(columns: Int) throws(InputError) -> (weights: [Float], hasIntercept: Bool) {
         let bias = try number("bias")
-        let count = try words("nr_feature", 1)[0]
-        guard let features = Int(count), (0...Int(UInt32.max)).contains(features) else {
+        let hasIntercept = bias >= 0
+        guard let features = Int(try words("nr_feature", 1)[0]), (0...Int(UInt32.max)).contains(features) else {
             throw refusal("nr_feature", expected: "nr_feature and a count up to \(UInt32.max)")
         }
-        let expected = columns * (features + (bias >= 0 ? 1 : 0))
+        let expected = columns * (features + (hasIntercept ? 1 : 0))
         var weights = try readLines(columns: columns, features: features, reserving: expected)
         guard weights.count == expected else {
             throw InputError(
@@ -190,13 +194,13 @@ struct ModelText: ~Copyable {
         if let count = trailer.table?.featureCount, count != features {
             throw refusal("nr_feature", expected: "nr_feature \(count), as the list of columns says")
         }
-        let scalesFit = trailer.details.scales?.fit(featureCount: features, hasIntercept: bias >= 0) ?? true
+        let scalesFit = trailer.details.scales?.fit(featureCount: features, hasIntercept: hasIntercept) ?? true
         let remaindersFit = trailer.details.interceptRemainders.map { $0.count == columns } ?? true
         guard scalesFit, remaindersFit else {
             throw InputError(
                 at: name, found: "scales that do not fit the weights", expected: "the line that train wrote")
         }
-        if bias < 0 { return (weights, false) }
+        if !hasIntercept { return (weights, false) }
         for k in weights.indices.suffix(columns) {
             weights[k] *= bias
             if !weights[k].isFinite {
@@ -206,7 +210,7 @@ struct ModelText: ~Copyable {
         return (weights, true)
     }
 
-    /// Returns the weights, and stores the lines that follow them in `trailer`.
+    /// Returns the weights, of which the header announces `count`. Stores the lines that follow them in `trailer`.
     private mutating func readLines(columns: Int, features: Int, reserving count: Int) throws(InputError) -> [Float] {
         // A weight takes at least two bytes. The file may have fewer weights than its header claims.
         let most = min(count, bytes.count / 2)
@@ -215,10 +219,11 @@ struct ModelText: ~Copyable {
         position = end
         line += weights.count / columns
         // The loop handles what the fast parser left: the trailer, blank lines, unusual numbers and errors.
-        while position < bytes.count - 1 {
+        while position < textEnd {
             let start = position
             if bytes[start...].starts(with: ModelTrailer.tablePrefix.utf8) {
-                let json = bytes[start..<bytes.count - 1].dropFirst(ModelTrailer.tablePrefix.utf8.count)
+                // The table's JSON takes the rest of the file.
+                let json = bytes[start..<textEnd].dropFirst(ModelTrailer.tablePrefix.utf8.count)
                 trailer.table = try TableEncoding(json: json, at: "\(name):\(line + 1)")
                 break
             }
@@ -226,16 +231,16 @@ struct ModelText: ~Copyable {
             if try trailer.read(numbers: text, features: features, parameters: count, at: "\(name):\(line)") {
                 continue
             }
-            if case let words = Self.words(in: text), !words.isEmpty {
-                if try trailer.read(words.joined(separator: " "), at: "\(name):\(line)") { continue }
-                let numbers = words.compactMap { Float($0) }.filter(\.isFinite)
-                guard words.count == columns, numbers.count == columns else {
-                    throw refusal(
-                        line, words,
-                        expected: columns == 1 ? "one weight, a finite number" : "\(columns) weights, finite numbers")
-                }
-                weights += numbers
+            let words = Self.words(in: text)
+            if words.isEmpty { continue }
+            if try trailer.read(words.joined(separator: " "), at: "\(name):\(line)") { continue }
+            let numbers = words.compactMap { Float($0) }.filter(\.isFinite)
+            guard words.count == columns, numbers.count == columns else {
+                throw refusal(
+                    line, words,
+                    expected: columns == 1 ? "one weight, a finite number" : "\(columns) weights, finite numbers")
             }
+            weights += numbers
         }
         return weights
     }
@@ -262,7 +267,6 @@ struct ModelText: ~Copyable {
         return number
     }
 
-    /// Returns the error for an invalid header line with this key.
     func refusal(_ key: String, expected: String) -> InputError {
         refusal(header[key]?.line ?? 0, [key] + (header[key]?.words ?? []), expected: expected)
     }
@@ -274,13 +278,13 @@ struct ModelText: ~Copyable {
 
     /// Returns the words of the next line; nil at the end.
     private mutating func nextLine() -> [String]? {
-        position < bytes.count - 1 ? Self.words(in: nextLineBytes()) : nil
+        position < textEnd ? Self.words(in: nextLineBytes()) : nil
     }
 
     /// Returns the next line without the blanks at its end.
     private mutating func nextLineBytes() -> ArraySlice<UInt8> {
-        var content = bytes[position..<bytes.count - 1].prefix { $0 != UInt8(ascii: "\n") }
-        position = min(content.endIndex + 1, bytes.count - 1)
+        var content = bytes[position..<textEnd].prefix { $0 != UInt8(ascii: "\n") }
+        position = min(content.endIndex + 1, textEnd)
         line += 1
         while content.last.map(Self.isBlank) == true { content.removeLast() }
         return content

@@ -4,6 +4,9 @@ internal import FoundationEssentials
 internal import Glibc
 
 /// The data of a model's earlier training runs, which further training needs to know. Predictions do not depend on it.
+///
+/// A model may be trained on several files in turn, in several passes. Each run adds its rows to the model's curvature,
+/// which keeps later runs from overwriting what these rows taught. A single file is represented by a history, too.
 package struct TrainingHistory: Codable, Sendable, Equatable {
     /// Only the latest files are remembered, so that a model that is trained every day does not keep growing.
     private static let mostFiles = 32
@@ -25,7 +28,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         didSet { if optimizer != oldValue { length = nil } }
     }
     /// The mean length of the runs with this optimizer. A run's length is the sum of its step sizes per row, as chosen
-    /// by its pilot runs.
+    /// by the short pilot runs before it.
     package private(set) var length: Double?
 
     package struct UnfinishedRun: Codable, Sendable, Equatable {
@@ -38,7 +41,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         rows = earlier?.rows ?? 0
         files = earlier?.files ?? []
         weights = earlier?.weights
-        isPartial = earlier == nil && !isNewModel ? true : earlier?.isPartial
+        let continuesUnknownRows = earlier == nil && !isNewModel
+        isPartial = continuesUnknownRows ? true : earlier?.isPartial
         optimizer = earlier?.optimizer
         length = earlier?.length
         unfinished = UnfinishedRun(start: start)
@@ -64,6 +68,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         return (try? encoder.encode(self)).map { String(decoding: $0, as: UTF8.self) }
     }
 
+    /// Whether a history from a file is consistent. Only a model whose first run is unfinished may have no rows.
     var isValid: Bool {
         let areWeightsValid = allWeights.count == files.count && allWeights.allSatisfy((1...1 << 20).contains)
         let leastRows = unfinished != nil && files.isEmpty ? 0 : 1
@@ -76,7 +81,8 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     /// Adds the length of a run on `count` of the rows to the geometric mean `length`.
     package mutating func add(length new: Double, ofRows count: Int) {
         let share = min(1, Double(count) / Double(max(1, rows)))
-        let mean = length.map { $0 * pow(new / $0, share) } ?? new
+        // The weighted geometric mean is old^(1 - share) new^share.
+        let mean = length.map { old in old * pow(new / old, share) } ?? new
         if mean.isNormal { length = mean }
     }
 
@@ -92,7 +98,9 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     /// also the latest file, as in a retried job, or if it is already a pass ahead of other files.
     package func weight(adding file: TrainingHistory) -> Int {
         guard let place = files.firstIndex(where: file.files.contains) else { return passes }
-        return place < files.count - 1 && allWeights[place] == passes ? 1 : 0
+        let isLatest = place == files.count - 1
+        let isAhead = allWeights[place] != passes
+        return isLatest || isAhead ? 0 : 1
     }
 
     /// Whether all files of `other` are in this history.
@@ -110,6 +118,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         if weight == 0 { return joined }
         var weights = joined.allWeights
         if let place = joined.files.firstIndex(where: files.contains) {
+            // A known file moves to the end, with the sum of its weights. Its rows are counted already.
             joined.files.remove(at: place)
             weight += weights.remove(at: place)
         } else {

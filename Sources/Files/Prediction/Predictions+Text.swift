@@ -6,19 +6,20 @@ import Kernels
 package import Platform
 
 extension Predictions {
-    /// `field` formats the name of a class. `separator` stands between the numbers for the classes; the values of a
-    /// regression always have blanks.
+    /// The predictions as text, a line for each row. `field` formats the name of a class. `separator` stands between
+    /// the numbers for the classes; the values of a regression always have blanks.
     package func lines(as form: PredictionForm, separator: Unicode.Scalar, field: (String) -> String) -> BlockText {
         if hasClasses(as: form) { return lines(names: classes.map { field($0.printable) }) }
-        if form != .probabilities, outputs == 1, doubles.isEmpty { return Self.lines(of: floats) }
+        let isOneFloatPerRow = form != .probabilities && outputs == 1 && doubles.isEmpty
+        if isOneFloatPerRow { return Self.lines(of: floats) }
         return lines(ofNumbersAs: form, separator: meaning == .values ? " " : separator)
     }
 
     private static func lines(of values: [Float]) -> BlockText {
         unsafe BlockText(lines: values.count, mostBytesPerLine: FloatText.mostBytes + 1) { rows, text in
             unsafe values.withUnsafeBufferPointer { values in
-                let own = unsafe UnsafeBufferPointer(rebasing: values[rows])
-                unsafe FloatText.writeLines(own, columns: 1, hasLastBlank: false, to: &text)
+                let ofRows = unsafe UnsafeBufferPointer(rebasing: values[rows])
+                unsafe FloatText.writeLines(ofRows, columns: 1, hasLastBlank: false, to: &text)
             }
         }
     }
@@ -45,7 +46,8 @@ extension Predictions {
     private func lines(names: [String]) -> BlockText {
         // Join the names into one array. With an array per name, the threads would contend for their reference counts.
         let bytes = names.flatMap { Array(($0 + "\n").utf8) }
-        let starts = names.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.utf8.count + 1) }
+        // The line of class k is bytes[starts[k]..<starts[k + 1]].
+        let starts = names.reduce(into: [0]) { starts, name in starts.append(starts.last! + name.utf8.count + 1) }
         let most = 1 + (names.map(\.utf8.count).max() ?? 0)
         return unsafe BlockText(lines: rowCount, mostBytesPerLine: most) { rows, text in
             for row in rows {

@@ -21,7 +21,7 @@ package struct Predictions: Sendable {
     enum Meaning {
         /// The scores are the predicted values.
         case values
-        /// The only score is that of the second class.
+        /// A row has one score. If it is positive, the second class is predicted.
         case binary
         case softmax
         /// LIBLINEAR's probabilities are 1 / (1 + exp(-score)), divided by their sum.
@@ -33,7 +33,7 @@ package struct Predictions: Sendable {
     let outputs: Int
     /// The names of the classes; empty for a regression.
     let classes: [String]
-    /// One of the two has the scores, and the other is empty.
+    /// Either `floats` or `doubles` has the scores, and the other is empty.
     var floats: [Float] = []
     var doubles: [Double] = []
 
@@ -62,9 +62,10 @@ package struct Predictions: Sendable {
         doubles.isEmpty ? Double(floats[row * outputs + output]) : doubles[row * outputs + output]
     }
 
+    /// The index of the predicted class. Among equal scores, the first one wins.
     @inline(__always) func chosenClass(ofRow row: Int) -> Int {
         if meaning == .binary { return score(row, 0) > 0 ? 1 : 0 }
-        return (0..<outputs).reduce(0) { score(row, $1) > score(row, $0) ? $1 : $0 }
+        return (0..<outputs).reduce(0) { best, k in score(row, k) > score(row, best) ? k : best }
     }
 
     /// Writes the `outputs` scores or probabilities of a row.
@@ -76,34 +77,35 @@ package struct Predictions: Sendable {
         } else if meaning == .binary {
             unsafe numbers[0] = sigmoid(score(row, 0))
         } else {
-            let sum = unsafe writePowers(ofRow: row, to: numbers).sum
+            let sum = unsafe writeTerms(ofRow: row, to: numbers).sum
             for k in 0..<outputs { unsafe numbers[k] /= sum }
         }
     }
 
-    /// The logarithm of an unnormalised probability.
-    private func logarithm(_ row: Int, _ output: Int) -> Double {
+    /// The logarithm of a term (an unnormalised probability). For one-versus-rest, log sigmoid(s) = -softplus(-s).
+    private func logTerm(_ row: Int, _ output: Int) -> Double {
         meaning == .oneVersusRest ? -softplus(-score(row, output)) : score(row, output)
     }
 
-    /// Writes the unnormalised probabilities of a row, divided by the largest. Returns their sum, and the logarithm of
-    /// the largest.
-    private func writePowers(ofRow row: Int, to powers: UnsafeMutablePointer<Double>) -> (sum: Double, largest: Double)
+    /// Writes the terms of a row, divided by the largest so that none overflows. Returns their
+    /// sum, and the logarithm of the largest.
+    private func writeTerms(ofRow row: Int, to terms: UnsafeMutablePointer<Double>) -> (sum: Double, logLargest: Double)
     {
-        for k in 0..<outputs { unsafe powers[k] = logarithm(row, k) }
-        let all = unsafe UnsafeBufferPointer(start: powers, count: outputs)
+        for k in 0..<outputs { unsafe terms[k] = logTerm(row, k) }
+        let all = unsafe UnsafeBufferPointer(start: terms, count: outputs)
         let largest = unsafe all.max() ?? 0
-        for k in 0..<outputs { unsafe powers[k] = exp(powers[k] - largest) }
+        for k in 0..<outputs { unsafe terms[k] = exp(terms[k] - largest) }
         return unsafe (all.reduce(0, +), largest)
     }
 
     /// The mean of -log p over the rows, where p is the probability of the row's label.
     func logLoss(of rows: SparseDataset) -> Double {
         let sum = Blocks.sum(of: rows.rowCount, length: 4_096) { block in
-            var powers = [Double](repeating: 0, count: outputs)
-            return block.reduce(0.0) { sum, row in
-                let (total, largest) = unsafe writePowers(ofRow: row, to: &powers)
-                return sum + largest + log(total) - logarithm(row, Int(rows.label(ofRow: row)))
+            var terms = [Double](repeating: 0, count: outputs)
+            return block.reduce(0.0) { loss, row in
+                let (total, logLargest) = unsafe writeTerms(ofRow: row, to: &terms)
+                // p is the label's term, divided by (largest * total).
+                return loss + logLargest + log(total) - logTerm(row, Int(rows.label(ofRow: row)))
             }
         }
         return sum / Double(max(1, rows.rowCount))

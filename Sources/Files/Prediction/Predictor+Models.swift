@@ -7,15 +7,15 @@ import Platform
 import Preparation
 
 extension Predictor {
-    /// Scores rows that have the model's features, and targets if the task evaluates. The feature scales are folded
-    /// into the model if float precision allows it.
+    /// Scores rows that have the model's features, and targets if the task evaluates. A saved linear or softmax model
+    /// takes unscaled rows. If floats are too inaccurate for that, an equivalent model scores the scaled rows.
     func score(_ rows: StoredRows, for task: Task, team: WorkerTeam) throws -> ScoredRows {
         try requireRoom(toScore: rows, for: task)
         var scorer = model
         var rows = rows
-        if let scaled = scaled.once({ model.onScaledRows }), let sparse = rows.sparse {
-            scorer = scaled.model
-            rows = .sparse(try scaled.scales.applied(to: sparse))
+        if let equivalent = scaled.once({ model.onScaledRows }), let sparse = rows.sparse {
+            scorer = equivalent.model
+            rows = .sparse(try equivalent.scales.applied(to: sparse))
         }
         switch (scorer, rows) {
         case (.linear(let model), .sparse(let rows)): return try score(rows, by: model, task, team)
@@ -28,16 +28,18 @@ extension Predictor {
 
     /// Throws unless the scores fit into memory, and the copies of the model that are made for them.
     private func requireRoom(toScore rows: StoredRows, for task: Task) throws(InputError) {
+        // A linear model is copied for its evaluator, and a network on sparse rows into the order of its kernels.
         let (outputs, copies) =
             switch model {
             case .linear, .ratings: (1, task.evaluates ? 1 : 0)
             case .softmax(let model): (model.labels.count, 0)
             case .dense(let model): (model.network.outputs, model.trailer == nil ? 0 : 1)
             }
+        // `onScaledRows` makes further copies, but only for a model with `interceptRemainders`.
         let unfoldingCopies = model.trailer?.details.interceptRemainders == nil ? 0 : 2
-        var memory = MemoryEstimate(4 * (copies + unfoldingCopies), times: model.weights.count)
+        var memory = MemoryEstimate(MemoryLayout<Float>.size * (copies + unfoldingCopies), times: model.weights.count)
         let rowCount = rows.sparse?.rowCount ?? rows.dense?.rowCount ?? 0
-        // A score exists as a float, and as a double or as a key for the AUC.
+        // A score takes 4 bytes as a float, and 8 more as a double or as a sort key for the AUC.
         memory.add(12 * (task.predicts ? outputs : 1), times: rowCount)
         try memory.requireFit(at: name, "a model of \(model.weights.count) parameters for \(rowCount) rows")
     }
@@ -45,13 +47,15 @@ extension Predictor {
     /// The names of classes. A model of sparse rows saves named classes as their numbers.
     private func names(of labels: [String]) -> [String] {
         let names = model.trailer?.classNames ?? []
-        return labels.map { label in Int(label).flatMap { names.indices.contains($0) ? names[$0] : nil } ?? label }
+        return labels.map { label in
+            if let number = Int(label), names.indices.contains(number) { names[number] } else { label }
+        }
     }
 
     // MARK: Linear models
 
-    /// Scores a matrix with a linear model without copying it, which would take longer than the scores. Nil if the
-    /// model or the rows need more than that.
+    /// Scores a sparse matrix with a linear model without copying it, which would take longer than the scores. Returns
+    /// nil for other models and inputs, and if the rows need encoding, scaling or a note. The caller then reads them.
     func scoreInPlace(_ input: DataInput, _ reader: DataReader) throws -> ScoredRows? {
         guard case .linear(let linear) = model, linear.trailer.table == nil,
             linear.trailer.details.interceptRemainders == nil, let matrix = try SparseMatrix(input)
@@ -64,7 +68,7 @@ extension Predictor {
                 unsafe score(block, 0..<rows.count, rows.lowerBound)
             }
         }
-        return hasScoredAllRows ? scored(rows: matrix.rowCount, by: linear, nil, scores: scores) : nil
+        return hasScoredAllRows ? result(rows: matrix.rowCount, by: linear, nil, scores: scores) : nil
     }
 
     private func score(_ rows: SparseDataset, by model: LinearModel, _ task: Task, _ team: WorkerTeam) throws
@@ -74,15 +78,15 @@ extension Predictor {
             let scores = unsafe model.scores(count: rows.rowCount) { score in
                 Blocks.forEach(of: rows.rowCount, length: rows.blockRows) { unsafe score(rows.rows, $0, 0) }
             }
-            return scored(rows: rows.rowCount, by: model, nil, scores: scores)
+            return result(rows: rows.rowCount, by: model, nil, scores: scores)
         }
         let objective = LinearObjective(loss: model.loss, intercept: model.intercept != nil)
         let evaluator = try LinearEvaluator(data: rows, objective: objective, features: model.weights.count)
         let evaluation = evaluator.evaluate(try SharedParameters(model), team: team)
-        return scored(rows: rows.rowCount, by: model, evaluation, scores: task.predicts ? evaluator.predictions : nil)
+        return result(rows: rows.rowCount, by: model, evaluation, scores: task.predicts ? evaluator.predictions : nil)
     }
 
-    private func scored(rows: Int, by model: LinearModel, _ evaluation: Evaluation?, scores: [Float]?) -> ScoredRows {
+    private func result(rows: Int, by model: LinearModel, _ evaluation: Evaluation?, scores: [Float]?) -> ScoredRows {
         let classes =
             model.loss.isClassification ? names(of: [model.negativeLabel.text, model.positiveLabel.text]) : []
         return ScoredRows(
@@ -100,6 +104,7 @@ extension Predictor {
         let evaluator = try SoftmaxEvaluator(
             data: rows, objective: model.objective, features: model.features, team: team)
         var evaluation = task.evaluates ? evaluator.evaluate(model.parameters.span, figures: .auc) : nil
+        // The evaluator's loss is that of a softmax. One-versus-rest models need the scores to compute their own.
         let isJoint = model.oneVersusRest == nil
         let predictions = Predictions(
             meaning: isJoint ? .softmax : .oneVersusRest, outputs: model.labels.count,
@@ -117,7 +122,7 @@ extension Predictor {
     private func score(_ raw: DenseDataset, by model: DenseModel, _ task: Task, _ team: WorkerTeam) throws -> ScoredRows
     {
         let rows = try model.standardised(raw)
-        return scored(
+        return result(
             rows: rows.rowCount, by: model, task.evaluates ? try model.evaluate(rows, team: team) : nil,
             scores: task.predicts ? try model.predictions(for: rows, team: team) : nil)
     }
@@ -130,12 +135,12 @@ extension Predictor {
         let network = try SparseNetwork(model.network)
         let parameters = sparseParameters.once { network.parameters(fromDense: model.parameters) }
         let evaluator = try SparseNetworkEvaluator(network, on: rows, team: team)
-        return scored(
+        return result(
             rows: rows.rowCount, by: model, task.evaluates ? evaluator.evaluate(parameters.span, figures: .auc) : nil,
             scores: task.predicts ? model.inUnitOfTargets(evaluator.scores(parameters.span)) : nil)
     }
 
-    private func scored(rows: Int, by model: DenseModel, _ evaluation: Evaluation?, scores: [Double]?) -> ScoredRows {
+    private func result(rows: Int, by model: DenseModel, _ evaluation: Evaluation?, scores: [Double]?) -> ScoredRows {
         let isSoftmax = model.network.loss == .softmax
         let classes = isSoftmax ? names(of: model.classNames) : nil
         // The loss is half the squared error of the standardised targets.
@@ -155,7 +160,7 @@ extension LinearModel {
     /// Scores `range` of `rows`. The score of row k goes to index `first` + k. Several threads may call it at once.
     fileprivate typealias Scoring = (_ rows: CSRRows, _ range: Range<Int>, _ first: Int) -> Void
 
-    /// The scores of `count` rows, which `visit` hands over in blocks.
+    /// The scores of `count` rows. `visit` receives a `Scoring` function, and must call it for each block of rows.
     fileprivate func scores(count: Int, _ visit: (Scoring) -> Void) -> [Float] {
         var scores = [Float](repeating: 0, count: count)
         let intercept = intercept ?? 0

@@ -42,6 +42,7 @@ package final class Predictor: Sendable {
     }
 
     package let model: SavedModel
+    /// How the model's training data were read.
     package let reading: ReadingRules
     /// The model's file, for messages.
     package let name: String
@@ -94,7 +95,9 @@ package final class Predictor: Sendable {
         if let rows = file.rows.sparse, let note = model.noteOnNumbering(of: rows, isArray: input.isArray) {
             reader.add([note], on: rows.name)
         }
-        if file.rows.sparse?.countsFromZero == true, preparation.columns.countsFromZero != true, !input.isArray {
+        let fileCountsFromZero = file.rows.sparse?.countsFromZero ?? false
+        let modelCountsFromZero = preparation.columns.countsFromZero ?? false
+        if fileCountsFromZero && !modelCountsFromZero && !input.isArray {
             reader.add(["features count from 0, and are moved up by one for the model"], on: file.rows.name)
         }
         var scored = try score(file, for: task, preparation, reader)
@@ -137,6 +140,7 @@ package final class Predictor: Sendable {
             }
             return try preparation.labels.naming(reader.plan.positive, in: file).applied(to: file.rows)
         } catch {
+            // An error in one of the user's options is never reduced to a note.
             if !task.predicts || error.setting != nil { throw error }
             let metric = preparation.loss == .squared ? "R2" : "accuracy"
             reader.notes.append("\(error); writing predictions without loss and \(metric)")

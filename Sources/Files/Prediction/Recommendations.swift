@@ -13,19 +13,19 @@ package struct Recommendations: JSONRecord {
     /// rated in `data` are left out.
     package init(_ count: Int, by model: RatingsModel, without data: RatingsDataset, for user: Int?) {
         var rated: [UInt32: Set<UInt32>] = [:]
-        var order: [UInt32] = []
+        var users: [UInt32] = []
         for row in 0..<data.rowCount where data[row].user != Rating.unknown {
-            if rated[data[row].user] == nil { order.append(data[row].user) }
+            if rated[data[row].user] == nil { users.append(data[row].user) }
             rated[data[row].user, default: []].insert(data[row].item)
         }
-        if let user { order = [UInt32(user)] }
-        let ofUsers = Blocks.map(of: order.count, length: 1) { place in
-            let user = order[place.lowerBound]
+        if let user { users = [UInt32(user)] }
+        let bestByUser = Blocks.map(of: users.count, length: 1) { block in
+            let user = users[block.lowerBound]
             return model.best(count, for: Int(user), without: rated[user] ?? []).map { item, rating in
                 (user: model.users[Int(user)], item: model.items[item], rating: rating)
             }
         }
-        best = ofUsers.flatMap(\.self)
+        best = bestByUser.flatMap(\.self)
     }
 
     /// Lines with user, item and rating, separated by tabs. `text` formats the names.

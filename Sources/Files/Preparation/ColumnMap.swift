@@ -4,11 +4,12 @@ package import Datasets
 
 /// The kind of file that a model was trained on, and how its columns map to features.
 package enum ColumnMap: Codable, Sendable {
-    /// The numbered features of a file of sparse rows.
+    /// The numbered features of a file of sparse rows. `fromZero` says whether the numbers start at 0 instead of 1.
     case features(fromZero: Bool)
     /// The first `count` features of a sparse file, stored as dense rows for a neural network. Default: all features.
     case denseFeatures(fromZero: Bool, count: Int?)
-    /// A table or an array as dense rows. If `columns` is nil, columns are matched by position.
+    /// A table or an array as dense rows. `columns` are the model's inputs; if nil, they are matched by position.
+    /// `inFile` has the names of all columns of a training table, and `label` the name of its label column.
     case dense(columns: [DenseColumn]?, inFile: [String]?, label: String?)
     case sparseTable(TableEncoding)
     /// An array of `count` columns as sparse rows.
@@ -41,12 +42,14 @@ package enum ColumnMap: Codable, Sendable {
         case .sparseTable(let encoding): return encoding.featureCounts
         case .denseFeatures(_, let count?): return [count]
         case .dense(let columns?, _, _):
+            // Consecutive indicators of the same categorical column count together.
             var counts: [Int] = []
-            var previous: String?
+            var previousSource: String?
             for column in columns {
                 let source: String? = if case .indicator(let name, _) = column.kind { name } else { nil }
-                if source != nil && source == previous { counts[counts.count - 1] += 1 } else { counts.append(1) }
-                previous = source
+                let continuesColumn = source != nil && source == previousSource
+                if continuesColumn { counts[counts.count - 1] += 1 } else { counts.append(1) }
+                previousSource = source
             }
             return counts
         case .features, .denseFeatures, .dense, .sparseArray: return []
@@ -65,8 +68,8 @@ package enum ColumnMap: Codable, Sendable {
         }
     }
 
-    /// The map with which a model of `count` features predicts `input`. A model of plain numbers also takes the other
-    /// kind of text, column by column.
+    /// The map with which a model of `count` features predicts `input`. A model that was trained on LIBSVM text also
+    /// takes CSV, and a dense model without categories also takes LIBSVM text. Features are then matched by position.
     package func predicting(_ input: DataInput, count: Int) -> ColumnMap {
         switch (self, input.format) {
         case (.features, .csv): return .sparseArray(count: count)

@@ -9,9 +9,10 @@ package import Training
 ///
 /// With the step size of a new model, a small file would overwrite what the model has learned. There are three remedies:
 ///
-/// - A linear model gets a `Blend`, and keeps the step size of a new model.
-/// - On dense rows, an `Anchor` is more exact, because it knows the correlations of the inputs. It needs small steps,
-///   and an algorithm that computes whole gradients.
+/// - A linear model gets a `Blend`, and keeps the step size of a new model. A blend takes back part of each weight's
+///   change: the more, the larger the curvature of the earlier rows' loss in that weight.
+/// - On dense rows, an `Anchor` is more exact, because it knows the correlations of the inputs. It is a penalty that
+///   pulls towards the saved parameters. It needs small steps, and an algorithm that computes whole gradients.
 /// - Other models only get small steps, which slow the forgetting.
 ///
 /// Small steps are proportional to the file's share of all rows so far, like the weight of a new term in a running mean.
@@ -19,7 +20,7 @@ package import Training
 /// In a further pass, each file is added to the curvature once more. That is the incremental Gauss-Newton method
 /// (Bertsekas 1996), which approaches the model of the joined files.
 package struct Continuation: Sendable {
-    /// See `Blend`.
+    /// The curvatures of the earlier rows and of the new ones, from which a `Blend` is made.
     typealias Curvatures = (earlier: FeatureCurvature, new: FeatureCurvature)
 
     /// The number of rows that a model without a history is assumed to have been trained on. If the new file has more
@@ -33,13 +34,15 @@ package struct Continuation: Sendable {
 
     /// Whether the model was trained on other rows, which it could forget.
     package let hasOtherRows: Bool
-    /// How many times these rows are added to the model's curvature.
+    /// How many times these rows are added to the model's curvature. It is 0 if they would outweigh the other files.
     let weight: Int
     /// The number of these rows and the earlier ones together.
     let allRows: Int
     /// The penalty that stands in for the earlier rows; nil if the model has no saved moments, or no other rows.
     package private(set) var anchor: Anchor?
+    /// The blend that is used if there is no anchor.
     private let possibleBlend: Blend?
+    /// The `stepShare` without a blend.
     private let smallStepShare: Double
     /// The earlier rows' share of `allRows`.
     private let earlierShare: Double
@@ -58,7 +61,8 @@ package struct Continuation: Sendable {
         return (length, earlierShare)
     }
 
-    /// The same continuation for an algorithm that may not compute whole gradients.
+    /// The same continuation for an algorithm that may not compute whole gradients. A blend replaces the anchor if
+    /// there is one.
     package var forAnyAlgorithm: Continuation {
         var other = self
         if possibleBlend != nil { other.anchor = nil }
@@ -77,32 +81,36 @@ package struct Continuation: Sendable {
         moments: InputMoments? = nil, curvatures: Curvatures? = nil
     ) {
         let isRepeated = earlier?.contains(file) ?? false
-        let isCounted = earlier != nil && earlier?.isPartial != true
-        let uncounted = max(Self.assumedRows, (earlier?.rows ?? 0) == 0 ? file.rows : 0)
-        let earlierRows = (earlier?.rows ?? 0) + (isCounted ? 0 : uncounted)
+        let isHistoryComplete = earlier != nil && earlier?.isPartial != true
+        let recordedRows = earlier?.rows ?? 0
+        let unrecordedRows = max(Self.assumedRows, recordedRows == 0 ? file.rows : 0)
+        let earlierRows = recordedRows + (isHistoryComplete ? 0 : unrecordedRows)
         let weight = earlier?.weight(adding: file) ?? 1
         let passes = earlier?.passes ?? 1
         self.weight = weight
-        hasOtherRows = earlier?.hasOnly(file) != true
+        hasOtherRows = !(earlier?.hasOnly(file) ?? false)
         allRows = earlierRows + (isRepeated ? 0 : file.rows)
-        let share = Double(file.rows) / Double(allRows)
-        earlierShare = max(0, 1 - share)
+        let fileShare = Double(file.rows) / Double(allRows)
+        earlierShare = max(0, 1 - fileShare)
         self.earlier = earlier
         let blend = curvatures.map {
             Blend(earlier: $0.earlier, rows: passes * earlierRows, new: $0.new, weight: weight)
         }
         possibleBlend = hasOtherRows ? blend : nil
-        // New categories need larger steps than an anchor allows.
-        if hasOtherRows, let moments, newShare <= share || blend == nil {
+        // New categories need larger steps than an anchor allows, so a file with many of them gets the blend.
+        let prefersAnchor = newShare <= fileShare || blend == nil
+        if hasOtherRows, let moments, prefersAnchor {
             // A file that adds nothing counts as a single row, so the penalty keeps the model as it is.
             anchor = Anchor(moments, rowCount: max(1, weight * file.rows))
         }
-        // An anchor raises the curvature by the inverse of the file's share, so twice that share would be unstable.
-        let proportionalShare = isFactorisation || anchor != nil ? share : 2 * share
+        // Small steps are usually twice the file's share. But an anchor raises the curvature by the inverse of that
+        // share, so twice the share would be unstable.
+        let needsHalfStep = isFactorisation || anchor != nil
+        let proportionalShare = needsHalfStep ? fileShare : 2 * fileShare
         if isRepeated {
-            let repeated = min(
-                anchor == nil ? proportionalShare : proportionalShare / Double(passes), Self.shareForRepeatedFile)
-            smallStepShare = max(repeated, Self.leastShare)
+            // The anchor holds each earlier file once per pass, so its curvature grows with the passes.
+            let stableShare = anchor == nil ? proportionalShare : proportionalShare / Double(passes)
+            smallStepShare = max(min(stableShare, Self.shareForRepeatedFile), Self.leastShare)
         } else {
             smallStepShare = max(min(1, proportionalShare), newShare, Self.leastShare)
         }

@@ -9,11 +9,11 @@ package import Platform
 /// A request for data and a model. Each property corresponds to the command-line option of the same name, and nil
 /// selects its default.
 public struct DataPlan: Sendable {
-    /// The file, or `-` for standard input; nil for the bundled flights.
+    /// The file, or `-` for standard input; nil for the data set of flights that comes with the library.
     public var path: String?
     /// The file with the test rows, on which loss and accuracy are measured.
     public var test: String?
-    /// Ignored if there is a `test` file.
+    /// The rows to set aside for testing. Ignored if there is a `test` file.
     public var holdOut: HoldOut?
     /// The seed that selects the held-out rows if `holdOut` is a share.
     public var seed: UInt64 = 1
@@ -73,6 +73,7 @@ public struct DataPlan: Sendable {
     /// Whether a model of sparse rows learns an intercept, to which `l2` does not apply. Default: true.
     public var intercept: Bool?
 
+    /// The number of factors for each user and item of a matrix factorisation. If it is set, the file has ratings.
     package var factors: Int?
     /// The columns of user, item and rating.
     package var ratingColumns: [String]?
@@ -88,7 +89,7 @@ public struct DataPlan: Sendable {
     /// Whether there are test rows: given, held out or bundled.
     package var hasTestRows: Bool { path == nil || test != nil || holdOut != nil }
 
-    /// The files that are read.
+    /// The files that are read: `path` and `test`, which may be nil, and a label file that defines the `partition`.
     package var inputs: [String?] {
         [path.map(ofThisProcess), test] + DenseReader.labelFiles(named: [partition?.groupColumn], images: [])
     }
@@ -137,13 +138,13 @@ public struct DataPlan: Sendable {
 
     // MARK: Formats
 
-    /// Opens the data file. `format` or `kind` sets its format; by default, the format is detected from the first
-    /// bytes and the `earlier` rules of a model.
+    /// Opens the data file. `format`, or the one `fixed` by a model, sets its format. By default, the format is
+    /// detected from the first bytes and the `earlier` rules of a model.
     ///
     /// Throws if the plan has a setting that does not apply to this format.
-    package func open(as kind: DataFormat? = nil, after earlier: ReadingRules? = nil) throws(InputError) -> DataInput {
+    package func open(as fixed: DataFormat? = nil, after earlier: ReadingRules? = nil) throws(InputError) -> DataInput {
         let path = if let path { ofThisProcess(path) } else { try BundledData.flightsLateTrain() }
-        let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings), after: earlier)
+        let input = try openUnchecked(path, as: fixed ?? (factors == nil ? nil : .ratings), after: earlier)
         // The labels of a sparse matrix are in a separate file, which these settings name.
         let needsLabels = input.isSparseMatrix && input.declaredLabels == nil
         try check(
@@ -152,23 +153,24 @@ public struct DataPlan: Sendable {
     }
 
     /// Like `open`, but accepts settings that this format cannot use.
-    package func openUnchecked(_ path: String, as kind: DataFormat? = nil, after earlier: ReadingRules? = nil)
+    package func openUnchecked(_ path: String, as fixed: DataFormat? = nil, after earlier: ReadingRules? = nil)
         throws(InputError) -> DataInput
     {
-        if let kind, let format, kind != format {
-            throw InputError(at: .format, found: format.rawValue, expected: "\(kind.rawValue), which the model needs")
+        if let fixed, let format, fixed != format {
+            throw InputError(at: .format, found: format.rawValue, expected: "\(fixed.rawValue), which the model needs")
         }
-        return try DataInput(path, format: format ?? kind, encoding: encoding, earlier: earlier ?? ReadingRules())
+        return try DataInput(path, format: format ?? fixed, encoding: encoding, earlier: earlier ?? ReadingRules())
     }
 
     /// Throws if the plan has a setting that does not apply to `format` and is not in `allowed`. `name` is the file's
-    /// name, and `kind` its `kindOfArray`.
+    /// name. `kind` is what messages call an input that is not text, such as "a sparse matrix".
     func check(_ format: DataFormat, of name: String, array kind: String? = nil, except allowed: [Setting] = [])
         throws(InputError)
     {
         let dense = DataFormat.allCases.filter(\.isDense)
         let rows: [DataFormat] = [.libsvm] + dense
         let tables: [DataFormat] = [.csv, .ratings]
+        /// Throws if the setting is set although the file has none of the `formats` to which it applies.
         func limit(_ setting: Setting, _ isSet: Bool, to formats: [DataFormat]) throws(InputError) {
             if !isSet || formats.contains(format) || allowed.contains(setting) { return }
             if let kind {

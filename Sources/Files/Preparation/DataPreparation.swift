@@ -19,7 +19,8 @@ package struct DataPreparation: Sendable {
     package var loss: ModelLoss { labels.loss }
     package var scaling: ColumnScaling { scales.scaling }
 
-    /// Like `scaling`, but includes what the encoding of a sparse table does, and what a saved model remembers.
+    /// How the columns are scaled. For sparse rows, `reading` has it instead of `scales`, because it also covers the
+    /// scaling within a table's encoding, and a saved model remembers it.
     var scalingOfColumns: ColumnScaling { columns.isSparse ? reading.scaling ?? .unscaled : scaling }
 
     /// Scales the features of raw rows like those of the training rows. The labels stay as they are.
@@ -45,7 +46,8 @@ extension DataPreparation {
             if let fromZero = columns.countsFromZero { return "feature \(feature + (fromZero ? 0 : 1))" }
             return TextLines.shown(numeric?[feature] ?? rows.dense?.columns[feature].name ?? "\(feature + 1)")
         }
-        let list = names.joined(separator: ", ") + (changes.count > 5 ? " and \(changes.count - 5) more" : "")
+        let unnamed = changes.count - names.count
+        let list = names.joined(separator: ", ") + (unnamed > 0 ? " and \(unnamed) more" : "")
         return "\(rows.name): outside the model's range, and rescaled without changing its predictions: \(list); "
             + "if values keep drifting, as dates do, a new model may be better without them"
             + (reading.table == nil ? "" : " (\(Setting.ignore))")
@@ -56,6 +58,7 @@ extension DataPreparation {
     /// The keys of a dense model's notes.
     private enum Key {
         static let scaling = "standardise"
+        /// The number of the first feature, 0 or 1. It exists only if the dense rows came from a sparse file.
         static let firstFeature = "first-feature"
         static let positive = "positive"
         static let joinsLabels = "joins-labels"
@@ -83,6 +86,7 @@ extension DataPreparation {
             self.init(
                 model.trailer, features: model.features, LabelMap(loss: .softmax, classes: model.labels.map(\.text)))
         case .dense(let model) where model.trailer != nil:
+            // A network on sparse rows. Its preparation is in the trailer, like that of a linear model.
             let trailer = model.trailer ?? ModelTrailer()
             let classes = model.classNames
             let loss: ModelLoss =
@@ -97,28 +101,33 @@ extension DataPreparation {
             self.init(trailer, features: model.network.inputs, labels)
             scales.targets = model.targetStandardisation
         case .dense(let model):
+            // A network on dense rows. Its preparation is in the notes, as `model(_:_:data:)` wrote them.
             let notes = model.notes
             let network = model.network
             let positive = notes[Key.positive]?.split(separator: ",").map(String.init)
+            let columns: ColumnMap =
+                if let firstFeature = notes[Key.firstFeature] {
+                    .denseFeatures(fromZero: firstFeature == "0", count: network.inputs)
+                } else {
+                    .dense(columns: model.columns, inFile: reading.table?.columns, label: model.labelName)
+                }
+            let labels = LabelMap(
+                loss: network.loss == .softmax ? .softmax : .squared, classes: model.classNames, positive: positive,
+                joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.joinsLabels(positive))
+            let scaling: ColumnScaling = notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind
             self.init(
-                columns: notes[Key.firstFeature].map { .denseFeatures(fromZero: $0 == "0", count: network.inputs) }
-                    ?? .dense(columns: model.columns, inFile: reading.table?.columns, label: model.labelName),
-                labels: LabelMap(
-                    loss: network.loss == .softmax ? .softmax : .squared, classes: model.classNames, positive: positive,
-                    joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.joinsLabels(positive)),
-                scales: Scales(
-                    scaling: notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind, inputs: model.standardisation,
-                    targets: model.targetStandardisation),
+                columns: columns, labels: labels,
+                scales: Scales(scaling: scaling, inputs: model.standardisation, targets: model.targetStandardisation),
                 history: TrainingHistory(json: notes[TrainingHistory.key]), reading: reading)
         }
     }
 
     private init(_ trailer: ModelTrailer, features: Int, _ labels: LabelMap) {
-        let plain: ColumnMap =
+        let withoutTable: ColumnMap =
             trailer.details.isArray == true
             ? .sparseArray(count: features) : .features(fromZero: trailer.countsFromZero)
         self.init(
-            columns: trailer.table.map { .sparseTable($0) } ?? plain, labels: labels,
+            columns: trailer.table.map { .sparseTable($0) } ?? withoutTable, labels: labels,
             scales: Scales(features: trailer.details.scales), history: trailer.details.history,
             reading: trailer.details.reading ?? ReadingRules())
     }
@@ -148,7 +157,7 @@ extension DataPreparation {
             return model
         }
         // Save the column names, so that the model can read tables whose columns are in another order.
-        if case .dense(let columns, .some, let label) = columns {
+        if case .dense(let columns, let namesInTable, let label) = columns, namesInTable != nil {
             model.columns = columns
             model.labelName = label
         }

@@ -54,8 +54,9 @@ package struct Standardisation: Codable, Sendable, Equatable {
     /// Creates the standardisation that fits the rows of `dataset`.
     package init(fitting dataset: DenseDataset, method: Method = .byKind) {
         let statistics = dataset.columnStatistics()
-        let brightest = zip(dataset.columns, statistics).reduce(0.0) { brightest, column in
-            column.0.kind == .pixel ? max(brightest, column.1.maximum) : brightest
+        var brightest = 0.0
+        for (column, columnStatistics) in zip(dataset.columns, statistics) where column.kind == .pixel {
+            brightest = max(brightest, columnStatistics.maximum)
         }
         var fills = statistics.map(\.mean)
         var offsets = [Double](repeating: 0, count: statistics.count)
@@ -112,6 +113,7 @@ package struct Standardisation: Codable, Sendable, Equatable {
                 expected: "\(width), as in the training data")
         }
         let dataset = try dataset.takingLogarithms(of: logarithmicColumns)
+        // Bytes are divided when they are read, so pixels only need a new divisor.
         if case .bytes(let pages, divisor: 1) = dataset.values, let divisor = commonDivisor {
             return dataset.with(values: .bytes(pages, divisor: divisor))
         }
@@ -121,15 +123,16 @@ package struct Standardisation: Codable, Sendable, Equatable {
         switch dataset.values {
         case .bytes(let pages, let divisor):
             precondition(divisor == 1, "the pixels are already scaled")
-            unsafe scale(pages.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
-        case .floats(let pages): unsafe scale(pages.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
-        case .doubles(let pages): unsafe scale(pages.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
+            unsafe rescale(pages.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
+        case .floats(let pages): unsafe rescale(pages.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
+        case .doubles(let pages): unsafe rescale(pages.buffer.pointer, rowCount: dataset.rowCount, into: scaled.pointer)
         }
         withExtendedLifetime(dataset) {}
         return dataset.with(values: .floats(ValuePages(scaled)))
     }
 
-    /// Scales packed rows. The result stays packed, unless the full matrix is small.
+    /// Scales packed rows, which store a category as one number instead of a run of indicators. The result stays
+    /// packed, unless the full matrix is small.
     private func applied(to dataset: DenseDataset, _ packing: PackedColumns) throws(InputError) -> DenseDataset {
         func scaled(_ value: Double, _ column: Int) -> Float {
             Float(((value.isNaN ? fills[column] : value) - offsets[column]) / scales[column])
@@ -139,14 +142,15 @@ package struct Standardisation: Codable, Sendable, Equatable {
         try MemoryEstimate.requireRoomForCopy(of: dataset.values.count, bytes: 4, at: dataset.name)
         let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
-        // Stored category numbers must stay unchanged, so they get offset 0, scale 1 and no fill value.
+        // A field is one stored number, and `first` is its first column in the full matrix. Category numbers must stay
+        // unchanged, so they get offset 0, scale 1 and no fill value. `packing.scaled` scales their indicators.
         let ofStoredFields = Standardisation(
             offsets: fields.map { $0.categories == nil ? offsets[$0.first] : 0 },
             scales: fields.map { $0.categories == nil ? scales[$0.first] : 1 },
             fills: fields.map { $0.categories == nil ? fills[$0.first] : .nan })
         switch unsafe values {
-        case .floats(let source): unsafe ofStoredFields.scale(source, rowCount: dataset.rowCount, into: floats)
-        case .doubles(let source): unsafe ofStoredFields.scale(source, rowCount: dataset.rowCount, into: floats)
+        case .floats(let source): unsafe ofStoredFields.rescale(source, rowCount: dataset.rowCount, into: floats)
+        case .doubles(let source): unsafe ofStoredFields.rescale(source, rowCount: dataset.rowCount, into: floats)
         case .bytes: preconditionFailure("\(dataset.name): packed rows of bytes")
         }
         let packed = dataset.with(values: .floats(ValuePages(target)), packing: try packing.scaled(scaled))
@@ -170,9 +174,9 @@ package struct Standardisation: Codable, Sendable, Equatable {
     private func applied(to labels: LabelPages) throws(InputError) -> LabelPages {
         let scaled = try PageBuffer<Float>(count: labels.buffer.count)
         if let doubles = unsafe labels.doubles {
-            unsafe scale(doubles, rowCount: scaled.count, into: scaled.pointer)
+            unsafe rescale(doubles, rowCount: scaled.count, into: scaled.pointer)
         } else {
-            unsafe scale(labels.buffer.pointer, rowCount: scaled.count, into: scaled.pointer)
+            unsafe rescale(labels.buffer.pointer, rowCount: scaled.count, into: scaled.pointer)
         }
         withExtendedLifetime(labels) {}
         return LabelPages(scaled)
@@ -185,15 +189,16 @@ package struct Standardisation: Codable, Sendable, Equatable {
         return offsets.allSatisfy { $0 == 0 } && scales.allSatisfy { $0 == scale } ? Float(scale) : nil
     }
 
-    private func scale<Value: DenseElement>(
+    /// Writes the scaled values of a row-major matrix into `target`, on all cores.
+    private func rescale<Value: DenseElement>(
         _ source: UnsafePointer<Value>, rowCount: Int, into target: UnsafeMutablePointer<Float>
     ) {
         Blocks.forEach(of: rowCount, length: Blocks.length(forRowsOf: scales.count)) { rows in
-            unsafe scale(source, rows: rows, into: target)
+            unsafe rescale(source, rows: rows, into: target)
         }
     }
 
-    private func scale<Value: DenseElement>(
+    private func rescale<Value: DenseElement>(
         _ source: UnsafePointer<Value>, rows: Range<Int>, into target: UnsafeMutablePointer<Float>
     ) {
         let width = scales.count
@@ -213,10 +218,10 @@ package struct Standardisation: Codable, Sendable, Equatable {
     }
 }
 
-// MARK: Later files
+// MARK: Further training on new files
 
 extension Standardisation {
-    private func scale(of column: Int) -> FeatureScale {
+    private func featureScale(of column: Int) -> FeatureScale {
         FeatureScale(offset: offsets[column], divisor: scales[column])
     }
 
@@ -231,14 +236,16 @@ extension Standardisation {
         var fills = fills
         let statistics = try dataset.takingLogarithms(of: logarithmicColumns).columnStatistics()
         for (c, column) in statistics.enumerated() where dataset.columns[c].kind == .numeric {
+            // The mean and the deviation of the new values after the old scaling.
             let mean = (column.mean - offsets[c]) / scales[c]
             let deviation = column.deviation / scales[c]
-            if unused.contains(c) && column.missing < dataset.rowCount {
+            let presentCount = dataset.rowCount - column.missing
+            if unused.contains(c) && presentCount > 0 {
                 offsets[c] = column.mean
                 scales[c] = column.scale
                 fills[c] = column.mean
-            } else if let wider = scale(of: c).widened(
-                count: dataset.rowCount - column.missing, mean: mean, meanSquare: mean * mean + deviation * deviation)
+            } else if let wider = featureScale(of: c).widened(
+                count: presentCount, mean: mean, meanSquare: mean * mean + deviation * deviation)
             {
                 offsets[c] = wider.offset
                 scales[c] = wider.divisor
@@ -260,13 +267,15 @@ extension Standardisation {
 
     /// The changes that `widened` has made to `old`.
     package func changes(since old: Standardisation) -> [ScaleChange] {
-        scales.indices.compactMap { ScaleChange(feature: $0, from: old.scale(of: $0), to: scale(of: $0)) }
+        scales.indices.compactMap { ScaleChange(feature: $0, from: old.featureScale(of: $0), to: featureScale(of: $0)) }
     }
 }
 
 extension ColumnStatistics {
     /// The statistics that the column would have if its missing values were replaced with 0.
     fileprivate func fillingZeros(rowCount: Int) -> ColumnStatistics {
+        // `share` of the values are present. The variance is the new mean square, share (deviation^2 + mean^2), minus
+        // the square of the new mean, (share mean)^2.
         let share = 1 - Double(missing) / Double(rowCount)
         let variance = share * (deviation * deviation + (1 - share) * mean * mean)
         return ColumnStatistics(

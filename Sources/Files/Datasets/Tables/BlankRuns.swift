@@ -26,6 +26,7 @@ package import Platform
         let endsWithReturn = range.last.map { unsafe text[$0] == UInt8(ascii: "\r") } ?? false
         for k in endsWithReturn ? range.dropLast() : range {
             let byte = unsafe text[k]
+            // A quote counts at the start of a word, at the end of quoted text, and as the second of a doubled quote.
             if byte == UInt8(ascii: "\"") && (followsBlank || isQuoted || lastQuote == k - 1) {
                 isQuoted.toggle()
                 lastQuote = k
@@ -40,10 +41,11 @@ package import Platform
     /// Copies the text. Each run of blanks and tabs becomes one tab, or nothing at the start or end of a line.
     package convenience init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
         // A quoted field may continue in the next line, so a text with quotes is processed as one piece.
-        let quotes = Blocks.map(of: text.count, length: Self.pieceBytes) { block in
+        let hasQuoteByBlock = Blocks.map(of: text.count, length: Self.pieceBytes) { block in
             unsafe memchr(text.baseAddress! + block.lowerBound, Int32(UInt8(ascii: "\"")), block.count) != nil
         }
-        unsafe try self.init(text, pieceBytes: quotes.contains(true) ? text.count : Self.pieceBytes, Self.copyRuns)
+        let pieceBytes = hasQuoteByBlock.contains(true) ? text.count : Self.pieceBytes
+        unsafe try self.init(text, pieceBytes: pieceBytes, Self.copyRuns)
     }
 
     /// Copies the text with a tab for each `::`.
@@ -51,21 +53,22 @@ package import Platform
         unsafe try self.init(text, pieceBytes: Self.pieceBytes, Self.copyColons)
     }
 
-    /// Cuts the text into pieces of whole lines. `copy` writes one piece, and returns its new length.
+    /// Cuts the text into pieces of whole lines, and copies them in parallel. `copy` writes one piece, and returns its
+    /// new length. No piece grows, so each is written at its old offset, and the gaps are closed afterwards.
     private init(
         _ text: UnsafeBufferPointer<UInt8>, pieceBytes: Int,
         _ copy: (UnsafeBufferPointer<UInt8>, UnsafeMutablePointer<UInt8>) -> Int
     ) throws(InputError) {
         var buffer = try PageBuffer<UInt8>(count: text.count + Self.readAhead)
         let target = unsafe buffer.pointer
-        var ends = [0]
-        while let start = ends.last, start < text.count {
+        var bounds = [0]
+        while let start = bounds.last, start < text.count {
             let newline = unsafe text[min(start + pieceBytes, text.count)...].firstIndex(of: UInt8(ascii: "\n"))
-            ends.append(newline.map { $0 + 1 } ?? text.count)
+            bounds.append(newline.map { $0 + 1 } ?? text.count)
         }
-        let written = Blocks.elements(of: ends.count - 1, length: 1) { k in
-            let length = unsafe copy(UnsafeBufferPointer(rebasing: text[ends[k]..<ends[k + 1]]), target + ends[k])
-            return ends[k]..<ends[k] + length
+        let written = Blocks.elements(of: bounds.count - 1, length: 1) { k in
+            let length = unsafe copy(UnsafeBufferPointer(rebasing: text[bounds[k]..<bounds[k + 1]]), target + bounds[k])
+            return bounds[k]..<bounds[k] + length
         }
         let count = unsafe Blocks.closeGaps(between: written, in: target).last?.upperBound ?? 0
         unsafe (target + count).update(repeating: 0, count: Self.readAhead)
@@ -74,12 +77,13 @@ package import Platform
         self.count = count
     }
 
+    /// Copies `text` with one tab for each run of blanks between fields. Returns the number of bytes written.
     private static func copyRuns(_ text: UnsafeBufferPointer<UInt8>, _ target: UnsafeMutablePointer<UInt8>) -> Int {
         var count = 0
         var isQuoted = false
         // Blanks have followed a field. The tab is written only if another field follows.
         var isTabPending = false
-        var isAtStart = true
+        var isAtLineStart = true
         var lastQuote: Int?
         for k in text.indices {
             let byte = unsafe text[k]
@@ -91,16 +95,16 @@ package import Platform
                 unsafe target[count] = byte
                 count += 1
                 isTabPending = false
-                isAtStart = true
+                isAtLineStart = true
                 continue
             }
             if !isQuoted && Self.isBlankByte(byte) {
-                isTabPending = !isAtStart
+                isTabPending = !isAtLineStart
                 continue
             }
-            // A doubled quote closes the quoted text and opens it again.
-            let toggles = byte == UInt8(ascii: "\"") && (isAtStart || isTabPending || isQuoted || lastQuote == k - 1)
-            if toggles {
+            // Quoted text opens only at the start of a field. A doubled quote closes it and opens it again.
+            let beginsField = isAtLineStart || isTabPending
+            if byte == UInt8(ascii: "\"") && (beginsField || isQuoted || lastQuote == k - 1) {
                 isQuoted.toggle()
                 lastQuote = k
             }
@@ -109,7 +113,7 @@ package import Platform
                 count += 1
                 isTabPending = false
             }
-            isAtStart = false
+            isAtLineStart = false
             unsafe target[count] = byte
             count += 1
         }

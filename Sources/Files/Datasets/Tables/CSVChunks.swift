@@ -3,8 +3,10 @@
 internal import Glibc
 internal import Platform
 
-/// Consecutive records of the text, and the rows that they fill.
+/// Consecutive records of the text, and the rows that they fill. A record is one line, or several if a quoted field
+/// contains newlines.
 struct CSVChunk {
+    /// The positions of the chunk's bytes in the text.
     var text = 0..<0
     /// The number of quote characters in the chunk before its boundaries are aligned to records.
     var quotes = 0
@@ -12,9 +14,10 @@ struct CSVChunk {
     /// blank and no field contains a newline.
     var lines = 0
     var rows = 0..<0
-    /// For each column: whether it has strings, its distinct strings, and how many of them are numbers.
+    /// For each column: whether it has strings, and its distinct strings.
     var textColumns: [Bool] = []
     var tables: [CategoryTable] = []
+    /// For each text column that may still be numeric, how many of its strings are numbers.
     var tallies: [FieldTally] = []
     /// For integer labels that a Double cannot hold exactly, their differences from the nearest Double.
     var remainders: [LabelRemainder] = []
@@ -27,7 +30,8 @@ struct CSVChunk {
         rows = first..<first + rows.count
     }
 
-    /// Merges neighbouring chunks until at most `count` are left. There must be no gaps between their rows.
+    /// Merges neighbouring chunks until at most `count` are left. There must be no gaps between their rows. Only
+    /// `text`, `rows` and `remainders` are kept.
     static func joined(_ chunks: [CSVChunk], count: Int) -> [CSVChunk] {
         let count = min(count, chunks.count)
         return (0..<count).map { k in
@@ -57,13 +61,14 @@ struct CSVChunk {
         team.share(&chunks) { _, chunk in
             chunk.quotes = unsafe occurrences(of: UInt8(ascii: "\""), in: text, chunk.text)
         }
+        // Move the end of each chunk forward to the end of a record.
         var isQuoted = false
         var begin = start
         for k in chunks.indices {
             if !chunks[k].quotes.isMultiple(of: 2) { isQuoted.toggle() }
-            // If a record spans several chunks, its end is searched for only once.
-            let limit = chunks[k].text.upperBound
-            let end = begin >= limit ? begin : unsafe endOfRecord(text, from: limit, isQuoted: isQuoted)
+            // If the previous chunk's last record covers this whole chunk, this chunk becomes empty.
+            let unalignedEnd = chunks[k].text.upperBound
+            let end = begin >= unalignedEnd ? begin : unsafe endOfRecord(text, from: unalignedEnd, isQuoted: isQuoted)
             chunks[k].text = begin..<end
             begin = end
         }

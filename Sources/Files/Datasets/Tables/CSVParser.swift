@@ -6,7 +6,7 @@ internal import Platform
 
 /// The arrays that receive the fields of a row, and the position of each field in them.
 @unsafe struct CSVTarget {
-    /// For each column of the file, its index in a row of `values`, or one of the constants `ignored` and `label`.
+    /// For each column of the file, its index in a row of `values`, or the negative constant `ignored` or `label`.
     let slots: [Int32]
     /// The number of values in a row.
     let width: Int
@@ -19,6 +19,7 @@ internal import Platform
 
 /// A parser for a range of whole records.
 @unsafe struct CSVParser {
+    /// The start of the whole text, from which all positions count.
     let base: UnsafePointer<UInt8>
     let begin: UnsafePointer<UInt8>
     /// The end of the records to parse. `CSVCursor.end` says which bytes after it must be readable.
@@ -27,9 +28,9 @@ internal import Platform
 
     /// Fills rows from `firstRow` on and returns their number.
     ///
-    /// A field that is not a plain number becomes NaN and marks its column in `textColumns`. The fields of marked
-    /// columns are not parsed. The bytes of each record whose label is missing, and of each empty row, are added to
-    /// `unlabelled`.
+    /// A field that is neither missing nor a plain number, such as `-1.5e3`, becomes NaN and marks its column in
+    /// `textColumns`. The fields of marked columns are not parsed. The bytes of each record whose label is missing, and
+    /// of each empty row, are added to `unlabelled`. `remainders` gets the rounding errors of huge integer labels.
     func parse(
         into target: CSVTarget, firstRow: Int, textColumns: inout [Bool], remainders: inout [LabelRemainder],
         unlabelled: inout [Range<Int>]
@@ -55,6 +56,7 @@ internal import Platform
             var isUnlabelled = false
             for column in 0...lastColumn {
                 let slot = slots[column]
+                // The fast path reads ahead with `q`, and moves the cursor only if a short number fills the field.
                 var q = unsafe cursor.p
                 var value = Double.nan
                 if unsafe slot == CSVTarget.ignored || textColumns[column] {
@@ -66,7 +68,7 @@ internal import Platform
                     value = short
                     unsafe cursor.p = unsafe q
                 } else {
-                    let place = unsafe cursor.p
+                    let fieldStart = unsafe cursor.p
                     let field = unsafe try cursor.field()
                     if let number = unsafe syntax.number(field) {
                         // The number overflows a float. Treat it as a string for now: the column's other fields decide
@@ -75,7 +77,7 @@ internal import Platform
                         value = number
                         if unsafe slot == CSVTarget.label && !textColumns[column] {
                             guard let remainder = unsafe Decimal.remainder(of: field.text, from: number) else {
-                                throw unsafe fault(place, field, Label.expected)
+                                throw unsafe fault(fieldStart, field, Label.expected)
                             }
                             if remainder != 0 { remainders.append(LabelRemainder(row: row, remainder: remainder)) }
                         }
@@ -94,7 +96,8 @@ internal import Platform
                 } else if unsafe slot == CSVTarget.label {
                     unsafe target.labels[row] = value
                 }
-                if unsafe cursor.endRecord() != (column == lastColumn) { throw unsafe ragged(start, lastColumn + 1) }
+                let recordEnds = unsafe cursor.endRecord()
+                if recordEnds != (column == lastColumn) { throw unsafe wrongFieldCount(start, lastColumn + 1) }
             }
             if isUnlabelled { unsafe unlabelled.append(start - base..<cursor.p - base) }
             row += 1
@@ -130,7 +133,7 @@ internal import Platform
                     let position = unsafe start - base
                     let (number, isNew) = unsafe tables[column].number(of: field)
                     // Validate each field the first time it is seen. A field that ends in a zero byte is always
-                    // validated, because its key equals that of the same field without the zero.
+                    // validated, because the table's key for it equals that of the same field without the zero.
                     if unsafe isNew || field.text.last == 0, let found = unsafe field.fault {
                         throw unsafe CSVFault(
                             position: position, found: "\(quoted(Array(field.text))), \(found)",
@@ -187,7 +190,8 @@ internal import Platform
     }
 
     /// Parses a short number: up to 7 digits, optionally followed by the decimal mark and up to 7 more digits. Returns
-    /// nil for any other text. 32 bytes from `q` on must be readable.
+    /// nil for any other text. It moves `q` past what it has read, and 32 bytes from `q` on must be readable. `powers`
+    /// is the table of the powers of ten, and `point` the decimal mark.
     ///
     /// The digits are counted with bit operations, because a loop over them would cause mispredicted branches.
     @inline(__always)
@@ -196,10 +200,13 @@ internal import Platform
     ) -> Double? {
         let isNegative = unsafe q[0] == UInt8(ascii: "-")
         unsafe q += isNegative ? 1 : 0
+        // `load` gives 8 bytes with the first one lowest, in which digits have the values 0 to 9. The lowest set bit of
+        // `nonDigits` is in the first other byte, so its index divided by 8 is the number of digits.
         let text = unsafe Decimal.load(q)
         let length = Decimal.nonDigits(text).trailingZeroBitCount &>> 3
         // One unsigned comparison rejects both 0 digits and 8.
         if UInt(bitPattern: length &- 1) > 6 { return nil }
+        // The shift drops the bytes after the digits, and fills up to eight digits with leading zeros.
         let integer = Decimal.eightDigits(text &<< UInt64(truncatingIfNeeded: 64 &- 8 &* length))
         unsafe q += length
         let whole = Double(Int64(bitPattern: integer))
@@ -217,14 +224,12 @@ internal import Platform
         return isNegative ? -value : value
     }
 
-    // MARK: Errors
-
     private func fault(_ p: UnsafePointer<UInt8>, _ field: CSVField, _ expected: String) -> CSVFault {
         unsafe CSVFault(position: p - base, found: quoted(Array(field.text)), expected: expected)
     }
 
     /// The error for the record at `start`, which does not have the `expected` number of fields.
-    private func ragged(_ start: UnsafePointer<UInt8>, _ expected: Int) -> CSVFault {
+    private func wrongFieldCount(_ start: UnsafePointer<UInt8>, _ expected: Int) -> CSVFault {
         var cursor = unsafe CSVCursor(base: base, end: end, separator: syntax.separator, p: start)
         var count = 0
         repeat {

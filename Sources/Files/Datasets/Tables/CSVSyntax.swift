@@ -8,7 +8,7 @@ struct CSVSyntax {
     /// The decimal mark of the file; nil if neither the options nor the first lines determine it. Individual columns
     /// may use another mark.
     let decimal: DecimalMark?
-    /// The decimal mark of plain numbers.
+    /// The byte of the decimal mark in plain numbers, which have no thousands separator or unit. It may be a comma.
     private let point: UInt8
     /// Additional fields that mean a missing value (`TableOptions.missing`).
     private let missing: Set<[UInt8]>
@@ -49,13 +49,13 @@ struct CSVSyntax {
         unsafe Decimal.value(of: field.text, point: field.isQuoted ? point : barePoint)
     }
 
-    /// Whether a field is a number in any notation.
+    /// Whether a field is a number in any notation, such as `1.5`, `1,036` or `$5`.
     func looksNumeric(_ field: CSVField) -> Bool {
         unsafe number(field) != nil
             || DecimalMark.allCases.contains { unsafe WrittenNumber(field.text, decimal: $0) != nil }
     }
 
-    /// Whether a field is the usual text for a number that is not finite: `inf`, `-Infinity`, `-nan`.
+    /// Whether a field names a number that is not finite: `inf`, `-nan`, or `-Infinity`, the longest with 9 bytes.
     func isUnbounded(_ field: CSVField) -> Bool {
         guard unsafe field.text.count < 10, let first = unsafe field.text.first else { return false }
         let isSigned = first == UInt8(ascii: "-") || first == UInt8(ascii: "+")
@@ -79,7 +79,9 @@ extension CSVField {
     var isMissing: Bool {
         if unsafe text.isEmpty { return true }
         // Reject most fields without making a string. Setting bit 0x20 makes an ASCII letter lowercase.
-        if unsafe text.count > 4 || text[0] | 0x20 != UInt8(ascii: "n") && text[0] != UInt8(ascii: "?") { return false }
+        if unsafe text.count > 4 { return false }
+        let first = unsafe text[0]
+        if (first | 0x20) != UInt8(ascii: "n") && first != UInt8(ascii: "?") { return false }
         return unsafe ["na", "n/a", "nan", "null", "?"].contains(String(decoding: text, as: UTF8.self).lowercased())
     }
 
@@ -102,7 +104,7 @@ extension CSVCursor {
         while unsafe p < end {
             let byte = unsafe p[0]
             if unsafe byte != separator && byte != UInt8(ascii: "\n") && !isSpace(byte) { return true }
-            guard let line = unsafe Self.bareLine(p, end, separator) else { return true }
+            guard let line = unsafe Self.lineWithoutValues(p, end, separator) else { return true }
             if unsafe emptyRows.includes(line, separator: separator) {
                 unsafe emptyRowBytes = line.count
                 return true
@@ -122,7 +124,7 @@ extension CSVCursor {
 
     /// Returns the line at `p`, with its newline, if it has only separators and blanks. Spreadsheets write such lines
     /// below a table.
-    @inline(never) private static func bareLine(
+    @inline(never) private static func lineWithoutValues(
         _ p: UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>, _ separator: UInt8
     ) -> UnsafeBufferPointer<UInt8>? {
         var q = unsafe p

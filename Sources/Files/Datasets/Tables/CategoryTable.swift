@@ -17,7 +17,9 @@ internal import Synchronization
     var count: Int { counts.count }
     var strings: [String] { unsafe fields.map { unsafe $0.string } }
 
+    /// Whether any string might be another spelling of the same category; see `Spellings`.
     var hasOtherSpellings: Bool { unsafe contains { unsafe Spellings.mayVary($0.text) } }
+    /// Whether any string changes in Unicode's composed form (NFC), as a letter with a separate accent does.
     var hasDecomposedAccents: Bool { unsafe contains { unsafe Spellings.isDecomposed($0.text) } }
     /// Whether all strings are spellings of true and false, such as `True` or `0`.
     var areTruthValues: Bool { Spellings.areTruthValues((0..<count).lazy.map { names[$0] }) }
@@ -67,14 +69,15 @@ internal import Synchronization
         return (unsafe Self.counting(replaced, times: counts, names), names.numbers)
     }
 
-    /// Builds the table of `fields`, given the numbers that `names` has assigned to them.
+    /// Builds the table of `fields`, among which strings may repeat. Field k occurs `times[k]` times, and has the
+    /// number `names.numbers[k]` in the new table.
     private static func counting(_ fields: [CSVField], times: [Int], _ names: MergedNames) -> CategoryTable {
-        let firsts = names.firsts
+        let firstOccurrences = names.firsts
         let numbers = names.numbers
         var table = CategoryTable()
         table.names = names.table
-        unsafe table.fields = Blocks.elements(of: firsts.count) { unsafe fields[firsts[$0]] }
-        table.counts = Blocks.elements(of: firsts.count) { _ in 0 }
+        unsafe table.fields = Blocks.elements(of: firstOccurrences.count) { unsafe fields[firstOccurrences[$0]] }
+        table.counts = Blocks.elements(of: firstOccurrences.count) { _ in 0 }
         unsafe table.counts.withUnsafeMutableBufferPointer { counts in
             guard let counts = counts.baseAddress else { return }
             Blocks.forEach(of: times.count, length: Blocks.shortLength) { block in
@@ -89,6 +92,7 @@ internal import Synchronization
     /// `5939e862`.
     var areHexCodes: Bool {
         guard let length = unsafe fields.first?.text.count, length >= 8 else { return false }
+        // A byte below the range wraps around to a large value. Setting bit 0x20 makes a letter lowercase.
         func isDigit(_ byte: UInt8) -> Bool { byte &- UInt8(ascii: "0") < 10 }
         func isHexLetter(_ byte: UInt8) -> Bool { (byte | 0x20) &- UInt8(ascii: "a") < 6 }
         func isCode(_ field: CSVField) -> Bool {

@@ -6,7 +6,7 @@ struct ColumnNames {
     private let exact: [String: Int]
     /// The columns by their lowercase names. The value is nil if several columns share that name.
     private let lowercase: [String: Int?]
-    /// Like `lowercase`, for the names without a comment mark.
+    /// The columns by their names without a comment mark. The value is nil if several columns share that name.
     private let unmarked: [String: Int?]
 
     init(_ names: [String]) {
@@ -24,8 +24,9 @@ struct ColumnNames {
     /// The index of the column named `wanted`. Case is ignored unless several names match, because spreadsheets and
     /// people change it.
     func place(of wanted: String) -> Int? {
-        exact[wanted] ?? exact[wanted.withoutMargins] ?? lowercase[wanted.withoutMargins.lowercased(), default: nil]
-            ?? unmarked[Self.withoutMark(wanted), default: nil]
+        if let index = exact[wanted] ?? exact[wanted.withoutMargins] { return index }
+        if let index = lowercase[wanted.withoutMargins.lowercased(), default: nil] { return index }
+        return unmarked[Self.withoutMark(wanted), default: nil]
     }
 
     /// Like `place(of:)`, but `wanted` may also be the number of a column, from 1.

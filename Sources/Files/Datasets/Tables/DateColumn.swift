@@ -22,64 +22,77 @@ struct DateColumn {
     /// Whether both orders are possible, and give different days.
     var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
 
-    /// Returns each string as days, whether the day comes first (nil if it does not matter), the years for which two
-    /// digits stand, and a note if the strings leave a doubt.
+    /// Converts the strings to days. Also returns whether the day comes first (nil if it does not matter), the 100
+    /// years for which years of two digits stand, and a note if the strings leave a doubt.
     ///
-    /// `trained` is the order in the training rows, which decides ambiguous dates. `known` is the window of the
-    /// training rows; nil if these are the training rows.
-    func read(dayFirst trained: Bool?, years known: YearWindow?)
+    /// The arguments are these results for the training rows. `trainedDayFirst` decides ambiguous dates.
+    /// `trainedYears` is nil if these are the training rows.
+    func read(dayFirst trainedDayFirst: Bool?, years trainedYears: YearWindow?)
         -> (days: [Double], isDayFirst: Bool?, years: YearWindow, doubt: String?)
     {
-        let isDayFirst: Bool? =
-            if monthFirst == dayFirst { nil } else if isAmbiguous { trained ?? false } else { monthFirst == nil }
+        let isDayFirst = dayComesFirst(ifAmbiguous: trainedDayFirst ?? false)
         var doubts: [String] = []
-        if let isDayFirst, let trained {
-            if isDayFirst != trained {
+        if let isDayFirst, let trainedDayFirst {
+            if isDayFirst != trainedDayFirst {
                 doubts.append("the \(isDayFirst ? "day" : "month") comes first, unlike in training")
             }
         } else if isAmbiguous {
             doubts.append("the month is taken to come first, so write them as 2024-12-31 if it does not")
         }
         let days = (isDayFirst == true ? dayFirst : monthFirst) ?? []
-        let short = Set(shortYears.lazy.compactMap(\.self))
-        let years = known ?? (short.isEmpty ? YearWindow(days: days.compactMap(\.self)) : YearWindow(shortYears: short))
-        if short.contains(where: { years != .usual || (30..<69).contains($0) }) {
+        let twoDigits = Set(shortYears.lazy.compactMap(\.self))
+        let years =
+            trainedYears
+            ?? (twoDigits.isEmpty ? YearWindow(days: days.compactMap(\.self)) : YearWindow(shortYears: twoDigits))
+        // The usual window reads 30 to 68 as 2030 to 2068, but spreadsheets read them as 1930 to 1968.
+        if twoDigits.contains(where: { years != .usual || (30..<69).contains($0) }) {
             doubts.append("years of two digits are read as \(years.first) to \(years.first + 99)")
         }
-        if known == nil && areMonths {
+        let isTraining = trainedYears == nil
+        if isTraining && areMonths {
             doubts.append("to learn seasons, add a column with the names of the months, or use \(Setting.category)")
-        } else if known == nil && mayBeCodes {
+        } else if isTraining && mayBeCodes {
             doubts.append("if they are codes, \(Setting.category) reads them as categories")
         }
         if let (count, first) = placeholders {
             doubts.append(
                 count == 1 ? "one field, \(first), is missing" : "\(count) fields such as \(first) are missing")
         }
-        let shifted = zip(days, shortYears).map { ($0 ?? .nan) + ($1.map(years.shift) ?? 0) }
+        // Placeholders become NaN, and years of two digits move from the usual window into `years`.
+        let shifted = zip(days, shortYears).map { day, year in (day ?? .nan) + (year.map(years.shift) ?? 0) }
         let kind = if hasDuration { "durations" } else if hasDate { "dates" } else { "times" }
         let doubt = doubts.isEmpty ? nil : "has \(kind); " + doubts.joined(separator: "; ")
-        return (shifted, trained ?? isDayFirst, years, doubt)
+        return (shifted, trainedDayFirst ?? isDayFirst, years, doubt)
     }
 
+    /// Whether the day comes before the month; nil if both orders give the same days.
+    private func dayComesFirst(ifAmbiguous fallback: Bool) -> Bool? {
+        if monthFirst == dayFirst { return nil }
+        return isAmbiguous ? fallback : monthFirst == nil
+    }
+
+    /// Returns nil unless all strings are dates, times or placeholders, in at least one order of day and month.
     init?(_ table: CategoryTable) {
-        let readings = [false, true].map { DateReading(table, isDayFirst: $0, allowsOthers: false) }
-        guard table.count > 0, let first = readings[0] ?? readings[1] else { return nil }
+        let readings = [false, true].map { DateReading(table, isDayFirst: $0, allowsNonDates: false) }
+        guard table.count > 0, let valid = readings[0] ?? readings[1] else { return nil }
         monthFirst = readings[0]?.days
         dayFirst = readings[1]?.days
-        shortYears = first.shortYears
-        hasDate = first.hasDate ?? true
-        hasDuration = first.hasDuration
+        shortYears = valid.shortYears
+        // A column of nothing but placeholders counts as dates.
+        hasDate = valid.hasDate ?? true
+        hasDuration = valid.hasDuration
         let valuesRecur = table.counts.reduce(0, +) >= 2 * table.count
         areMonths =
             hasDate && (2...CategoryTable.limit).contains(table.count) && valuesRecur
             && readings.contains { $0?.areMonthsApart == true }
         mayBeCodes =
             table.count <= CategoryTable.mostDatesAsCategories
-            && (0..<table.count).map { table.names[$0] }.allSatisfy {
-                $0.count <= 8 && $0.allSatisfy("0123456789.-".contains)
+            && (0..<table.count).map { table.names[$0] }.allSatisfy { name in
+                name.count <= 8 && name.allSatisfy("0123456789.-".contains)
             }
-        let gaps = first.days.indices.filter { first.days[$0] == nil }
-        placeholders = gaps.first.map { k in (gaps.reduce(0) { $0 + table.counts[$1] }, table.names[k]) }
+        let placeholderIndices = valid.days.indices.filter { valid.days[$0] == nil }
+        let placeholderFields = placeholderIndices.reduce(0) { $0 + table.counts[$1] }
+        placeholders = placeholderIndices.first.map { (placeholderFields, table.names[$0]) }
     }
 }
 
@@ -87,10 +100,9 @@ struct DateColumn {
 private struct DateReading {
     /// Each string as days; nil if it is not a date.
     private(set) var days: [Double?] = []
-    /// The `WrittenDate.shortYear` of each string.
     private(set) var shortYears: [Int?] = []
     /// The indices of the strings that are neither dates nor placeholders.
-    private(set) var others: [Int] = []
+    private(set) var nonDates: [Int] = []
     /// False for times of day; nil if there are neither dates nor times.
     private(set) var hasDate: Bool?
     private(set) var hasDuration = false
@@ -102,9 +114,9 @@ private struct DateReading {
     }
 
     /// Returns nil as soon as the strings are clearly not dates, so that a column of a million IDs costs almost
-    /// nothing.
-    init?(_ table: CategoryTable, isDayFirst: Bool, allowsOthers: Bool) {
-        // The parsed dates from string `first` on. All cores parse them, in batches of growing size.
+    /// nothing. Even with `allowsNonDates`, at most 20 strings plus half of those read so far may be something else.
+    init?(_ table: CategoryTable, isDayFirst: Bool, allowsNonDates: Bool) {
+        // The parsed dates from string `first` on. All cores parse them, and each batch is about 16 times the last.
         var batch: (first: Int, dates: [WrittenDate?]) = (0, [])
         for k in 0..<table.count {
             if k == batch.first + batch.dates.count {
@@ -124,8 +136,8 @@ private struct DateReading {
             days.append(nil)
             shortYears.append(nil)
             if unsafe WrittenDate.isPlaceholder(Array(table.fields[k].text)) { continue }
-            others.append(k)
-            if !allowsOthers || others.count > 20 + k / 2 { return nil }
+            nonDates.append(k)
+            if !allowsNonDates || nonDates.count > 20 + k / 2 { return nil }
         }
     }
 }
@@ -135,14 +147,14 @@ extension CategoryTable {
     fileprivate static let mostDatesAsCategories = 20
 
     /// Returns an error for the first date that is invalid in the training order of day and month. Returns nil if
-    /// there is none, or if there are so many that the file clearly uses the other order.
+    /// there is none, or if there are so many that the file clearly uses the other order. `base` is the text's start.
     func strayDate(dayFirst: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
-        guard let reading = DateReading(self, isDayFirst: dayFirst, allowsOthers: true),
-            let firstOther = reading.others.first,
-            !TableSpelling.isClear(reading.others.reduce(0) { $0 + counts[$1] }, of: counts.reduce(0, +))
+        guard let reading = DateReading(self, isDayFirst: dayFirst, allowsNonDates: true),
+            let firstNonDate = reading.nonDates.first,
+            !TableSpelling.isClear(reading.nonDates.reduce(0) { $0 + counts[$1] }, of: counts.reduce(0, +))
         else { return nil }
         return unsafe CSVFault(
-            position: fields[firstOther].text.baseAddress! - base, found: quoted(Array(fields[firstOther].text)),
+            position: fields[firstNonDate].text.baseAddress! - base, found: quoted(Array(fields[firstNonDate].text)),
             expected: "a date with the \(dayFirst ? "day" : "month") first, as in training, or dates such as 2024-12-31"
         )
     }
@@ -153,27 +165,26 @@ extension CategoryTable {
     /// `isNumeric` means that the column had numbers or dates in training. In that case, one date above the offending
     /// string is enough for the error.
     func faultAmongDates(column: String, isNumeric: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
-        let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsOthers: true) }
-        guard let best = readings.min(by: { $0.others.count < $1.others.count }), let firstOther = best.others.first
-        else {
-            return nil
-        }
-        let text = unsafe quoted(Array(fields[firstOther].text))
-        let position = unsafe fields[firstOther].text.baseAddress! - base
+        let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsNonDates: true) }
+        let best = readings.min { $0.nonDates.count < $1.nonDates.count }
+        guard let best, let firstNonDate = best.nonDates.first else { return nil }
+        let text = unsafe quoted(Array(fields[firstNonDate].text))
+        let position = unsafe fields[firstNonDate].text.baseAddress! - base
         if isNumeric {
-            guard best.days[..<firstOther].contains(where: { $0 != nil }) else { return nil }
+            guard best.days[..<firstNonDate].contains(where: { $0 != nil }) else { return nil }
             return CSVFault(position: position, found: text, expected: "a date, as in the rows above")
         }
         let dates = best.days.indices.filter { best.days[$0] != nil }
-        let dated = dates.reduce(0) { $0 + counts[$1] }
-        let present = best.others.reduce(dated) { $0 + counts[$1] }
+        let dateFields = dates.reduce(0) { $0 + counts[$1] }
+        let allFields = best.nonDates.reduce(dateFields) { $0 + counts[$1] }
+        let areMostFields = Double(dateFields) >= FieldTally.numericShare * Double(allFields)
         // Also compare the numbers of distinct strings, because a single word such as `open` may fill many rows.
-        let areMost = Double(dated) >= FieldTally.numericShare * Double(present) || dates.count > 20 * best.others.count
-        guard areMost, dates.count > Self.mostDatesAsCategories else { return nil }
+        let areMostStrings = dates.count > 20 * best.nonDates.count
+        guard areMostFields || areMostStrings, dates.count > Self.mostDatesAsCategories else { return nil }
         let kind = best.hasDate == true ? "date" : "time"
         return CSVFault(
             position: position,
-            found: "\(text) in column \"\(column)\", where \(dated) of \(present) fields are \(kind)s",
+            found: "\(text) in column \"\(column)\", where \(dateFields) of \(allFields) fields are \(kind)s",
             expected: "a \(kind) like the others (\(Setting.missing) WORD reads a word as a missing value, "
                 + "\(Setting.category) \(column) reads the whole column as categories)")
     }

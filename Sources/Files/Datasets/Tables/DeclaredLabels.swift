@@ -5,7 +5,7 @@ internal import FoundationEssentials
 /// The type that labels have in the program that passes them. A model keeps it, so that its predictions can come back
 /// in that type. Only the Python package interprets `type` and `values`.
 package struct DeclaredLabels: Codable, Sendable, Equatable {
-    /// The lent array whose bytes are this value as JSON.
+    /// The name of the array in which a program passes this value as JSON, next to its arrays of rows and labels.
     static let key = "relaxed-labels"
 
     /// NumPy's name of the type.

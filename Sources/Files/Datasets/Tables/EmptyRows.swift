@@ -21,8 +21,8 @@ enum EmptyRows {
 
     /// Finds the end of the last row. Blank lines after it are not rows, even in a table of one column.
     static func end(of rows: Range<Int>, in text: UnsafeBufferPointer<UInt8>, separator: UInt8) -> Int {
-        func isOfRow(_ byte: UInt8) -> Bool { byte == separator || byte != UInt8(ascii: "\n") && !isSpace(byte) }
-        let last = unsafe text[rows].lastIndex(where: isOfRow)
+        func isContent(_ byte: UInt8) -> Bool { byte == separator || (byte != UInt8(ascii: "\n") && !isSpace(byte)) }
+        let last = unsafe text[rows].lastIndex(where: isContent)
         return last.map { unsafe min(rows.upperBound, endOfLine(in: text, from: $0)) } ?? rows.lowerBound
     }
 }

@@ -9,7 +9,7 @@ struct FieldTally {
         let position: Int
         let text: [UInt8]
 
-        static func first(_ a: Sample?, _ b: Sample?) -> Sample? {
+        static func earlier(_ a: Sample?, _ b: Sample?) -> Sample? {
             guard let a, let b else { return a ?? b }
             return b.position < a.position ? b : a
         }
@@ -18,55 +18,54 @@ struct FieldTally {
     /// The fields as read with one of the decimal marks.
     private struct Reading {
         var numbers = 0
-        /// The first field that is not a number.
-        var odd: Sample?
+        var firstNonNumber: Sample?
         /// Whether any number has a special notation, such as `1,036` or `$5`.
         var hasNotation = false
-        /// How many fields are percentages.
         var percents = 0
         /// How many fields are other nonzero numbers.
-        var others = 0
+        var nonPercents = 0
         var firstPercent: Sample?
-        var firstOther: Sample?
+        var firstNonPercent: Sample?
         /// The first number of each currency.
         var currencies: [(unit: WrittenNumber.Unit, first: Sample)] = []
 
         static func += (reading: inout Reading, later: Reading) {
             reading.numbers += later.numbers
-            reading.odd = Sample.first(reading.odd, later.odd)
+            reading.firstNonNumber = Sample.earlier(reading.firstNonNumber, later.firstNonNumber)
             reading.hasNotation = reading.hasNotation || later.hasNotation
             reading.percents += later.percents
-            reading.others += later.others
-            reading.firstPercent = Sample.first(reading.firstPercent, later.firstPercent)
-            reading.firstOther = Sample.first(reading.firstOther, later.firstOther)
+            reading.nonPercents += later.nonPercents
+            reading.firstPercent = Sample.earlier(reading.firstPercent, later.firstPercent)
+            reading.firstNonPercent = Sample.earlier(reading.firstNonPercent, later.firstNonPercent)
             for (unit, first) in later.currencies { reading.add(unit, first) }
         }
 
         mutating func add(_ currency: WrittenNumber.Unit, _ sample: Sample) {
             if let k = currencies.firstIndex(where: { $0.unit == currency }) {
-                currencies[k].first = Sample.first(currencies[k].first, sample)!
+                currencies[k].first = Sample.earlier(currencies[k].first, sample)!
             } else {
                 currencies.append((currency, sample))
             }
         }
 
         /// Two example fields with different units; nil if all numbers have the same unit.
-        var units: (Sample, Sample)? {
-            if let firstPercent, let firstOther { return (firstPercent, firstOther) }
-            let first = currencies.map(\.first).sorted { $0.position < $1.position }
-            return first.count > 1 ? (first[0], first[1]) : nil
+        var conflictingUnits: (Sample, Sample)? {
+            if let firstPercent, let firstNonPercent { return (firstPercent, firstNonPercent) }
+            let examples = currencies.map(\.first).sorted { $0.position < $1.position }
+            return examples.count > 1 ? (examples[0], examples[1]) : nil
         }
 
-        /// The number of fields that are numbers of the same unit. `odd` is an example of a field that has another unit
-        /// or is not a number.
-        var agreement: (numbers: Int, odd: Sample?) {
-            if percents > 0 && others > 0 {
-                return (numbers - min(percents, others), percents < others ? firstPercent : firstOther)
+        /// How many fields are numbers of the same unit, and an example of a field that has another unit or is not a
+        /// number.
+        var agreement: (numbers: Int, outlier: Sample?) {
+            if percents > 0 && nonPercents > 0 {
+                return (numbers - min(percents, nonPercents), percents < nonPercents ? firstPercent : firstNonPercent)
             }
             if currencies.count > 1 {
+                // Currencies are not counted, so only the first field of the latest currency is subtracted.
                 return (numbers - 1, currencies.map(\.first).max { $0.position < $1.position })
             }
-            return (numbers, odd)
+            return (numbers, firstNonNumber)
         }
     }
 
@@ -87,7 +86,7 @@ struct FieldTally {
     static func += (tally: inout FieldTally, later: FieldTally) {
         tally.present += later.present
         tally.unbounded += later.unbounded
-        tally.overflow = Sample.first(tally.overflow, later.overflow)
+        tally.overflow = Sample.earlier(tally.overflow, later.overflow)
         tally.point += later.point
         tally.comma += later.comma
         if let other = later.ambiguous, tally.precedesAmbiguous(other.sample.position) {
@@ -111,28 +110,28 @@ struct FieldTally {
         let plain = unsafe syntax.number(field)
         if let plain, !Float(plain).isFinite {
             unbounded += times
-            overflow = Sample.first(overflow, sample)
+            overflow = Sample.earlier(overflow, sample)
         }
-        let isBareNumber = plain != nil
-        point += Self.reading(asPoint, times, sample, isBareNumber: isBareNumber)
-        comma += Self.reading(asComma, times, sample, isBareNumber: isBareNumber)
+        let isPlain = plain != nil
+        point += Self.reading(asPoint, times, sample, isPlain: isPlain)
+        comma += Self.reading(asComma, times, sample, isPlain: isPlain)
     }
 
-    private static func reading(_ number: WrittenNumber?, _ times: Int, _ sample: Sample, isBareNumber: Bool) -> Reading
-    {
+    /// The reading of a single field. A plain number, such as `-1.5`, has no thousands separator or unit.
+    private static func reading(_ number: WrittenNumber?, _ times: Int, _ sample: Sample, isPlain: Bool) -> Reading {
         var reading = Reading()
         guard let number, Float(number.value).isFinite else {
-            reading.odd = sample
+            reading.firstNonNumber = sample
             return reading
         }
         reading.numbers = times
-        reading.hasNotation = !isBareNumber
+        reading.hasNotation = !isPlain
         if number.unit == .percent {
             reading.percents = times
             reading.firstPercent = sample
         } else if number.value != 0 {
-            reading.others = times
-            reading.firstOther = sample
+            reading.nonPercents = times
+            reading.firstNonPercent = sample
         }
         if case .currency = number.unit { reading.add(number.unit, sample) }
         return reading
@@ -152,8 +151,9 @@ struct FieldTally {
     func verdict(column: String, usual: DecimalMark?) -> Verdict {
         if present == 0 { return .categories }
         let readings = [DecimalMark.point: point, .comma: comma]
+        // The marks with which all fields are numbers of one unit.
         let fittingMarks = DecimalMark.allCases.filter {
-            readings[$0]!.agreement.numbers == present && readings[$0]!.agreement.odd == nil
+            readings[$0]!.agreement.numbers == present && readings[$0]!.agreement.outlier == nil
         }
         if fittingMarks.count == 2, usual == nil, let ambiguous {
             let a = ambiguous.point.written
@@ -168,15 +168,20 @@ struct FieldTally {
             return readings[mark]!.hasNotation ? .numbers(mark) : .categories
         }
         let best = DecimalMark.allCases.max { readings[$0]!.agreement.numbers < readings[$1]!.agreement.numbers }!
-        let (numbers, outlier) = readings[best]!.agreement
-        guard let outlier, numbers + unbounded > 0,
-            Double(numbers + unbounded) >= Self.numericShare * Double(present)
-        else { return mixedUnits(column: column).map { .mistake($0) } ?? .categories }
+        return verdictOnOutliers(in: readings[best]!, column: column)
+    }
+
+    /// The verdict if no decimal mark fits all fields. `best` is the reading with the most numbers of one unit.
+    private func verdictOnOutliers(in best: Reading, column: String) -> Verdict {
+        let (numbers, outlier) = best.agreement
+        let numericFields = numbers + unbounded
+        let isNumeric = numericFields > 0 && Double(numericFields) >= Self.numericShare * Double(present)
+        guard let outlier, isNumeric else { return mixedUnits(column: column).map { .mistake($0) } ?? .categories }
         if outlier.position == overflow?.position {
             return .mistake(
                 CSVFault(position: outlier.position, found: quoted(outlier.text), expected: "a finite 32-bit float"))
         }
-        if readings[best]!.numbers == present, let (a, b) = readings[best]!.units {
+        if best.numbers == present, let (a, b) = best.conflictingUnits {
             return .mistake(Self.fault(outlier, besides: a.position == outlier.position ? b : a, column: column))
         }
         return .mistake(
@@ -192,19 +197,21 @@ struct FieldTally {
     /// The first field that is a number only with the other decimal mark than `usual`. Nil unless such fields are
     /// rare, and switching the mark would change the values of other fields.
     func stray(from usual: DecimalMark) -> Sample? {
-        let (usualReading, other) = usual == .point ? (point, comma) : (comma, point)
-        let isClear = TableSpelling.isClear(present - usualReading.agreement.numbers, of: present)
-        return ambiguous != nil && other.agreement.numbers == present && !isClear ? usualReading.agreement.odd : nil
+        let (usualReading, otherReading) = usual == .point ? (point, comma) : (comma, point)
+        let areRare = !TableSpelling.isClear(present - usualReading.agreement.numbers, of: present)
+        let otherMarkFitsAll = otherReading.agreement.numbers == present
+        return ambiguous != nil && otherMarkFitsAll && areRare ? usualReading.agreement.outlier : nil
     }
 
     /// The error for a column of numbers that are partly in one unit and partly in another.
     private func mixedUnits(column: String) -> CSVFault? {
-        let most = point.numbers < comma.numbers ? comma : point
-        guard most.numbers == present, let (a, b) = most.units else { return nil }
+        let best = point.numbers < comma.numbers ? comma : point
+        guard best.numbers == present, let (a, b) = best.conflictingUnits else { return nil }
         return a.position < b.position
             ? Self.fault(b, besides: a, column: column) : Self.fault(a, besides: b, column: column)
     }
 
+    /// The error for the field `odd`, whose unit differs from that of `other`.
     private static func fault(_ odd: Sample, besides other: Sample, column: String) -> CSVFault {
         CSVFault(
             position: odd.position,
@@ -216,8 +223,8 @@ struct FieldTally {
 
     /// The first field that is not a number, for a column that must be numeric.
     func odd(usual: DecimalMark?) -> Sample? {
-        let readings = [point.agreement, comma.agreement]
-        return (usual == .comma || readings[1].numbers > readings[0].numbers ? readings[1] : readings[0]).odd
+        let usesComma = usual == .comma || comma.agreement.numbers > point.agreement.numbers
+        return (usesComma ? comma : point).agreement.outlier
     }
 }
 

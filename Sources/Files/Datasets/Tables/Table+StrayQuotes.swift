@@ -8,6 +8,7 @@ extension Table {
     /// Throws if tabs separate the fields. Such files often have no quoting, and their strings hardly ever contain
     /// tabs. With other separators the field may be real, such as an address with commas, so it only gets a note.
     func checkStrayQuotes(in chunks: [CSVChunk]) throws(InputError) -> [String] {
+        // Only a chunk with fewer rows than lines can have joined lines.
         let suspects = chunks.filter { $0.rows.count < $0.lines }.map(\.text)
         guard form.fieldCount > 1, chunks.contains(where: { $0.quotes > 0 }) else { return [] }
         let found = Blocks.elements(of: suspects.count, length: 1) { joinedRows(in: suspects[$0]) }
@@ -22,7 +23,7 @@ extension Table {
             expected: "a field that contains a quote to be in quotes itself, with that quote doubled")
     }
 
-    /// The first record in `range` that consists of several whole rows.
+    /// The first record in `range` whose quotes span several lines, each of which has the separators of a whole row.
     private func joinedRows(in range: Range<Int>) -> (start: Int, rows: Int)? {
         let separator = form.syntax.separator
         let separatorsPerRow = (form.fieldCount - 1) * form.fieldsPerColumn
@@ -37,6 +38,7 @@ extension Table {
             if line.separators == separatorsPerRow {
                 record.rows += 1
             } else if k - line.start > 1 {
+                // A shorter line counts as empty. It may have a carriage return.
                 record.areWhole = false
             }
             line = (k + 1, 0)

@@ -8,11 +8,12 @@ internal import Platform
     /// is valid as long as `self` and the file's text exist.
     let text: UnsafeBufferPointer<UInt8>
     let form: TableForm
+    /// The column names, and where the rows begin.
     let head: TableHead
     /// Notes for the user on lines that were left out.
     let notes: [String]
     let name: String
-    /// The spelling of the training file, if there is one.
+    /// The separator, header and decimal mark of the training file, if there is one.
     let usual: TableSpelling?
     /// The separator as the file has it, and whether the user has given it.
     private let separator: (byte: UInt8, isGiven: Bool)
@@ -34,6 +35,7 @@ internal import Platform
         }
         let whole = unsafe copy?.text ?? file
         if copy != nil {
+            // The copy has tabs between its fields, so examine it anew.
             var tabOptions = options
             tabOptions.separator = UInt8(ascii: "\t")
             if tabOptions.usual?.separator == separator { tabOptions.usual?.separator = UInt8(ascii: "\t") }
@@ -48,7 +50,7 @@ internal import Platform
         } catch {
             throw unsafe InputError(error, in: whole, of: name)
         }
-        let (endOfRows, endNote) = head.end()
+        let (endOfRows, endNote) = head.endOfRows()
         var end = endOfRows
         if options.keepsEmptyRows {
             head.includeEmptyRows(of: form.sample)
@@ -98,12 +100,13 @@ internal import Platform
             }
             return unsafe bytes
         }
+        // The header is the last line with values above the rows.
         guard head.names != nil, form.declared == nil, unsafe head.dataStart < text.count,
             let line = form.sample.lines.last(where: { !$0.isBare && $0.range.lowerBound < head.dataStart })
         else { return [] }
         let names = unsafe content(line.range)
         let ranges = chunks.map(\.text)
-        let repeats = Blocks.elements(of: ranges.count, length: 1) { chunk in
+        let repeatsByChunk = Blocks.elements(of: ranges.count, length: 1) { chunk in
             let range = ranges[chunk]
             var repeats = [Range<Int>]()
             var start = range.lowerBound
@@ -117,7 +120,7 @@ internal import Platform
             }
             return repeats
         }
-        return repeats.flatMap(\.self)
+        return repeatsByChunk.flatMap(\.self)
     }
 
     /// Detects the decimal mark from the first numbers of one column; see `TableForm.decimal`.
@@ -133,12 +136,13 @@ internal import Platform
         guard let bytes = text.baseAddress, text.count > 2 else { return false }
         // This has no branches, so that the compiler vectorises the loop.
         func colon(_ k: Int) -> UInt8 { unsafe bytes[k] == UInt8(ascii: ":") ? 1 : 0 }
-        let found = Blocks.map(of: text.count - 2, length: 1 << 20) { block in
+        let foundByBlock = Blocks.map(of: text.count - 2, length: 1 << 20) { block in
             var found: UInt8 = 0
+            // The term is 1 if byte k + 1 is a colon and neither of its neighbours is.
             for k in block { found |= ~colon(k) & colon(k &+ 1) & ~colon(k &+ 2) }
             return found
         }
-        return found.contains { $0 != 0 }
+        return foundByBlock.contains { $0 != 0 }
     }
 }
 
@@ -163,7 +167,6 @@ extension WorkerTeam {
 }
 
 extension InputError {
-    /// A fault in a text, with its line number.
     init(_ fault: CSVFault, in text: UnsafeBufferPointer<UInt8>, of name: String) {
         var line = 1
         for k in 0..<fault.position where unsafe text[k] == UInt8(ascii: "\n") { line += 1 }

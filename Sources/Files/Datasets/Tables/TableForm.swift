@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// The form of a table, from its first lines and the options.
+/// The separator, the decimal mark and the number of fields of a table, from its first lines and the options.
 struct TableForm {
     let syntax: CSVSyntax
     /// Whether runs of blanks separate the fields. `BlankRuns` replaces them with tabs.
@@ -28,29 +28,22 @@ struct TableForm {
         var start = unsafe try ByteOrderMark.length(in: text, name: name)
         for _ in 0..<options.linesAbove { start = unsafe endOfLine(in: text, from: start) }
         declared = unsafe DeclaredColumns(text)
+        // A separator chosen by the user, the first line or the training file takes priority over a detected one.
         var chosenSeparator = options.separator
         if let declared {
             start = declared.end
             chosenSeparator = UInt8(ascii: ",")
         }
-        // Spreadsheets accept a first line such as `sep=;`, which names the separator.
-        let firstLine = unsafe Array(
-            text[start..<endOfLine(in: text, from: start)].filter { !isSpace($0) && $0 != UInt8(ascii: "\n") })
-        if declared == nil, firstLine.count < 6,
-            String(decoding: firstLine, as: UTF8.self).lowercased().hasPrefix("sep=")
-        {
-            start = unsafe endOfLine(in: text, from: start)
-            let isTab = unsafe firstLine.count == 4 && text[..<start].contains(UInt8(ascii: "\t"))
-            let named: UInt8? =
-                if isTab { UInt8(ascii: "\t") } else if firstLine.count == 5 { firstLine[4] } else { nil }
-            chosenSeparator = chosenSeparator ?? named
+        if declared == nil, let line = unsafe Self.separatorLine(in: text, from: start) {
+            start = line.end
+            chosenSeparator = chosenSeparator ?? line.separator
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
-        if chosenSeparator == nil, let usual = options.usual,
-            unsafe usual.keepsSeparator(in: text, sample, detected: found?.separator.byte)
+        if chosenSeparator == nil, let training = options.usual,
+            unsafe training.keepsSeparator(in: text, sample, detected: found?.separator.byte)
         {
-            chosenSeparator = usual.separator
+            chosenSeparator = training.separator
         }
         let colon = FieldSeparator.colon.byte
         hasDoubleColons =
@@ -65,10 +58,12 @@ struct TableForm {
             if let found, found.separator.byte == separator { found.fields } else {
                 unsafe Self.fieldCount(text, sample, separator)
             }
+        // With `::`, n columns are parsed as 2 n - 1 fields.
         fieldCount = declared?.count ?? (hasDoubleColons ? (count + 1) / 2 : count)
         earlierDecimal = options.usual?.separator == separator ? options.usual?.decimal : nil
         // If the training file had both marks, then finding one of them here says nothing about the other columns.
-        let remembered = options.usual?.otherDecimalColumns == nil ? nil : earlierDecimal
+        let trainingHadBothMarks = options.usual?.otherDecimalColumns != nil
+        let remembered = trainingHadBothMarks ? earlierDecimal : nil
         let fixedMark = options.decimal ?? (declared == nil ? remembered : .point)
         let evidence = unsafe Self.decimal(in: text, sample, separator, earlier: earlierDecimal)
         let emptyRows: EmptyRows = fieldCount == 1 ? .withEmptyLines : .withSeparator
@@ -90,8 +85,22 @@ struct TableForm {
         }
     }
 
-    /// If every point in the first numbers could be a thousands separator, returns an example such as `1.036`;
-    /// otherwise nil.
+    /// Parses a line such as `sep=;`, which names the separator for spreadsheets. Returns nil for any other line.
+    private static func separatorLine(in text: UnsafeBufferPointer<UInt8>, from start: Int)
+        -> (end: Int, separator: UInt8?)?
+    {
+        let end = unsafe endOfLine(in: text, from: start)
+        let visible = unsafe Array(text[start..<end].filter { !isSpace($0) && $0 != UInt8(ascii: "\n") })
+        guard visible.count <= 5, String(decoding: visible, as: UTF8.self).lowercased().hasPrefix("sep=") else {
+            return nil
+        }
+        if visible.count == 5 { return (end, visible[4]) }
+        let isTab = unsafe visible.count == 4 && text[..<end].contains(UInt8(ascii: "\t"))
+        return (end, isTab ? UInt8(ascii: "\t") : nil)
+    }
+
+    /// If every point in the numbers of the first 200 lines could be a thousands separator, returns an example such
+    /// as `1.036`; otherwise nil.
     private static func possibleThousands(in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample) -> String? {
         var example: String?
         for line in sample.lines.prefix(200) where unsafe text[line.range].contains(UInt8(ascii: ".")) {
@@ -121,51 +130,58 @@ struct TableForm {
         return count
     }
 
-    /// Detects the decimal mark from the numbers in the first lines.
+    /// Detects the decimal mark from the numbers in the first 200 lines.
     ///
     /// The result is doubtful if both marks occur, or if all numbers with a comma are ambiguous, such as 1,036. The
     /// mark is then a point if commas separate the fields, and otherwise nil. But if there is an `earlier` mark, it
-    /// stays unless the numbers show only the other one, and do so in many rows.
+    /// stays unless the numbers show only the other one, and do so in many rows. Without any evidence, the mark is a
+    /// point and `isKnown` is false. `onlyField` limits the search to one field of each line.
     static func decimal(
         in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8, onlyField: Int? = nil,
         earlier: DecimalMark? = nil
     ) -> (mark: DecimalMark?, isKnown: Bool, isDoubtful: Bool) {
-        let usual: DecimalMark? = separator == UInt8(ascii: ",") ? .point : nil
+        let commasSeparate = separator == UInt8(ascii: ",")
         // A number is decisive, and proves a mark, if it is valid with only that mark.
         var provenMarks: Set<DecimalMark> = []
-        var hasCommas = false
+        var hasNumberWithComma = false
         var rows = (withMarks: 0, decisive: 0)
         for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
-            let checksEveryLine = provenMarks.contains(.comma) || earlier == .comma || (earlier != nil && usual == nil)
+            // A line without a comma can only prove the point. That is the default, unless there is other evidence.
+            let checksEveryLine =
+                provenMarks.contains(.comma) || earlier == .comma || (earlier != nil && !commasSeparate)
             guard unsafe text[line.range].contains(UInt8(ascii: ",")) || checksEveryLine, let base = text.baseAddress
             else { continue }
             // If commas separate the fields, only commas inside quotes may be decimal marks.
-            if usual == .point, earlier != .comma, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }
+            if commasSeparate, earlier != .comma, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }
             var cursor = unsafe CSVCursor(
                 base: base, end: base + line.range.upperBound, separator: separator, p: base + line.range.lowerBound)
-            var place = -1
+            var fieldIndex = -1
             var hasMark = false
             var isDecisive = false
             repeat {
                 guard let field = unsafe try? cursor.field() else { break }
-                place += 1
-                if let onlyField, place != onlyField { continue }
+                fieldIndex += 1
+                if let onlyField, fieldIndex != onlyField { continue }
                 guard unsafe field.text.contains(where: { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".") }) else {
                     continue
                 }
-                let readings = DecimalMark.allCases.filter { unsafe WrittenNumber(field.text, decimal: $0) != nil }
-                if readings.count == 1 { provenMarks.insert(readings[0]) }
-                hasMark = hasMark || !readings.isEmpty
-                isDecisive = isDecisive || readings.count == 1
-                hasCommas = unsafe hasCommas || !readings.isEmpty && field.text.contains(UInt8(ascii: ","))
+                let validMarks = DecimalMark.allCases.filter { unsafe WrittenNumber(field.text, decimal: $0) != nil }
+                if validMarks.isEmpty { continue }
+                hasMark = true
+                if validMarks.count == 1 {
+                    provenMarks.insert(validMarks[0])
+                    isDecisive = true
+                }
+                if unsafe field.text.contains(UInt8(ascii: ",")) { hasNumberWithComma = true }
             } while unsafe !cursor.endRecord()
             if hasMark { rows.withMarks += 1 }
             if isDecisive { rows.decisive += 1 }
         }
         if provenMarks.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) {
-            return (provenMarks.first, true, false)
+            return (mark: provenMarks.first, isKnown: true, isDoubtful: false)
         }
-        if let earlier { return (earlier, hasCommas || earlier == .comma, false) }
-        return hasCommas ? (usual, true, true) : (.point, false, false)
+        if let earlier { return (mark: earlier, isKnown: hasNumberWithComma || earlier == .comma, isDoubtful: false) }
+        guard hasNumberWithComma else { return (mark: .point, isKnown: false, isDoubtful: false) }
+        return (mark: commasSeparate ? DecimalMark.point : nil, isKnown: true, isDoubtful: true)
     }
 }

@@ -50,63 +50,81 @@ internal import Platform
             dataStart = lines[0].range.upperBound + 1
             return
         }
-        var comment: [String]?
+        try findNamesAndRows()
+    }
+
+    /// Skips the lines that are not rows: comments, titles and other lines with fewer fields. Then reads the header.
+    private mutating func findNamesAndRows() throws(CSVFault) {
+        var namesInComment: [String]?
         var k = options.hasNames == false ? 0 : skipTitles()
-        // Skip lines that are not rows: comments, titles and other lines with fewer fields.
         while k < min(lines.count - 1, mostLinesAbove) {
-            if unsafe lines[k].isRemark(in: text) {
-                if isHeader(remark: k) { break }
-                comment = commentNames(lines[k])
+            if unsafe lines[k].isSpacedComment(in: text) {
+                if isHeader(comment: k) { break }
+                namesInComment = commentNames(lines[k])
                 k += 1
                 continue
             }
             // Stop at a malformed line. The reader will report the error.
             guard let fields = try? self.fields(of: lines[k]) else { break }
-            if isTightComment(k, fields) {
-                comment = commentNames(lines[k])
-                notes.append("line \(line(lines[k])) is left out: it is a comment")
+            if isUnspacedComment(k, fields) {
+                namesInComment = commentNames(lines[k])
+                notes.append("line \(lineNumber(lines[k])) is left out: it is a comment")
                 k += 1
                 continue
             }
-            let isSingle = fields.count { !$0.isEmpty } <= 1
-            let isTooShort = options.needsSeveralValues && isSingle && !fields.contains(where: isNumber)
-            if fields.count == fieldCount && !isTooShort { break }
-            if fields.count == fieldCount - 1, fieldCount > 2, !isTooShort, !fields.contains(where: isNumber) {
+            let hasOneValue = fields.count { !$0.isEmpty } <= 1
+            let isLoneTitle = options.needsSeveralValues && hasOneValue && !fields.contains(where: isNumber)
+            if fields.count == fieldCount && !isLoneTitle { break }
+            if fields.count == fieldCount - 1, fieldCount > 2, !isLoneTitle, !fields.contains(where: isNumber) {
                 takeNames(lackingOne: fields, at: k)
                 return
             }
             // A line with several values is not a title. It is a header or a row with the wrong number of fields, which
             // the reader will report.
-            if !isSingle { break }
-            notes.append("line \(line(lines[k])) is left out: \(TextLines.shown(fields.joined())) is not a row")
+            if !hasOneValue { break }
+            notes.append("line \(lineNumber(lines[k])) is left out: \(TextLines.shown(fields.joined())) is not a row")
             k += 1
         }
+        try readFirstLine(k, namesInComment: namesInComment)
+        let lacksLastName = names?.last?.isEmpty ?? true
+        if fieldCount > 1 && lacksLastName { hasEmptyEnd = allRowsEndWithSeparator() }
+    }
+
+    /// Decides whether line `k`, the first of the table, is the header or a row. If it is a row, the names may come
+    /// from the last comment above it.
+    private mutating func readFirstLine(_ k: Int, namesInComment: [String]?) throws(CSVFault) {
         firstFields = try fields(of: lines[k])
         dataStart = lines[k].range.lowerBound
         number = firstFields.first(where: isNumber)
+        // The training file or the format may know the names. The result is nil if neither can tell.
         let isKnownHeader = options.usual?.areNames(firstFields) == true ? true : options.areNames(firstFields)
-        let isNamedAbove = isKnownHeader != true && number != nil && comment.flatMap(options.areNames) == true
-        if !isNamedAbove && (options.hasNames ?? isKnownHeader ?? areNames(above: lines[(k + 1)...])) {
+        let isNamedAbove = isKnownHeader != true && number != nil && namesInComment.flatMap(options.areNames) == true
+        if !isNamedAbove && (options.hasNames ?? isKnownHeader ?? guessIsHeader(above: lines[(k + 1)...])) {
             names = Self.trimming(firstFields)
             areNamesInComment = lines[k].isComment
             dataStart = lines[k].range.upperBound + 1
-            if k + 2 < lines.count, case let below = try fields(of: lines[k + 1]),
-                try areUnits(below, above: fields(of: lines[k + 2])), !areValues(below)
-            {
-                notes.append("line \(line(lines[k + 1])) is left out: it has units")
-                dataStart = lines[k + 1].range.upperBound + 1
-            }
-        } else if options.hasNames != false, let comment {
-            names = comment
+            try skipUnits(at: k + 1)
+        } else if options.hasNames != false, let namesInComment {
+            names = namesInComment
             areNamesInComment = true
         }
-        if fieldCount > 1, names?.last?.isEmpty ?? true { hasEmptyEnd = endsWithSeparator() }
+    }
+
+    /// Leaves out line `k`, which follows the header, if it has the units of the columns.
+    private mutating func skipUnits(at k: Int) throws(CSVFault) {
+        guard k + 1 < lines.count else { return }
+        let units = try fields(of: lines[k])
+        let row = try fields(of: lines[k + 1])
+        guard areUnits(units, above: row), !areValues(units) else { return }
+        notes.append("line \(lineNumber(lines[k])) is left out: it has units")
+        dataStart = lines[k].range.upperBound + 1
     }
 
     /// Counts empty lines directly above the first values as rows. If they follow a title, they are only a margin and
     /// stay excluded.
     mutating func includeEmptyRows(of sample: TextSample) {
-        guard names != nil || notes.isEmpty else { return }
+        let followsTitle = names == nil && !notes.isEmpty
+        if followsTitle { return }
         let above = sample.lines.prefix { $0.range.lowerBound < dataStart }
         if let first = above.reversed().prefix(while: \.isBare).last { dataStart = first.range.lowerBound }
     }
@@ -119,7 +137,7 @@ internal import Platform
 
     /// Whether line `k` has the column names, although it begins like a comment, as `# of rooms,price` does. Only the
     /// training file or the user can tell that.
-    private func isHeader(remark k: Int) -> Bool {
+    private func isHeader(comment k: Int) -> Bool {
         guard let names = try? fields(of: lines[k]), names.count == fieldCount, !lines[k + 1].isComment,
             let next = try? fields(of: lines[k + 1]), options.usual?.areNames(next) != true
         else { return false }
@@ -131,14 +149,16 @@ internal import Platform
 
     /// Whether line `k` is a comment, although no space follows its `#` or `%`. The other lines must decide this,
     /// because the line could also be a header such as `#id,weight`, or a row such as `#ff0000,1`.
-    private func isTightComment(_ k: Int, _ fields: [String]) -> Bool {
+    private func isUnspacedComment(_ k: Int, _ fields: [String]) -> Bool {
         guard lines[k].isComment else { return false }
         guard fields.count == fieldCount || fields.count == fieldCount - 1 else { return true }
+        // The line has about the width of the table. It can still be a comment if the rows begin with numbers.
         let rows = lines.filter { !$0.isComment }.suffix(20)
-        guard !rows.isEmpty, rows.allSatisfy({ (try? self.fields(of: $0)).map { isNumber($0[0]) } ?? false }) else {
-            return false
+        for row in rows {
+            guard let rowFields = try? self.fields(of: row), isNumber(rowFields[0]) else { return false }
         }
-        return lines[k + 1].isComment || options.hasNames != true && fields.contains(where: isNumber)
+        if rows.isEmpty { return false }
+        return lines[k + 1].isComment || (options.hasNames != true && fields.contains(where: isNumber))
     }
 
     /// Takes the names from line `k`, which has one field less than the rows.
@@ -147,18 +167,17 @@ internal import Platform
     /// separator, or leave out the last name.
     private mutating func takeNames(lackingOne fields: [String], at k: Int) {
         dataStart = lines[k + 1].range.lowerBound
-        hasEmptyEnd = endsWithSeparator()
+        hasEmptyEnd = allRowsEndWithSeparator()
         firstFields = fields
         areNamesInComment = lines[k].isComment
         let rows = lines[(k + 1)...].filter { !$0.isComment }.prefix(200)
-        let firsts = rows.compactMap { try? self.fields(of: $0)[0] }
-        let areDistinct = Set(firsts).count == firsts.count
+        let firstColumn = rows.compactMap { try? self.fields(of: $0)[0] }
+        let areDistinct = Set(firstColumn).count == firstColumn.count
+        let countFromOne = firstColumn.enumerated().allSatisfy { $1 == "\($0 + 1)" }
         // R's row numbers have gaps after filtering. They can still be recognised, because R quotes them, unlike other
         // numbers.
-        let areRowNumbers =
-            firsts.enumerated().allSatisfy { $1 == "\($0 + 1)" }
-            || rows.allSatisfy { unsafe text[$0.range.lowerBound] == UInt8(ascii: "\"") }
-                && firsts.allSatisfy { Int($0) != nil }
+        let areQuoted = rows.allSatisfy { unsafe text[$0.range.lowerBound] == UInt8(ascii: "\"") }
+        let areRowNumbers = countFromOne || (areQuoted && firstColumn.allSatisfy { Int($0) != nil })
         let hasRowNames = !hasEmptyEnd && areDistinct && (areRowNumbers || !options.allowsExtraFields)
         names = Self.trimming(hasRowNames ? [""] + fields : fields + [""])
         if !hasRowNames && !hasEmptyEnd && !options.allowsExtraFields {
@@ -166,8 +185,7 @@ internal import Platform
         }
     }
 
-    /// Whether every row ends with a separator.
-    private func endsWithSeparator() -> Bool {
+    private func allRowsEndWithSeparator() -> Bool {
         func ends(_ line: Range<Int>) -> Bool {
             unsafe text[line].last { $0 == syntax.separator || !isSpace($0) } == syntax.separator
         }
@@ -176,7 +194,7 @@ internal import Platform
         var start = dataStart
         var separators = 0
         var isQuoted = false
-        let end = end().end
+        let end = endOfRows().end
         for k in stride(from: dataStart, through: end, by: 1) {
             let byte = unsafe k < end ? text[k] : UInt8(ascii: "\n")
             if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
@@ -195,11 +213,11 @@ internal import Platform
         return text.withUTF8 { text in unsafe syntax.looksNumeric(CSVField(text: text)) }
     }
 
-    /// The number of a line in the file, from 1.
-    private func line(_ line: TextSample.Line) -> Int {
+    private func lineNumber(_ line: TextSample.Line) -> Int {
         unsafe 1 + text[..<line.range.lowerBound].count { $0 == UInt8(ascii: "\n") }
     }
 
+    /// The fields of a line, one for each column. `start` is a position in the text at which to begin instead.
     private func fields(of line: TextSample.Line, from start: Int? = nil) throws(CSVFault) -> [String] {
         let base = unsafe text.baseAddress!
         var cursor = unsafe CSVCursor(
@@ -235,22 +253,22 @@ internal import Platform
     /// A title leaves some columns empty. The header fills all of them, and has no numbers.
     private mutating func skipTitles() -> Int {
         var titles: [(line: Int, words: [String])] = []
-        for k in lines.indices.dropLast(2).prefix(mostLinesAbove) where unsafe !lines[k].isRemark(in: text) {
+        for k in lines.indices.dropLast(2).prefix(mostLinesAbove) where unsafe !lines[k].isSpacedComment(in: text) {
             guard let fields = try? self.fields(of: lines[k]) else { return 0 }
             let words = fields.filter { !$0.isEmpty }
-            if fields.count != fieldCount || fields.last == "" || 2 * words.count <= fieldCount
-                || namesGroups(k, fields)
-            {
+            let leavesColumnsEmpty = fields.count != fieldCount || fields.last == "" || 2 * words.count <= fieldCount
+            if leavesColumnsEmpty || namesGroups(k, fields) {
                 // A first line that begins with a number is a row.
                 if titles.isEmpty && isNumber(fields[0]) { return 0 }
-                titles.append((line(lines[k]), words))
+                titles.append((lineNumber(lines[k]), words))
                 continue
             }
+            // This is the first full line. The lines above it are titles only if it looks like a header.
             if titles.isEmpty || words.contains(where: isNumber) { return 0 }
             let isAboveNumbers = (try? self.fields(of: lines[k + 1]))?.contains(where: isNumber) ?? false
-            let areSingle = fieldCount > 2 && titles.allSatisfy { $0.words.count == 1 }
-            if !areSingle && words.contains(where: isMissing) { return 0 }
-            guard isAboveNumbers && !fields.dropFirst().contains("") || areSingle else { return 0 }
+            let namesAllColumns = !fields.dropFirst().contains("") && !words.contains(where: isMissing)
+            let titlesHaveOneField = fieldCount > 2 && titles.allSatisfy { $0.words.count == 1 }
+            guard titlesHaveOneField || (isAboveNumbers && namesAllColumns) else { return 0 }
             notes += titles.map {
                 "line \($0.line) is left out: \(TextLines.shown($0.words.joined(separator: " "))) is a title"
             }
@@ -268,23 +286,27 @@ internal import Platform
         return options.areNames(next) ?? (fields.dropFirst().contains("") && !areUnits(next, above: row))
     }
 
+    /// The fields of a line, to compare with `firstFields`; nil if they are malformed, equal, or of another number.
+    private func comparableRow(_ line: TextSample.Line) -> [String]? {
+        guard let row = try? fields(of: line), row.count == firstFields.count, row != firstFields else { return nil }
+        return row
+    }
+
     /// Whether `firstFields` are column names. Usually they are if none is a number. Doubtful cases get a note.
-    private mutating func areNames(above lines: ArraySlice<TextSample.Line>) -> Bool {
+    private mutating func guessIsHeader(above lines: ArraySlice<TextSample.Line>) -> Bool {
         let first = firstFields
         let option = Setting.header
-        func row(_ line: TextSample.Line) -> [String]? {
-            (try? fields(of: line)).flatMap { $0.count == first.count && $0 != first ? $0 : nil }
-        }
         if number == nil && options.usual?.hasNames == false {
-            let below = lines.first.flatMap(row) ?? []
+            // The training file had no header, so this line is one only if it has a word above a number.
+            let below = lines.first.flatMap(comparableRow) ?? []
             if zip(first, below).contains(where: { !isMissing($0) && isNumber($1) }) { return true }
             notes.append("the first line is read as data, as in training; \(option) yes changes that")
             return false
         }
-        guard let next = lines.first.flatMap(row) else { return number == nil }
+        guard let next = lines.first.flatMap(comparableRow) else { return number == nil }
         if number == nil {
             if next.contains(where: isNumber) { return true }
-            let rows = lines.prefix(200).compactMap(row)
+            let rows = lines.prefix(200).compactMap(comparableRow)
             // Count the fields of the first line that recur in their column. Skip check-box columns, whose values are
             // either the column's name or empty.
             let recurring = first.indices.count { k in
@@ -296,20 +318,31 @@ internal import Platform
                 "the first line is read as data, because its values recur in other rows; \(option) yes changes that")
             return false
         }
-        // A line with numbers can be a header only if they are consecutive integers, which number the columns.
+        return areColumnNumbers(above: lines, nextRow: next)
+    }
+
+    /// Whether `firstFields`, which contain numbers, are a header that numbers the columns. Doubtful cases get a note.
+    private mutating func areColumnNumbers(above lines: ArraySlice<TextSample.Line>, nextRow: [String]) -> Bool {
+        let first = firstFields
+        let option = Setting.header
+        // All numbers must be consecutive integers.
         let numbered = first.indices.filter { isNumber(first[$0]) }
         let integers = numbered.compactMap { Int32(first[$0]).map(Int.init) }
         guard integers.count > 1, integers.elementsEqual(integers[0]..<integers[0] + numbered.count) else {
             return false
         }
         // pandas numbers unnamed columns from 0, after an empty field for the index.
-        let index = first[0].isEmpty && first[1] == "0" ? lines.prefix(200).compactMap(row).map { Int($0[0]) } : [nil]
-        if !index.contains(nil) && Set(index).count == index.count {
-            notes.append("the first line is read as column names, as pandas writes them; \(option) no changes that")
-            return true
+        if first[0].isEmpty && first[1] == "0" {
+            let index = lines.prefix(200).compactMap(comparableRow).map { Int($0[0]) }
+            if !index.contains(nil) && Set(index).count == index.count {
+                notes.append("the first line is read as column names, as pandas writes them; \(option) no changes that")
+                return true
+            }
         }
-        let mayCountFromZero = integers[0] == 0 && (integers.count > 3 || numbered.contains { Int(next[$0]) == nil })
-        if integers[0] > 1_000 || mayCountFromZero {
+        let isAboveNonIntegers = numbered.contains { Int(nextRow[$0]) == nil }
+        let mayCountFromZero = integers[0] == 0 && (integers.count > 3 || isAboveNonIntegers)
+        let mayBeYears = integers[0] > 1_000
+        if mayBeYears || mayCountFromZero {
             notes.append("the first line is read as data; if it numbers the columns, add \(option) yes")
         }
         return false
@@ -319,7 +352,7 @@ internal import Platform
     /// or a non-numeric string with a number below it in `row`. The strings must be short, unless several fields are
     /// empty.
     private func areUnits(_ units: [String], above row: [String]) -> Bool {
-        let fits = units.count == row.count || options.allowsExtraFields && units.count < row.count
+        let fits = units.count == row.count || (options.allowsExtraFields && units.count < row.count)
         guard fits, units.contains(where: { !$0.isEmpty }) else { return false }
         let isBlank = { (unit: String) in unit.isEmpty || unit == "-" }
         let mostBytes = units.count(where: isBlank) > 1 ? Int.max : 11
@@ -343,12 +376,11 @@ internal import Platform
 }
 
 extension TextSample.Line {
-    /// Whether the line is a comment, and not a row or a line of column names that begins with `#`.
-    fileprivate func isRemark(in text: UnsafeBufferPointer<UInt8>) -> Bool {
+    /// Whether a space follows the line's `#` or `%`, as in `# height,weight`. `#id,weight` may be a header or a row.
+    fileprivate func isSpacedComment(in text: UnsafeBufferPointer<UInt8>) -> Bool {
         guard isComment else { return false }
         let mark = unsafe text[range].first { !isSpace($0) }
         let rest = unsafe text[range].drop { isSpace($0) || $0 == mark }
-        // A space after the mark makes it a comment: `# height,weight` is one, but `#id,weight` is not.
         return unsafe rest.startIndex > range.lowerBound && isSpace(text[rest.startIndex - 1])
     }
 }
@@ -356,11 +388,12 @@ extension TextSample.Line {
 extension TableHead {
     /// The end of the rows. Comments below them and a last line with totals are left out. Lines without values
     /// directly below the last values are included only if the options keep empty rows.
-    func end() -> (end: Int, note: String?) {
+    func endOfRows() -> (end: Int, note: String?) {
         let text = unsafe text
         if isDeclared { return (text.count, nil) }
         var end = text.count
         var firstComment = text.count
+        // Move `end` backwards over empty lines and comments, to the last line with values.
         while end > dataStart {
             let last = unsafe text[end - 1]
             if isSpace(last) || last == UInt8(ascii: "\n") || last == syntax.separator {
@@ -377,7 +410,7 @@ extension TableHead {
                 firstComment = start
                 continue
             }
-            let name = first.lowercased().trimmed
+            let name = first.lowercased().withoutBlanksAndQuotes
             if unsafe fields.count > 1 && TextLines.wordsForTotals.contains(name)
                 && !beginsRow(first, before: start)
             {
@@ -406,9 +439,8 @@ extension String {
         return String(self[...last].drop(while: \.isWhitespace))
     }
 
-    /// The text without the blanks and quotes around it.
-    fileprivate var trimmed: String {
-        let isFrame = { (c: Character) in c == " " || c == "\"" || c == "\t" }
-        return String(drop(while: isFrame).reversed().drop(while: isFrame).reversed())
+    fileprivate var withoutBlanksAndQuotes: String {
+        let isBlankOrQuote = { (c: Character) in c == " " || c == "\"" || c == "\t" }
+        return String(drop(while: isBlankOrQuote).reversed().drop(while: isBlankOrQuote).reversed())
     }
 }

@@ -20,7 +20,7 @@ struct TableOptions {
     /// the end never count.
     var keepsEmptyRows = false
 
-    /// The spelling of the training file. It applies where neither the user nor the text decides.
+    /// The training file's separator, header and decimal mark. They apply where neither the user nor the text decides.
     var usual: TableSpelling?
 
     // MARK: Set by the format

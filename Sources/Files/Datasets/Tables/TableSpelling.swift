@@ -30,7 +30,7 @@ package struct TableSpelling: Codable, Sendable, Equatable {
 
     var decimal: DecimalMark { hasDecimalComma ? .comma : .point }
 
-    /// Whether values that were read from a file are consistent.
+    /// Whether `ratingColumns` are three existing columns, or nil. A damaged model file may have others.
     var isValid: Bool { ratingColumns.map { $0.count == 3 && $0.allSatisfy(columns.indices.contains) } ?? true }
 
     /// Whether a line repeats the column names. It may have fewer or more names, in any order.
@@ -46,11 +46,12 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     func keepsSeparator(in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, detected: UInt8?) -> Bool {
         let rows = sample.rows
         guard detected != separator, let first = rows.first else { return false }
-        func fieldCounts(_ separator: UInt8) -> [Int] {
-            let known = FieldSeparator.allCases.first { $0.byte == separator }
+        /// The number of fields in each row if `byte` separates them.
+        func fieldCounts(_ byte: UInt8) -> [Int] {
+            let counted = FieldSeparator.allCases.first { $0.byte == byte }
             return rows.map { row in
-                if let known { return row.counts[known.rawValue] + 1 }
-                return unsafe text[row.range].count { $0 == separator } + 1
+                if let counted { return row.count(of: counted) + 1 }
+                return unsafe text[row.range].count { $0 == byte } + 1
             }
         }
         /// Whether all lines have the columns of this table, with or without the label.

@@ -26,12 +26,14 @@ struct TextSample {
     /// A line without its newline. A newline in quotes does not end it.
     struct Line {
         var range = 0..<0
-        /// How often each `FieldSeparator` occurs outside quotes.
+        /// How often each `FieldSeparator` occurs outside quotes. For blanks, it is the number of gaps between words.
         var counts = [Int](repeating: 0, count: FieldSeparator.allCases.count)
         /// Whether the line has only blanks and separators.
         var isBare = true
         /// Whether the line begins with `#` or `%`.
         var isComment = false
+
+        func count(of separator: FieldSeparator) -> Int { counts[separator.rawValue] }
     }
 
     private(set) var lines: [Line] = []
@@ -67,8 +69,9 @@ struct TextSample {
             }
             if byte == UInt8(ascii: "\n") { break }
             k += 1
-            if byte > UInt8(ascii: "|") || byte & 0xDF >= 0x41 && byte != UInt8(ascii: "|") {
-                // Test for letters first, because most bytes of a text are letters. The mask makes them uppercase.
+            // Test for letters first, because most bytes of a text are letters. The mask makes them uppercase. The test
+            // also passes other bytes above `A`, of which only the bar is a separator.
+            if byte > UInt8(ascii: "|") || ((byte & 0xDF) >= UInt8(ascii: "A") && byte != UInt8(ascii: "|")) {
                 beginsField = false
                 line.isBare = false
                 continue
@@ -121,21 +124,22 @@ struct TextSample {
     func separator(in text: UnsafeBufferPointer<UInt8>) -> (separator: FieldSeparator, fields: Int)? {
         let rows = rows
         guard let last = rows.last else { return nil }
+        // The table is the lines at the end that have as many separators as the last one. `above` counts the others.
         var best: (separator: FieldSeparator, above: Int)?
-        for separator in FieldSeparator.allCases where last.counts[separator.rawValue] > 0 {
-            let count = last.counts[separator.rawValue]
-            let above = rows.count - rows.reversed().prefix { $0.counts[separator.rawValue] == count }.count
+        for separator in FieldSeparator.allCases where last.count(of: separator) > 0 {
+            let count = last.count(of: separator)
+            let above = rows.count - rows.reversed().prefix { $0.count(of: separator) == count }.count
             // Colons and spaces are common inside fields, so they count as the separator only if nothing else fits.
             if best != nil && (separator == .colon || separator == .blanks) { break }
             if let best, above >= best.above { continue }
             if above <= min(Self.mostLinesAbove, rows.count / 2) { best = (separator, above) }
         }
         if let best {
-            let fields = last.counts[best.separator.rawValue] + 1
-            if best.separator == .comma, last.counts[FieldSeparator.blanks.rawValue] > 0,
+            let fields = last.count(of: best.separator) + 1
+            if best.separator == .comma, last.count(of: .blanks) > 0,
                 unsafe hasDecimalCommas(between: rows, text)
             {
-                return (.blanks, last.counts[FieldSeparator.blanks.rawValue] + 1)
+                return (.blanks, last.count(of: .blanks) + 1)
             }
             return (best.separator, fields)
         }
@@ -145,13 +149,12 @@ struct TextSample {
     /// Whether `::` separates the fields. `found` is the result of `separator`.
     func hasDoubleColons(in text: UnsafeBufferPointer<UInt8>, found: FieldSeparator?) -> Bool {
         let rows = rows
+        guard let first = rows.first, let last = rows.last else { return false }
+        if unsafe Self.hasDoubleColons(text[first.range]) { return true }
         // The first line may be a title.
-        return [rows.first, found == .colon ? rows.last : nil].contains { line in
-            line.map { unsafe Self.hasDoubleColons(text[$0.range]) } ?? false
-        }
+        return unsafe found == .colon && Self.hasDoubleColons(text[last.range])
     }
 
-    /// Whether a line has `::`.
     static func hasDoubleColons(_ line: some Sequence<UInt8>) -> Bool {
         var previous: UInt8 = 0
         for byte in line {
@@ -165,7 +168,7 @@ struct TextSample {
     /// numbers of fields.
     var separatorOfLastRow: FieldSeparator? {
         guard let last = rows.last else { return nil }
-        return FieldSeparator.allCases.first { $0 != .colon && last.counts[$0.rawValue] > 0 }
+        return FieldSeparator.allCases.first { $0 != .colon && last.count(of: $0) > 0 }
     }
 
     /// The greatest number of lines above a table that are skipped.
@@ -175,16 +178,15 @@ struct TextSample {
     private func hasDecimalCommas(between rows: [Line], _ text: UnsafeBufferPointer<UInt8>) -> Bool {
         // Samples the second half of the lines, to skip titles and column names.
         let sample = rows.suffix((rows.count + 1) / 2).prefix(50)
-        let blanks = sample.first?.counts[FieldSeparator.blanks.rawValue]
+        let blanks = sample.first?.count(of: .blanks)
         // In a row `1 234,5` below the names `x,y`, the comma separates fields, and the blank separates thousands.
-        let comma = FieldSeparator.comma.rawValue
-        if let first = rows.first, first.counts[FieldSeparator.blanks.rawValue] != blanks,
-            first.counts[comma] == sample.first?.counts[comma]
+        if let first = rows.first, first.count(of: .blanks) != blanks,
+            first.count(of: .comma) == sample.first?.count(of: .comma)
         {
             return false
         }
         return sample.allSatisfy { line in
-            if line.counts[FieldSeparator.blanks.rawValue] != blanks { return false }
+            if line.count(of: .blanks) != blanks { return false }
             return unsafe text[line.range].split(whereSeparator: isSpace).allSatisfy { word in
                 unsafe WrittenNumber(UnsafeBufferPointer(rebasing: word), decimal: .comma) != nil
             }
@@ -196,27 +198,28 @@ struct TextSample {
     private static func blanksBetweenNumbers(_ rows: [Line], _ text: UnsafeBufferPointer<UInt8>)
         -> (separator: FieldSeparator, fields: Int)?
     {
-        let blanks = FieldSeparator.blanks.rawValue
-        let usual = rows.map { $0.counts[blanks] }.sorted()[rows.count / 2]
-        guard usual > 0, let row = rows.last(where: { $0.counts[blanks] == usual }) else { return nil }
+        let median = rows.map { $0.count(of: .blanks) }.sorted()[rows.count / 2]
+        guard median > 0, let row = rows.last(where: { $0.count(of: .blanks) == median }) else { return nil }
         func isNumber(_ bytes: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
             unsafe WrittenNumber(CSVField.trimmed(UnsafeBufferPointer(rebasing: bytes)), decimal: .point) != nil
         }
         // `1 036` is a single number.
         let line = unsafe text[row.range]
-        return unsafe !isNumber(line) && line.split(whereSeparator: isSpace).allSatisfy(isNumber)
-            ? (.blanks, usual + 1) : nil
+        let hasSeveralNumbers = unsafe !isNumber(line) && line.split(whereSeparator: isSpace).allSatisfy(isNumber)
+        return hasSeveralNumbers ? (.blanks, median + 1) : nil
     }
 
     /// The separator, other than blanks, that splits the most rows into the same number of fields.
     private static func mostAgreed(_ rows: [Line]) -> (separator: FieldSeparator, fields: Int)? {
         var best: (separator: FieldSeparator, fields: Int, rows: Int)?
         for separator in FieldSeparator.allCases where separator != .blanks {
-            var byCount: [Int: Int] = [:]
-            for row in rows { byCount[row.counts[separator.rawValue], default: 0] += 1 }
-            byCount[0] = nil
-            guard let usual = byCount.max(by: { ($0.value, $0.key) < ($1.value, $1.key) }) else { continue }
-            if usual.value > best?.rows ?? 0 { best = (separator, usual.key + 1, usual.value) }
+            var rowsByCount: [Int: Int] = [:]
+            for row in rows { rowsByCount[row.count(of: separator), default: 0] += 1 }
+            // Rows without this separator do not vote. Among equally common counts, the larger wins.
+            rowsByCount[0] = nil
+            guard let commonest = rowsByCount.max(by: { ($0.value, $0.key) < ($1.value, $1.key) }) else { continue }
+            let (count, agreeingRows) = commonest
+            if agreeingRows > (best?.rows ?? 0) { best = (separator, count + 1, agreeingRows) }
         }
         return best.map { ($0.separator, $0.fields) }
     }

@@ -9,7 +9,7 @@ package struct WrittenDate {
     package private(set) var days = 0.0
     private(set) var hasDate = false
     private(set) var isDuration = false
-    /// The year, if it is written with two digits. `days` then has it in `YearWindow.usual`.
+    /// The year, if it is written with two digits. `days` then reads it as one of 1969 to 2068 (`YearWindow.usual`).
     private(set) var shortYear: Int?
     /// The text that is not parsed yet. Each `take` method consumes its start.
     private var rest: ArraySlice<UInt8>
@@ -23,21 +23,23 @@ package struct WrittenDate {
             if rest.isEmpty { return }
             guard take(" +") || take(", ") || take(" ") else { return nil }
         } else if !text.prefix(3).contains(UInt8(ascii: ":")) {
+            // A time of day such as `13:05` would have an early colon, so this text must begin with a date.
             guard let date = takeDate(isDayFirst: isDayFirst) else { return nil }
             days = Double(date)
             hasDate = true
             if rest.isEmpty { return }
             guard take("T") || take(" ") else { return nil }
         }
-        guard let seconds = takeTime(), let zone = hasDate ? takeZone() : 0, rest.isEmpty else { return nil }
-        days += (seconds - Double(zone)) / 86_400
+        guard let seconds = takeTime(), let zoneSeconds = hasDate ? takeZone() : 0, rest.isEmpty else { return nil }
+        days += (seconds - Double(zoneSeconds)) / 86_400
     }
 
     /// Whether a text stands for a missing date: `NaT` of pandas, or zeros such as `0000-00-00 00:00:00` of MySQL.
     static func isPlaceholder(_ text: [UInt8]) -> Bool {
-        if text.count == 3 { return "nat".utf8.elementsEqual(text) { $0 == $1 | 0x20 } }
-        return text.count >= 8 && text.allSatisfy { "0-/.: TZ".utf8.contains($0) }
-            && text.split { $0 != UInt8(ascii: "0") }.count >= 3
+        if text.count == 3 { return "nat".utf8.elementsEqual(text) { $0 == $1 | 0x20 } }  // In either case.
+        guard text.count >= 8, text.allSatisfy({ "0-/.: TZ".utf8.contains($0) }) else { return false }
+        let runsOfZeros = text.split { $0 != UInt8(ascii: "0") }.count
+        return runsOfZeros >= 3
     }
 
     private mutating func take(_ mark: String) -> Bool {
@@ -46,6 +48,7 @@ package struct WrittenDate {
         return true
     }
 
+    /// Takes a number whose count of digits is in the range, and whose value is at most `most`.
     private mutating func take(digits: ClosedRange<Int>, upTo most: Int = .max) -> Int? {
         let digitBytes = rest.prefix(digits.upperBound).prefix { $0 &- UInt8(ascii: "0") < 10 }
         let value = digitBytes.reduce(0) { 10 * $0 + Int($1 - UInt8(ascii: "0")) }
@@ -63,27 +66,36 @@ package struct WrittenDate {
         return nil
     }
 
+    /// Takes a date in any form, and returns it as days since 1970.
     private mutating func takeDate(isDayFirst: Bool) -> Int? {
         let beforeAttempt = rest
-        if let day = takeDateWithName() { return day }
+        if let date = takeDateWithName() { return date }
         rest = beforeAttempt
-        if let day = takeMonthAndYear(), rest.isEmpty { return day }
+        if let date = takeMonthAndYear(), rest.isEmpty { return date }
         rest = beforeAttempt
+        return takeNumericDate(isDayFirst: isDayFirst)
+    }
+
+    /// Takes a date such as `2024-02-29`, `2/29/24` or `29.02.2024`. With points, the day comes before the month.
+    private mutating func takeNumericDate(isDayFirst: Bool) -> Int? {
+        let bytesAtStart = rest.count
         let year = take(digits: 4...4)
         // Eight digits count as a date only if a time follows. Otherwise they are a number.
         if let year, rest.dropFirst(4).first == UInt8(ascii: "T"), let monthAndDay = take(digits: 4...4) {
-            return Self.day(year, monthAndDay / 100, monthAndDay % 100)
+            return Self.daysSince1970(year, monthAndDay / 100, monthAndDay % 100)
         }
         guard let first = year ?? take(digits: 1...2), let mark = ["-", "/", "."].first(where: { take($0) }),
             let second = take(digits: 1...2), take(mark)
         else { return nil }
-        if let year { return take(digits: 1...2).flatMap { Self.day(year, second, $0) } }
+        if let year { return take(digits: 1...2).flatMap { Self.daysSince1970(year, second, $0) } }
         // Allow a two-digit year only as in `2/29/24` or `29.02.24`. Otherwise version numbers such as 1.2.10 would be
         // read as dates.
-        let mayBeShort = mark == "/" || mark == "." && beforeAttempt.count - rest.count == "29.02.".utf8.count
+        let hasPaddedDayAndMonth = bytesAtStart - rest.count == "29.02.".utf8.count
+        let mayBeShort = mark == "/" || (mark == "." && hasPaddedDayAndMonth)
         guard let written = take(digits: 4...4) ?? (mayBeShort ? take(digits: 2...2) : nil) else { return nil }
         let yearAtEnd = fullYear(written)
-        return isDayFirst || mark == "." ? Self.day(yearAtEnd, second, first) : Self.day(yearAtEnd, first, second)
+        let (day, month) = isDayFirst || mark == "." ? (first, second) : (second, first)
+        return Self.daysSince1970(yearAtEnd, month, day)
     }
 
     private static let months = "january february march april may june july august september october november december"
@@ -94,12 +106,12 @@ package struct WrittenDate {
         if let day = take(digits: 1...2) {
             let mark = ["-", " "].first { take($0) } ?? ""
             guard let month = takeMonth(), take(mark), let year = takeYear(mayBeShort: mark != "") else { return nil }
-            return Self.day(year, month, day)
+            return Self.daysSince1970(year, month, day)
         }
         guard let month = takeMonth(), take(" "), let day = take(digits: 1...2), take(", ") || take(" ") else {
             return nil
         }
-        return takeYear(mayBeShort: false).flatMap { Self.day($0, month, day) }
+        return takeYear(mayBeShort: false).flatMap { Self.daysSince1970($0, month, day) }
     }
 
     /// Parses a month such as `2024-02`, `2024/02`, `02/2024`, `Feb 2024` or `Feb-2024`. It rejects `Feb-24`, which
@@ -108,12 +120,14 @@ package struct WrittenDate {
         let beforeAttempt = rest
         if let year = takeYear(mayBeShort: false) {
             guard take("-") || take("/"), let month = take(digits: 2...2) else { return nil }
-            return Self.day(year, month, 1)
+            return Self.daysSince1970(year, month, 1)
         }
         rest = beforeAttempt
         let number = take(digits: 1...2)
-        guard let month = number ?? takeMonth(), number == nil ? take(" ") || take("-") : take("/") else { return nil }
-        return takeYear(mayBeShort: false).flatMap { Self.day($0, month, 1) }
+        guard let month = number ?? takeMonth() else { return nil }
+        let hasSeparator = number == nil ? (take(" ") || take("-")) : take("/")
+        guard hasSeparator else { return nil }
+        return takeYear(mayBeShort: false).flatMap { Self.daysSince1970($0, month, 1) }
     }
 
     private mutating func takeMonth() -> Int? {
@@ -131,6 +145,7 @@ package struct WrittenDate {
         return fullYear(written)
     }
 
+    /// Adds the century to a year of two digits, and records such a year in `shortYear`.
     private mutating func fullYear(_ written: Int) -> Int {
         if written >= 100 { return written }
         shortYear = written
@@ -138,8 +153,8 @@ package struct WrittenDate {
     }
 
     /// The days from 1970-01-01 to a date; nil if the date does not exist.
-    private static func day(_ year: Int, _ month: Int, _ day: Int) -> Int? {
-        // Count years from March, so that the leap day comes last.
+    private static func daysSince1970(_ year: Int, _ month: Int, _ day: Int) -> Int? {
+        // The days from 1970 to the first of a month. Years count from March, so that the leap day comes last.
         func start(_ month: Int) -> Int {
             let (y, m) = month > 2 ? (year, month - 3) : (year - 1, month + 9)
             let leapDays = y / 4 - y / 100 + y / 400
@@ -156,6 +171,7 @@ package struct WrittenDate {
         return take(":") ? take(digits: 2...2, upTo: 60) : 0
     }
 
+    /// Takes a time such as `13:05`, `1:05:00.5 PM` or the compact `130500`. Returns the seconds since midnight.
     private mutating func takeTime() -> Double? {
         let isCompact = rest.prefix(4).count { $0 &- UInt8(ascii: "0") < 10 } == 4
         guard var hour = take(digits: 1...2, upTo: 24), isCompact || take(":"),
@@ -170,7 +186,7 @@ package struct WrittenDate {
                 unit /= 10
             }
         }
-        _ = take(" ") || take("\u{202F}")
+        _ = take(" ") || take("\u{202F}")  // A narrow no-break space.
         if take("AM") || take("am") { hour %= 12 } else if take("PM") || take("pm") { hour = hour % 12 + 12 }
         return Double(3_600 * hour + 60 * minute + second) + fraction
     }

@@ -11,7 +11,7 @@ package final class Checkpoint {
     package private(set) var paths: [String]
     /// The tensors of all files, in their order.
     package private(set) var tensors: [StoredTensor] = []
-    /// See `TensorFile.otherMembers`.
+    /// The members of NPZ files that are not arrays of real numbers, such as strings.
     package private(set) var otherMembers: [String] = []
     package private(set) var layout = CheckpointLayout()
     /// The file, if the checkpoint is just one vector of float32; otherwise nil.
@@ -22,15 +22,14 @@ package final class Checkpoint {
     /// Only one file is open at a time, because a checkpoint may have hundreds.
     private var open: (path: String, file: TensorFile)?
 
-    /// Opens `path`, or standard input for `-`.
+    /// Opens the `given` path, or standard input for `-`.
     package init(_ given: String) throws(InputError) {
         let path = try Self.mainFile(of: given)
         let bytes = try FileBytes(path, expected: "a file of \(TensorFile.formats)")
         name = bytes.name
         paths = [path]
         if let index = Self.index(in: bytes) {
-            try list(
-                index, folder: folderName(path))
+            try list(index, folder: folderName(path))
         } else {
             let file = try TensorFile(bytes, path: path)
             open = (path, file)
@@ -57,12 +56,12 @@ package final class Checkpoint {
     private static func mainFile(of path: String) throws(InputError) -> String {
         guard path != "-", !path.isEmpty, let names = try? FileManager.default.contentsOfDirectory(atPath: path)
         else { return path }
-        let indices = names.filter { $0.hasSuffix(CheckpointLayout.indexSuffix) }
-        let candidates = indices.isEmpty ? names.filter { $0.hasSuffix(".safetensors") } : indices
+        let indexFiles = names.filter { $0.hasSuffix(CheckpointLayout.indexSuffix) }
+        let candidates = indexFiles.isEmpty ? names.filter { $0.hasSuffix(".safetensors") } : indexFiles
         guard candidates.count == 1 else {
             throw InputError(
                 at: path,
-                found: "a folder with \(candidates.count) \(indices.isEmpty ? "safetensors files" : "indices")",
+                found: "a folder with \(candidates.count) \(indexFiles.isEmpty ? "safetensors files" : "indices")",
                 expected: "a file, or a folder with one *\(CheckpointLayout.indexSuffix) or *.safetensors")
         }
         return path + (path.hasSuffix("/") ? "" : "/") + candidates[0]
@@ -99,7 +98,8 @@ package final class Checkpoint {
             otherMembers += file.otherMembers
             layout.shards.append(.init(metadata: file.metadata, tensors: file.tensors.map(\.name)))
         }
-        if let (tensor, shard) = index.weightMap.filter({ pathOfTensor[$0.key] == nil }).min(by: <) {
+        let absentTensors = index.weightMap.filter { pathOfTensor[$0.key] == nil }
+        if let (tensor, shard) = absentTensors.min(by: <) {
             throw InputError(at: folder + shard, found: "no tensor \"\(tensor)\"", expected: "all that \(name) lists")
         }
         if tensors.isEmpty { throw InputError(at: name, found: "no tensors", expected: "a weight_map that names some") }

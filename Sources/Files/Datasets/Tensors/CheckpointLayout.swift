@@ -13,7 +13,7 @@ package struct CheckpointLayout: Codable, Sendable, Equatable {
 
     /// The files of the checkpoint. There is at least one.
     package internal(set) var shards = [Shard(metadata: [:])]
-    /// The metadata of the index.
+    /// The metadata of the `index.json` that lists the shards; nil if it has none.
     var index: [String: JSONValue]?
 
     package static let indexSuffix = ".safetensors.index.json"
@@ -37,14 +37,14 @@ package struct CheckpointLayout: Codable, Sendable, Equatable {
         shards.reduce(into: [:]) { $0.merge($1.metadata) { first, _ in first } }
     }
 
-    /// Returns the index of the shard that holds each of `names`.
+    /// Returns the position in `shards` of the shard that holds each of `names`.
     package func shardNumbers(of names: [String]) -> [Int] {
         let pairs = shards.enumerated().flatMap { number, shard in shard.tensors.map { ($0, number) } }
         let numbers = Dictionary(pairs) { first, _ in first }
         return names.map { numbers[$0] ?? 0 }
     }
 
-    /// The index of a checkpoint whose files have these names and tensors.
+    /// The bytes of the `index.json` for a checkpoint whose files have these names and tensors.
     package func index(of files: [(name: String, tensors: [StoredTensor])]) throws -> [UInt8] {
         var written = ShardIndex(metadata: index ?? [:], weightMap: [:])
         for file in files { for tensor in file.tensors { written.weightMap[tensor.name] = file.name } }

@@ -10,6 +10,7 @@ package import Platform
     /// Valid as long as this instance exists.
     let buffer: UnsafeRawBufferPointer
     private let file: TextFile
+    /// One of these two owns the bytes: `mapping` for a regular file, and otherwise `copy`.
     private let mapping: MappedText?
     private let copy: PageBuffer<UInt8>
 

@@ -17,7 +17,7 @@ package struct SafeTensorsHeader: Sendable {
         content.metadata = metadata
         var end = 0
         for tensor in tensors {
-            content.entries[tensor.name] = Entry(
+            content.entries[tensor.name] = TensorEntry(
                 dtype: tensor.type.description, shape: tensor.shape, dataOffsets: [end, end + tensor.byteCount])
             end += tensor.byteCount
         }
@@ -25,7 +25,7 @@ package struct SafeTensorsHeader: Sendable {
 
     private init(_ content: Content) { self.content = content }
 
-    /// Whether a file begins with the length of a header in 8 bytes, and then with a JSON object.
+    /// Whether a file begins with a little-endian length below 2^32 in 8 bytes, and then with a JSON object.
     static func begins(_ head: [UInt8]) -> Bool {
         head.count > 8 && head[4..<8].allSatisfy { $0 == 0 } && head[8] == UInt8(ascii: "{")
     }
@@ -64,10 +64,10 @@ package struct SafeTensorsHeader: Sendable {
     ///
     /// Throws unless they fill the `dataBytes` after the header without gaps or overlaps, as the format requires.
     package func layout(dataBytes: Int, name: String) throws(InputError) -> [(tensor: StoredTensor, offset: Int)] {
-        let inOrder = content.entries.sorted {
-            ($0.value.dataOffsets.first ?? 0, $0.value.dataOffsets.last ?? 0, $0.key)
-                < ($1.value.dataOffsets.first ?? 0, $1.value.dataOffsets.last ?? 0, $1.key)
+        func sortKey(_ key: String, _ entry: TensorEntry) -> (Int, Int, String) {
+            (entry.dataOffsets.first ?? 0, entry.dataOffsets.last ?? 0, key)
         }
+        let inOrder = content.entries.sorted { sortKey($0.key, $0.value) < sortKey($1.key, $1.value) }
         var layout: [(StoredTensor, Int)] = []
         var position = 0
         for (key, entry) in inOrder {
@@ -99,10 +99,10 @@ package struct SafeTensorsHeader: Sendable {
     }
 }
 
-/// The description of one tensor in the header.
-private struct Entry: Codable {
+private struct TensorEntry: Codable {
     let dtype: String
     let shape: [Int]
+    /// Where the tensor's bytes begin and end, counted from the end of the header.
     let dataOffsets: [Int]
 
     enum CodingKeys: String, CodingKey {
@@ -115,7 +115,7 @@ private struct Entry: Codable {
 /// The header's JSON object, in which the metadata and the tensors are keys at the same level.
 private struct Content: Codable {
     var metadata: [String: String] = [:]
-    var entries: [String: Entry] = [:]
+    var entries: [String: TensorEntry] = [:]
 
     private static let metadataKey = StringKey(stringValue: SafeTensorsHeader.metadataKey)
 
@@ -125,7 +125,7 @@ private struct Content: Codable {
         let container = try decoder.container(keyedBy: StringKey.self)
         metadata = try container.decodeIfPresent([String: String].self, forKey: Self.metadataKey) ?? [:]
         for key in container.allKeys where key.stringValue != SafeTensorsHeader.metadataKey {
-            entries[key.stringValue] = try container.decode(Entry.self, forKey: key)
+            entries[key.stringValue] = try container.decode(TensorEntry.self, forKey: key)
         }
     }
 

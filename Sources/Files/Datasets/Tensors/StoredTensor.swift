@@ -19,7 +19,7 @@ package struct StoredTensor: Sendable, Equatable {
         self.byteCount = byteCount
     }
 
-    /// The product of a shape; nil if an extent is negative, or if the size in bytes overflows.
+    /// The product of a shape; nil if an extent is negative, or if the size overflows with elements of 8 bytes.
     static func elements(of shape: [Int]) -> Int? {
         var count = 1
         for extent in shape {

@@ -21,13 +21,13 @@ package final class TensorFile {
     package private(set) var metadata: [String: String] = [:]
 
     private let file: FileBytes
-    private var places: [String: Place] = [:]
+    private var storageByName: [String: Storage] = [:]
     private var zip: ZipFile?
     /// The open NPZ file and the number of its next member, so that reading all tensors in order takes one pass.
     private var cursor: (archive: ZipArchive, member: Int)?
 
     /// Where and how the elements of a tensor are stored.
-    private struct Place {
+    private struct Storage {
         /// The offset in the file, or the number of the member of an NPZ file.
         let start: Int
         var isBigEndian = false
@@ -48,13 +48,13 @@ package final class TensorFile {
         let stem = path == "-" ? "input" : String(fileName[..<(fileName.lastIndex(of: ".") ?? fileName.endIndex)])
         let head = unsafe Array(file.buffer.prefix(16))
         if head.starts(with: NPYHeader.magic) {
-            try listArray(named: stem)
+            try listNPY(named: stem)
         } else if path.lowercased().hasSuffix(".f32") {
             try listRaw(named: stem)
         } else if SafeTensorsHeader.begins(head) {
             try listSafeTensors()
         } else if ZipFile.isZip(head) {
-            try listArchive()
+            try listNPZ()
         } else {
             throw InputError(
                 at: name, found: head.isEmpty ? "an empty file" : "another kind of file", expected: Self.formats)
@@ -63,8 +63,8 @@ package final class TensorFile {
 
     // MARK: Listing
 
-    private func add(_ tensor: StoredTensor, at place: Place) throws(InputError) {
-        guard places.updateValue(place, forKey: tensor.name) == nil else {
+    private func add(_ tensor: StoredTensor, at storage: Storage) throws(InputError) {
+        guard storageByName.updateValue(storage, forKey: tensor.name) == nil else {
             throw InputError(at: name, found: "two tensors \"\(tensor.name)\"", expected: "each name once")
         }
         tensors.append(tensor)
@@ -79,7 +79,7 @@ package final class TensorFile {
             StoredTensor(
                 name: tensor, shape: header.shape, type: TensorType(header),
                 byteCount: count * header.type.byteCount),
-            at: Place(start: start, isBigEndian: header.type.isBigEndian, isColumnMajor: header.isColumnMajor))
+            at: Storage(start: start, isBigEndian: header.type.isBigEndian, isColumnMajor: header.isColumnMajor))
     }
 
     private func listRaw(named tensor: String) throws(InputError) {
@@ -87,16 +87,16 @@ package final class TensorFile {
         guard bytes > 0, bytes.isMultiple(of: 4) else {
             throw InputError(at: name, found: "\(bytes) bytes", expected: Self.formats)
         }
-        try add(StoredTensor(name: tensor, shape: [bytes / 4], type: .float32, byteCount: bytes), at: Place(start: 0))
+        try add(StoredTensor(name: tensor, shape: [bytes / 4], type: .float32, byteCount: bytes), at: Storage(start: 0))
         isVector = true
         isRaw = true
     }
 
-    private func listArray(named tensor: String) throws(InputError) {
+    private func listNPY(named tensor: String) throws(InputError) {
         let reader = try ByteReader(file.decoder())
         let header = try NPYHeader(name: name, reader, aliases: TensorType.numPyAliasSizes)
         try add(header, named: tensor, start: reader.headerBytes)
-        try require(unsafe file.buffer.count - reader.headerBytes, bytesOf: tensors[0])
+        try checkByteCount(unsafe file.buffer.count - reader.headerBytes, of: tensors[0])
         isVector = header.shape.count == 1 && header.shape[0] > 0 && tensors[0].type == .float32
     }
 
@@ -104,11 +104,11 @@ package final class TensorFile {
         let (header, dataStart) = try unsafe SafeTensorsHeader.parse(file.buffer, name: name)
         metadata = header.metadata
         for (tensor, offset) in try unsafe header.layout(dataBytes: file.buffer.count - dataStart, name: name) {
-            try add(tensor, at: Place(start: dataStart + offset))
+            try add(tensor, at: Storage(start: dataStart + offset))
         }
     }
 
-    private func listArchive() throws(InputError) {
+    private func listNPZ() throws(InputError) {
         let zip = try file.zipFile()
         let archive = try ZipArchive(zip)
         var member = 0
@@ -139,7 +139,7 @@ package final class TensorFile {
         isVector ? name : "\(name), tensor \"\(tensor)\""
     }
 
-    private func require(_ bytes: Int, bytesOf tensor: StoredTensor) throws(InputError) {
+    private func checkByteCount(_ bytes: Int, of tensor: StoredTensor) throws(InputError) {
         guard bytes != tensor.byteCount else { return }
         throw InputError(
             at: place(of: tensor.name), found: "\(bytes) bytes of numbers",
@@ -186,17 +186,19 @@ package final class TensorFile {
 
     /// Calls `body` with the elements of a tensor of any type, little-endian and in row-major order.
     package func withBytes(of tensor: StoredTensor, _ body: (RawSpan) throws -> Void) throws {
-        let place = places[tensor.name]!
+        let storage = storageByName[tensor.name]!
+        // The bytes are read in place unless they are zipped or need reordering. An unneeded buffer has size 0.
         let unpacked = try PageBuffer<UInt8>(count: zip == nil ? 0 : tensor.byteCount, hugePages: true)
-        if let zip { try unsafe unpack(tensor, member: place.start, of: zip, into: unpacked.pointer) }
-        var start = unsafe zip == nil ? file.buffer.baseAddress! + place.start : UnsafeRawPointer(unpacked.pointer)
-        let isReordered = place.isBigEndian || place.isColumnMajor
+        if let zip { try unsafe unpack(tensor, member: storage.start, of: zip, into: unpacked.pointer) }
+        var start = unsafe zip == nil ? file.buffer.baseAddress! + storage.start : UnsafeRawPointer(unpacked.pointer)
+        let isReordered = storage.isBigEndian || storage.isColumnMajor
         let reordered = try PageBuffer<UInt8>(count: isReordered ? tensor.byteCount : 0, hugePages: true)
         if isReordered {
-            unsafe Self.reorder(tensor, place, from: start, into: reordered.pointer)
+            unsafe Self.reorder(tensor, storage, from: start, into: reordered.pointer)
             unsafe start = UnsafeRawPointer(reordered.pointer)
         }
         try unsafe body(RawSpan(_unsafeStart: start, byteCount: tensor.byteCount))
+        // The buffers must live until `body` has returned.
         _ = consume unpacked
         _ = consume reordered
         file.releasePages()
@@ -209,8 +211,8 @@ package final class TensorFile {
     ) throws(InputError) {
         let mustRewind = cursor.map { $0.member > member } ?? true
         if mustRewind { cursor = (try ZipArchive(zip), 0) }
-        let (archive, first) = cursor.take()!
-        for _ in first...member {
+        let (archive, nextMember) = cursor.take()!
+        for _ in nextMember...member {
             guard try archive.nextFile() != nil else {
                 throw InputError(at: name, found: "a file that changed while it was read", expected: TextFile.untouched)
             }
@@ -224,22 +226,23 @@ package final class TensorFile {
             bytes += more
         }
         // libarchive verifies the checksum at the end of the member.
-        try require(bytes + reader.skipRest(), bytesOf: tensor)
+        try checkByteCount(bytes + reader.skipRest(), of: tensor)
         cursor = (archive, member + 1)
     }
 
     /// Copies the elements of a NumPy array so that they are little-endian and in row-major order.
     private static func reorder(
-        _ tensor: StoredTensor, _ place: Place, from source: UnsafeRawPointer, into target: UnsafeMutableRawPointer
+        _ tensor: StoredTensor, _ storage: Storage, from source: UnsafeRawPointer, into target: UnsafeMutableRawPointer
     ) {
         func copy<Word: FixedWidthInteger & BitwiseCopyable>(_: Word.Type) {
             // Row-major elements need no reordering, so treat them as a single axis.
-            let shape = place.isColumnMajor && !tensor.shape.isEmpty ? tensor.shape : [tensor.count]
+            let shape = storage.isColumnMajor && !tensor.shape.isEmpty ? tensor.shape : [tensor.count]
             let size = MemoryLayout<Word>.size
             let length = shape[shape.count - 1]
             let rows = tensor.count / length
             for row in 0..<rows {
-                // In column-major order the first axis varies fastest.
+                // A row is a run along the last axis. In column-major order the first axis varies fastest. So the row
+                // begins at `first`, its number with the axes reversed, and its elements are `rows` apart.
                 var rest = row
                 var first = 0
                 for extent in shape.dropLast().reversed() {
@@ -249,7 +252,7 @@ package final class TensorFile {
                 for k in 0..<length {
                     let word = unsafe source.loadUnaligned(fromByteOffset: size * (first + k * rows), as: Word.self)
                     unsafe target.storeBytes(
-                        of: place.isBigEndian ? word.byteSwapped : word, toByteOffset: size * (row * length + k),
+                        of: storage.isBigEndian ? word.byteSwapped : word, toByteOffset: size * (row * length + k),
                         as: Word.self)
                 }
             }

@@ -13,8 +13,8 @@ package struct TensorType: Hashable, Sendable, CustomStringConvertible {
 
     package init(_ name: String) { description = name }
 
-    /// The types that `NumberType` lacks, by their codes in NPY files. NumPy has no bfloat16, and saves it as two
-    /// untyped bytes. A single untyped byte could be any of several 8-bit types, so it is read as a byte.
+    /// The types that the NPY reader (`NumberType`) lacks, by their NPY codes. NumPy has no bfloat16, and saves it as
+    /// two untyped bytes. A single untyped byte could be any of several 8-bit types, so it is read as a byte.
     private static let numPyAliases = [
         "<V2": "BF16", "|V2": "BF16", "<V1": "U8", "|V1": "U8", "<f1": "F8_E5M2", "|f1": "F8_E5M2", "<c8": "C64",
     ]
@@ -67,6 +67,7 @@ package struct TensorType: Hashable, Sendable, CustomStringConvertible {
             return unsafe firstNonFinite(target, count: count) == count
         case "F16", "BF16":
             let halves = HalfFloats(description == "F16" ? .fp16 : .bf16, count: count, instructions: .best)
+            // The codec for 16-bit floats, without any scaling. It returns nil if all values are finite.
             return unsafe halves.decode(raw, exponent: 0, adding: false, scale: 1, into: target) == nil
         default: preconditionFailure("\(self) is not a type of floats")
         }

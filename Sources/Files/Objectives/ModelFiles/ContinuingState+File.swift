@@ -4,32 +4,33 @@ internal import FoundationEssentials
 internal import Platform
 
 extension OptimizerState {
-    /// Begins the line in a `ModelTrailer`. The family, the steps and the vectors follow.
+    /// Begins the state's line after the weights of a text model (`ModelTrailer`). The family, the steps and the
+    /// vectors in base 64 follow.
     static let prefix = "# optimizer "
     /// In a safetensors file, the metadata have the family and the steps under this key. The tensors have the names
     /// `optimizer-state.0` and `optimizer-state.1`.
     private static let key = "optimizer-state"
 
-    private var title: String { "\(family.rawValue) \(steps)" }
+    private var familyAndSteps: String { "\(family.rawValue) \(steps)" }
 
-    private init?(title words: [Substring], vectors: [[Float]]) {
+    private init?(familyAndSteps words: [Substring], vectors: [[Float]]) {
         guard words.count == 2, let family = Family(rawValue: String(words[0])), let steps = Int(words[1]) else {
             return nil
         }
         self.init(family, steps: steps, vectors: vectors)
     }
 
-    var line: String { Self.prefix + ([title] + vectors.map(\.base64)).joined(separator: " ") + "\n" }
+    var line: String { Self.prefix + ([familyAndSteps] + vectors.map(\.base64)).joined(separator: " ") + "\n" }
 
     /// Parses the words after the `prefix`.
     init?(words: [ArraySlice<UInt8>]) {
         let vectors = words.dropFirst(2).compactMap([Float].init(base64:))
         guard vectors.count == words.count - 2 else { return nil }
-        self.init(title: words.prefix(2).map { Substring(decoding: $0, as: UTF8.self) }, vectors: vectors)
+        self.init(familyAndSteps: words.prefix(2).map { Substring(decoding: $0, as: UTF8.self) }, vectors: vectors)
     }
 
     func add(to file: inout SafeTensors) {
-        file.metadata[Self.key] = title
+        file.metadata[Self.key] = familyAndSteps
         for (k, vector) in vectors.enumerated() {
             file.tensors["\(Self.key).\(k)"] = SafeTensors.Tensor(shape: [vector.count], floats: vector[...])
         }
@@ -37,9 +38,9 @@ extension OptimizerState {
 
     /// Removes the state from `file`, whose model has this many `parameters`. Returns nil if the file has none.
     static func take(from file: inout SafeTensors, parameters: Int, name: String) throws(InputError) -> Self? {
-        guard let title = file.metadata.removeValue(forKey: key) else { return nil }
+        guard let text = file.metadata.removeValue(forKey: key) else { return nil }
         let vectors = (0..<2).compactMap { file.tensors.removeValue(forKey: "\(key).\($0)").map { Array($0.floats) } }
-        guard let state = Self(title: title.split(separator: " "), vectors: vectors),
+        guard let state = Self(familyAndSteps: text.split(separator: " "), vectors: vectors),
             state.isValid(parameters: parameters)
         else { throw InputError(at: name, found: "a damaged state of the optimizer", expected: "one that train wrote") }
         return state

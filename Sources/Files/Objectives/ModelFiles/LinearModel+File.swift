@@ -1,10 +1,10 @@
-// Writes and reads linear models in LIBLINEAR's format.
+// Reads linear models in LIBLINEAR's format.
 
 internal import Datasets
 internal import Platform
 
 extension LinearModel {
-    /// The lines after the weights in the model's file.
+    /// The lines after the weights in the model's file. The model stores them as an untyped `attachment`.
     package private(set) var trailer: ModelTrailer {
         get { ModelTrailer(attachment) }
         set { attachment = newValue.attachment }
@@ -12,10 +12,6 @@ extension LinearModel {
 
     /// Whether a label is a whole number of at most 64 bits.
     static func isLabel(_ label: Label) -> Bool { label.isWhole && label.value.magnitude <= 0x1p64 }
-
-}
-
-extension LinearModel {
 
     /// Reads a model of two classes, or a regression, that this project or LIBLINEAR wrote.
     init(_ source: consuming ModelText) throws(InputError) {
@@ -26,9 +22,7 @@ extension LinearModel {
                 "solver_type", expected: "a linear solver of two classes, such as L2R_LR, or a regression")
         }
         guard try text.number("nr_class") == 2 else {
-            throw text.refusal(
-                "nr_class",
-                expected: "nr_class 2: a model of two classes, or a regression")
+            throw text.refusal("nr_class", expected: "nr_class 2: a model of two classes, or a regression")
         }
         var labels: [Label] = [1, -1]
         if loss.isClassification {

@@ -11,12 +11,15 @@ package struct ModelFile {
     /// are saved after the weights (`ModelTrailer`), so that a reader can restore the exact intercepts.
     package private(set) var interceptRemainders: [Double]?
     private let header: String
+    /// The number of weights in a line: 1 for a linear model, and otherwise one for each class.
     private let columns: Int
     private var weights: [Float]
-    /// The lines that are written with the full precision of a Double, in ascending order.
+    /// The lines that are written with the full precision of a Double, in ascending order. If there are any, the last
+    /// one has the intercepts.
     private var exactLines: [Int] = []
 
-    /// The file of a linear model. The intercept is the last parameter. `scales` are folded into the weights.
+    /// The file of a linear model. The intercept is the last parameter. `scales` are folded into the weights, so that
+    /// the saved model takes unscaled rows.
     ///
     /// Throws if a label is not a whole number, as LIBLINEAR requires.
     package init(
@@ -31,9 +34,10 @@ package struct ModelFile {
     package init(_ model: SoftmaxModel, scales: FeatureScales? = nil) throws(InputError) {
         // With two classes, LIBLINEAR stores two columns of weights only for the solver that trains all classes
         // jointly.
-        let loss = model.labels.count == 2 || model.oneVersusRest == .squared ? nil : model.oneVersusRest
+        let needsJointSolver = model.labels.count == 2 || model.oneVersusRest == .squared
+        let oneVersusRest = needsJointSolver ? nil : model.oneVersusRest
         try self.init(
-            solver: loss.map { Self.solvers[$0]! } ?? SoftmaxModel.solver, labels: model.labels,
+            solver: oneVersusRest.map { Self.solvers[$0]! } ?? SoftmaxModel.solver, labels: model.labels,
             columns: model.labels.count, model.parameters, hasIntercept: model.intercept, scales)
     }
 
@@ -55,15 +59,16 @@ package struct ModelFile {
             + (labels.isEmpty ? "" : "label \(labels.map(\.text).joined(separator: " "))\n")
             + "nr_feature \(features)\nbias \(hasIntercept ? 1 : -1)\nw\n"
         self.columns = columns
+        // Floats suffice unless a feature is so far from 0 that its term nearly cancels the intercept.
         guard let scales, scales.needsDoubles else {
             weights = Self.balanced(scales?.folded(parameters, outputs: columns) ?? parameters, columns: columns)
             return
         }
         // Balance the weights before folding in the scales. The folded intercepts compensate for the rounding of the
         // weights, so the weights must not be rounded again afterwards.
-        let scaled = Self.balanced(parameters, columns: columns)
-        weights = scales.folded(scaled, outputs: columns)
-        interceptRemainders = scales.interceptRemainders(of: weights, foldedFrom: scaled, outputs: columns)
+        let forScaledRows = Self.balanced(parameters, columns: columns)
+        weights = scales.folded(forScaledRows, outputs: columns)
+        interceptRemainders = scales.interceptRemainders(of: weights, foldedFrom: forScaledRows, outputs: columns)
         exactLines = scales.centredFeatures.map { Int($0) } + [features]
     }
 
@@ -75,23 +80,24 @@ package struct ModelFile {
             for k in stride(from: block.lowerBound, to: block.upperBound, by: 2) {
                 let half = Float((Double(weights[k]) - Double(weights[k + 1])) / 2)
                 unsafe balanced[k] = half
-                unsafe balanced[k + 1] = 0 - half
+                unsafe balanced[k + 1] = 0 - half  // Unlike `-half`, this is never -0.
             }
         }
     }
 
     /// The text of the file, without a trailer.
     package var text: BlockText {
-        let most = exactLines.isEmpty ? FloatText.mostBytes : FloatText.mostDoubleBytes
-        var text = unsafe BlockText(lines: weights.count / columns, mostBytesPerLine: columns * (most + 1) + 1) {
-            lines, text in
+        let mostBytesPerNumber = exactLines.isEmpty ? FloatText.mostBytes : FloatText.mostDoubleBytes
+        // A blank follows each number, and a newline the last blank.
+        let mostBytesPerLine = columns * (mostBytesPerNumber + 1) + 1
+        var text = unsafe BlockText(lines: weights.count / columns, mostBytesPerLine: mostBytesPerLine) { lines, end in
             var next = lines.lowerBound
             for line in exactLines where lines.contains(line) {
-                unsafe write(next..<line, to: &text)
-                unsafe writeExactly(line, to: &text)
+                unsafe write(next..<line, to: &end)
+                unsafe writeExactly(line, to: &end)
                 next = line + 1
             }
-            unsafe write(next..<lines.upperBound, to: &text)
+            unsafe write(next..<lines.upperBound, to: &end)
         }
         text.head = header
         return text
@@ -106,8 +112,9 @@ package struct ModelFile {
     }
 
     private func writeExactly(_ line: Int, to text: inout UnsafeMutablePointer<UInt8>) {
+        let hasIntercepts = line == exactLines.last
         for column in 0..<columns {
-            let remainder = line == exactLines.last ? interceptRemainders?[column] ?? 0 : 0
+            let remainder = hasIntercepts ? (interceptRemainders?[column] ?? 0) : 0
             unsafe FloatText.write(Double(weights[line * columns + column]) + remainder, to: &text)
             unsafe text.put(" ")
         }

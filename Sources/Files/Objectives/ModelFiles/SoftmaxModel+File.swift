@@ -1,10 +1,10 @@
-// Writes and reads softmax models in LIBLINEAR's format.
+// Reads softmax models in LIBLINEAR's format.
 
 internal import Datasets
 internal import Platform
 
 extension SoftmaxModel {
-    /// The lines after the weights in the model's file.
+    /// The lines after the weights in the model's file. The model stores them as an untyped `attachment`.
     package private(set) var trailer: ModelTrailer {
         get { ModelTrailer(attachment) }
         set { attachment = newValue.attachment }
@@ -13,9 +13,6 @@ extension SoftmaxModel {
     /// The LIBLINEAR solver that trains all classes together.
     static let solver = "MCSVM_CS"
 
-}
-
-extension SoftmaxModel {
     /// Reads a model of several classes that this project or LIBLINEAR wrote. All numbers must be finite, and labels
     /// different whole numbers of at most 64 bits.
     init(_ source: consuming ModelText) throws(InputError) {
@@ -32,6 +29,7 @@ extension SoftmaxModel {
         self.init(
             labels: labels, features: weights.count / labels.count - (hasIntercept ? 1 : 0), intercept: hasIntercept,
             parameters: weights)
+        // The joint `solver` is not in this table, and gives nil.
         oneVersusRest = LinearModel.losses[try text.words("solver_type", 1)[0]]
         trailer = text.trailer
     }

@@ -15,12 +15,13 @@ enum WeightLines {
     static func read(_ bytes: [UInt8], from start: Int, columns: Int, most: Int) -> (weights: [Float], end: Int) {
         unsafe bytes.withUnsafeBufferPointer { bytes in
             let text = unsafe UnsafeBufferPointer(rebasing: bytes[start..<bytes.count - 1])
-            // The number of each chunk's first line, and then the total.
+            // A chunk is the lines that begin in one block of `chunkBytes`. The first pass counts them, which gives the
+            // number of each chunk's first line, and then the total. The second pass parses them.
             let firstLines = Blocks.starts(of: text.count, length: chunkBytes) { block in
                 let lineBytes = unsafe wholeLines(in: text, beginningIn: block)
                 return unsafe newlines(in: UnsafeBufferPointer(rebasing: text[lineBytes]))
             }
-            let lines = min(firstLines[firstLines.count - 1], most / columns)
+            let lineLimit = min(firstLines[firstLines.count - 1], most / columns)
             var end = 0
             let weights = unsafe [Float](uninitialised: most) { buffer, initialised in
                 guard let target = buffer.baseAddress else { return }
@@ -28,12 +29,13 @@ enum WeightLines {
                 let chunks = Blocks.map(of: text.count, length: chunkBytes) { block in
                     let lineBytes = unsafe wholeLines(in: text, beginningIn: block)
                     let chunk = block.lowerBound / chunkBytes
-                    let wanted = min(lines, firstLines[chunk])..<min(lines, firstLines[chunk + 1])
+                    let wanted = min(lineLimit, firstLines[chunk])..<min(lineLimit, firstLines[chunk + 1])
                     var p = unsafe text.baseAddress! + lineBytes.lowerBound
                     let count = unsafe parse(
                         &p, lines: wanted.count, columns, into: target + wanted.lowerBound * columns)
                     return (lines: count, range: lineBytes, end: unsafe p - text.baseAddress!)
                 }
+                // Keep the weights up to the first chunk that stopped before its end.
                 for chunk in chunks where !chunk.range.isEmpty {
                     initialised += chunk.lines * columns
                     end = chunk.end
@@ -49,8 +51,8 @@ enum WeightLines {
         let lowBits: UInt64 = 0x7F7F_7F7F_7F7F_7F7F
         var count = unsafe text[(text.count / 8 * 8)...].count { $0 == UInt8(ascii: "\n") }
         for k in 0..<text.count / 8 {
-            // Counts the newlines in eight bytes at once: the XOR makes them zero, and only zero bytes end up with
-            // their high bit clear.
+            // Counts the newlines in eight bytes at once. The XOR makes them zero. Adding 0x7F to the low 7 bits of a
+            // byte sets its high bit unless they are zero. So the ORs leave just one bit clear for each newline.
             let word = unsafe bytes.loadUnaligned(fromByteOffset: 8 &* k, as: UInt64.self) ^ 0x0A0A_0A0A_0A0A_0A0A
             count &+= (~(((word & lowBits) &+ lowBits) | word | lowBits)).nonzeroBitCount
         }
