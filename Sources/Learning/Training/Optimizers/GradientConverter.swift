@@ -2,7 +2,7 @@
 
 internal import Kernels
 
-/// A view of a gradient, or of a part of it. No parameter occurs twice.
+/// A view of a gradient, or of a part of it, as runs: ranges of adjacent parameters. No parameter occurs twice.
 @unsafe struct GradientRuns {
     /// How many runs ahead the state is prefetched within a long gradient.
     static var prefetchDistance: Int { 32 }
@@ -25,7 +25,7 @@ internal import Kernels
 
 /// An optimizer that needs only the nonzeros of a gradient.
 protocol GradientConverter: AnyObject {
-    /// The state. If it has n floats for each parameter, those of parameter j are in the cache line of float n j.
+    /// The state. With n floats per parameter, those of parameter j are in the cache line of `state[n * j]`.
     var state: SharedParameters { get }
 
     /// Replaces the whole gradient of one step by the direction of that step, and updates the state.

@@ -12,15 +12,17 @@ protocol Lanes {
 
     func load(_ vector: ParameterPointer) -> Floats
     func store(_ values: Floats, _ vector: ParameterPointer)
-    /// The places of the first floats of these coordinates in a `PairedState`.
+    /// The same coordinates in a `PairedState`: the index of each one's first float.
     var paired: Self { get }
 }
 
 /// The layout of a state with two floats for each coordinate. A cache line has the first floats of eight coordinates,
 /// and then their second floats. So one coordinate costs one cache miss, and eight need no shuffles.
 enum PairedState {
+    /// The coordinates in a cache line. This is also the distance from a coordinate's first float to its second.
     @inline(__always) static var group: Int { 8 }
 
+    /// The index of a coordinate's first float: 16 (index / 8) + index % 8, which equals 2 index - index % 8.
     @inline(__always) static func place(of index: Int) -> Int { 2 &* index &- (index & (group &- 1)) }
 }
 

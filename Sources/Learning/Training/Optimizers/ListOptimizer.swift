@@ -2,10 +2,12 @@
 
 internal import Kernels
 
-/// Turns the list of a gradient into the list of a step's direction.
+/// Turns a sparse gradient into the sparse direction of a step. Both are lists of entries, and an entry is an index
+/// followed by `width` floats.
 final class ListOptimizer {
     private let optimizer: CoordinateOptimizer
     private let sorter: SparseSorter
+    /// The gradient with one entry per index. The direction then overwrites its floats.
     private var merged = SparseVector(width: 1)
     /// The entries of `merged`, in the form of `GradientRuns`. Both only grow.
     private var runs: [ParameterRun] = []
@@ -30,15 +32,16 @@ final class ListOptimizer {
         return merged
     }
 
+    /// Copies `merged` to `runs` and `values`, lets the optimizer convert the values, and copies them back.
     private func convert(
         _ runs: UnsafeMutablePointer<ParameterRun>, _ values: UnsafeMutablePointer<Float>, _ share: Float
     ) {
         let width = merged.width
         let count = merged.count
-        let listed = unsafe merged.firstValues
+        let listFloats = unsafe merged.firstValues
         for entry in 0..<count {
-            // The index is the word before an entry's floats.
-            let index = unsafe listed[entry &* (width &+ 1) &- 1].bitPattern
+            // An entry takes `width` + 1 words, and its index is the word before its floats.
+            let index = unsafe listFloats[entry &* (width &+ 1) &- 1].bitPattern
             unsafe runs[entry] = ParameterRun(first: Int(index), count: width)
         }
         @inline(__always) func forEachFloat(_ body: (_ inValues: Int, _ inList: Int) -> Void) {
@@ -50,11 +53,11 @@ final class ListOptimizer {
                 for k in 0..<width { body(entry &* width &+ k, entry &* (width &+ 1) &+ k) }
             }
         }
-        forEachFloat { unsafe values[$0] = share * listed[$1] }
+        forEachFloat { unsafe values[$0] = share * listFloats[$1] }
         var gradient = unsafe GradientRuns(
             runs: UnsafeBufferPointer(start: runs, count: count), values: values, hasSingleParameters: width == 1)
         unsafe gradient.lookAhead()
         unsafe optimizer.convert(gradient)
-        forEachFloat { unsafe listed[$1] = values[$0] }
+        forEachFloat { unsafe listFloats[$1] = values[$0] }
     }
 }

@@ -13,43 +13,45 @@ final class MomentumSGD: SavableOptimizer {
 
     private static func kind(_ name: String, _ rule: String, momentum: Float, isNesterov: Bool = false) -> OptimizerKind
     {
+        let hasMomentum = momentum != 0
         let setting = SettingFacts(
-            "momentum", default: momentum != 0 ? "\(momentum)" : "0",
+            "momentum", default: hasMomentum ? "\(momentum)" : "0",
             "mu, the factor by which the velocity v decays in each step")
-        let lazy = momentum != 0 ? [OptimizerSetup.lazySetting] : []
-        var facts = OptimizerFacts(name: name, summary: rule, settings: [setting] + lazy)
-        facts.canBeLazy = momentum != 0
-        facts.isPlainStep = momentum == 0
+        let lazySettings = hasMomentum ? [OptimizerSetup.lazySetting] : []
+        var facts = OptimizerFacts(name: name, summary: rule, settings: [setting] + lazySettings)
+        facts.canBeLazy = hasMomentum
+        facts.isPlainStep = !hasMomentum
         facts.isNesterov = isNesterov
         facts.hasCoordinateRule = true
         return OptimizerKind(facts) { settings, setup throws(InputError) in
             let rule = MomentumRule(
                 momentum: try settings.momentum(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov,
                 isLazy: try setup.isLazy(&settings))
+            // Lazy steps, and steps on a model that workers share, go coordinate by coordinate.
             if rule.isLazy || setup.isInPlace { return try CoordinateOptimizer(rule, setup) }
             return try MomentumSGD(momentum: rule.momentum, isNesterov: rule.isNesterov, setup)
         }
     }
 
-    private let momentum, decay: Float
+    private let momentum, weightDecay: Float
     private let isNesterov: Bool
     /// The velocity; empty without momentum.
     private let velocity: Vector
     /// The rounding errors of x, which the next step adds back. Otherwise the tiny changes that a penalty or weight
     /// decay makes would be rounded away every time. Nil if the run does not need this compensation.
-    private let lost: Vector?
+    private let roundingErrors: Vector?
 
     private init(momentum: Float, isNesterov: Bool, _ setup: OptimizerSetup) throws(InputError) {
         self.momentum = momentum
         self.isNesterov = isNesterov
-        decay = setup.weightDecay
+        weightDecay = setup.weightDecay
         velocity = try Vector(count: momentum != 0 ? setup.count : 0)
-        lost = setup.keepsRoundingErrors ? try Vector(count: setup.count) : nil
+        roundingErrors = setup.keepsRoundingErrors ? try Vector(count: setup.count) : nil
     }
 
     func reset() {
         velocity.fill(with: 0)
-        lost?.fill(with: 0)
+        roundingErrors?.fill(with: 0)
     }
 
     var family: OptimizerState.Family? { momentum != 0 ? .momentum : nil }
@@ -63,14 +65,14 @@ final class MomentumSGD: SavableOptimizer {
         let count = range.count
         let x = unsafe x.floats.baseAddress! + first
         let g = unsafe UnsafePointer(gradient.floats.baseAddress! + first)
-        let lost = unsafe lost.map { unsafe $0.floats.baseAddress! + first }
+        let roundingErrors = unsafe roundingErrors.map { unsafe $0.floats.baseAddress! + first }
         guard momentum != 0 else {
             return unsafe Kernels.descend(
-                x, along: g, scale: share, decay: decay, stepSize: stepSize, count: count, lost: lost)
+                x, along: g, scale: share, decay: weightDecay, stepSize: stepSize, count: count, lost: roundingErrors)
         }
         let velocity = unsafe velocity.floats.baseAddress! + first
         let step = unsafe isNesterov ? descendNesterov : descendHeavyBall
-        unsafe step(x, velocity, g, share, decay, momentum, stepSize, count, lost)
+        unsafe step(x, velocity, g, share, weightDecay, momentum, stepSize, count, roundingErrors)
     }
 }
 
@@ -86,8 +88,9 @@ extension MomentumSGD: OuterOptimizer {
     }
 
     func move(from start: Vector, towards mean: Vector, _ eta: Float, unit: Float) {
-        // With Delta = x_0 - x_H, x_0 - eta (Delta + unit mu v) = x_H + (1 - eta) Delta - eta unit mu v. v is the old
-        // velocity for the heavy ball, and the new one for Nesterov.
+        // Let x_0 be `start`, x_H be `mean`, and delta = x_0 - x_H. The new model is
+        //     x_0 - eta (delta + unit mu v) = x_H + (1 - eta) delta - eta unit mu v,
+        // where v is the old velocity for the heavy ball, and the new one for Nesterov.
         let delta = start
         delta.add(-1, times: mean)
         mean.add(1 - eta, times: delta)

@@ -12,6 +12,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         "weight-decay", default: nil, "by default `\(Setting.weightDecay)`, and 0 in an outer step")
 
     private let kind: OptimizerKind
+    /// The option at which errors are reported.
     private var place = "\(Setting.optimizer)"
     private var values: [String: SettingValue] = [:]
 
@@ -48,8 +49,8 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     public static func == (a: Self, b: Self) -> Bool { a.facts.name == b.facts.name && a.values == b.values }
 
     var tree: SettingTree {
-        SettingTree(
-            facts.name, facts.settings.compactMap { setting in values[setting.key].map { .init(setting.key, $0) } })
+        let given = facts.settings.compactMap { setting in values[setting.key].map { (setting.key, $0) } }
+        return SettingTree(facts.name, given.map { key, value in SettingTree.Entry(key, value) })
     }
 
     /// The value of a setting: as given, otherwise its default.
@@ -86,6 +87,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         return copy
     }
 
+    /// Checks the settings by making an optimizer for zero parameters.
     private func check() throws(InputError) { _ = try makeOptimizer(OptimizerSetup(parameters: 0..<0)) }
 
     func makeOptimizer(_ setup: OptimizerSetup) throws(InputError) -> any Optimizer {

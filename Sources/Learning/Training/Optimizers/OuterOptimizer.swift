@@ -8,7 +8,7 @@ protocol OuterOptimizer {
     func move(_ x: Vector, by change: Vector, _ eta: Float)
 
     /// Makes a step from `start`, with step size eta * `unit` and gradient (`start` - `mean`) / `unit`. The new model
-    /// is written to `mean`, and `start` is used as scratch space.
+    /// is written to `mean`, and `start` is used as scratch space. `unit` is 1, or the workers' local step size.
     func move(from start: Vector, towards mean: Vector, _ eta: Float, unit: Float)
 }
 

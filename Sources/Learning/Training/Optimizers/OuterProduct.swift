@@ -10,7 +10,8 @@ internal import Kernels
     let count: Int
 }
 
-/// The outer product of a sparse row and `width` factors. Feature j has the parameters from `first` + j `width` on.
+/// The outer product of a sparse row and `width` factors. Feature j has `width` parameters, which begin at the index
+/// `first + j * width`.
 @unsafe struct OuterProduct {
     let row: SparseRow
     let factors: UnsafePointer<Float>
@@ -32,6 +33,7 @@ extension OuterProduct {
         let end = unsafe rows.rowOffsets[row &+ 1]
         let nonzeros = unsafe SparseRow(indices: rows.indices + start, values: rows.values + start, count: end &- start)
         unsafe self.init(row: nonzeros, factors: factors, width: width)
+        // The last rows do not look ahead, because that would read past the end of the data.
         if end < prefetch.end { unsafe later = nonzeros.indices + prefetch.distance }
     }
 }

@@ -9,8 +9,10 @@ struct ParameterRun: BitwiseCopyable {
 
     /// Prefetches the run in a vector with `floatsEach` floats for each parameter.
     @inline(__always) func prefetch(in vector: UnsafeRawPointer, floatsEach: Int = 1) {
-        let start = unsafe vector + 4 &* floatsEach &* first
+        let bytesPerParameter = MemoryLayout<Float>.size &* floatsEach
+        let start = unsafe vector + bytesPerParameter &* first
         guard count > 1 else { return unsafe prefetchForReading(start) }
+        // The run has the same layout as one feature with a weight for each of this many classes.
         unsafe prefetchWeights(start, of: 0, classes: floatsEach &* count)
     }
 }

@@ -19,7 +19,8 @@ struct IterationStages {
     init(_ plan: RunPlan, _ worker: RankWorker, _ communicator: Communicator) {
         times = Self.times(of: plan)
         isServer = worker.isServer
-        self.communicator = communicator.keepsTimeline || times.fetch + times.update > 0 ? communicator : nil
+        let isNeeded = communicator.keepsTimeline || times.fetch + times.update > 0
+        self.communicator = isNeeded ? communicator : nil
     }
 
     private static func times(of plan: RunPlan) -> (fetch: Double, update: Double) {

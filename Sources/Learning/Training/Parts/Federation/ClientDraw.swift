@@ -23,8 +23,10 @@ struct ClientDraw: Sendable {
     func clients(inRound round: UInt64) -> [Int] {
         var stream = RandomStream(seed: seed, for: .gossipPartner, step: round)
         var chosen: Set<Int> = []
-        for last in workers - count..<workers {
-            if !chosen.insert(Int(stream.next(upperBound: UInt64(last + 1)))).inserted { chosen.insert(last) }
+        for highest in workers - count..<workers {
+            let rank = Int(stream.next(upperBound: UInt64(highest + 1)))
+            let isNew = chosen.insert(rank).inserted
+            if !isNew { chosen.insert(highest) }
         }
         return chosen.sorted()
     }

@@ -19,19 +19,20 @@ final class WeightedMean: ClientMean, @unchecked Sendable {
     // Sendable: only one thread at a time uses it, ordered by messages or by a lock.
 
     private let sum: Vector
-    private var total = 0.0
+    /// 0 until the first vector of a round is added.
+    private var totalWeight = 0.0
 
     init(count: Int) throws(InputError) { sum = try Vector(count: count) }
 
     func add(_ vector: Span<Float>, of client: Int, weight: Float, factor: Float) {
-        if total == 0 { sum.fill(with: 0) }
+        if totalWeight == 0 { sum.fill(with: 0) }
         sum.add(weight * factor, times: vector)
-        total += Double(weight)
+        totalWeight += Double(weight)
     }
 
     func finish(round: UInt64, by worker: RankWorker) -> Vector {
-        sum.scale(by: Float(1 / total))
-        total = 0
+        sum.scale(by: Float(1 / totalWeight))
+        totalWeight = 0
         return sum
     }
 }
@@ -52,7 +53,7 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     private let rule: (any RobustRule)?
     private let attack: ByzantineAttack?
     /// The clients from this rank on are Byzantine.
-    private let firstLiar: Int
+    private let firstByzantineRank: Int
     private let seed: UInt64
     private let vectors: [Vector]
     private let result, scratch: Vector
@@ -64,16 +65,17 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         let exchange = run.options.exchange
         let d = run.problem.parameterCount
         try exchange.attack?.check(workers: run.workers)
-        let liars = exchange.attack?.liars ?? 0
+        let byzantineCount = exchange.attack?.liars ?? 0
+        let byzantinePerRound = (byzantineCount * clients + run.workers - 1) / run.workers
         let aggregation = exchange.aggregate ?? .mean
         do {
-            let made = try aggregation.make(workers: clients, liars: (liars * clients + run.workers - 1) / run.workers)
+            let made = try aggregation.make(workers: clients, liars: byzantinePerRound)
             rule = aggregation == .mean ? nil : made
         } catch {
             throw InputError(at: error.place, found: error.found + " in a round", expected: error.expected)
         }
         attack = exchange.attack
-        firstLiar = run.workers - liars
+        firstByzantineRank = run.workers - byzantineCount
         seed = run.options.seed
         vectors = try (0..<clients).map { _ throws(InputError) in try Vector(count: d) }
         result = try Vector(count: d)
@@ -88,21 +90,22 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
     }
 
     func finish(round: UInt64, by worker: RankWorker) -> Vector {
-        let honest = entries.filter { $0.client < firstLiar }
-        let lying = entries.filter { $0.client >= firstLiar }
-        let all = honest + lying
+        let honest = entries.filter { $0.client < firstByzantineRank }
+        let byzantine = entries.filter { $0.client >= firstByzantineRank }
+        // `forge` expects the Byzantine vectors at the end.
+        let all = honest + byzantine
         entries = []
-        if let attack, !lying.isEmpty {
-            ByzantineAttack(liars: lying.count, attack.kind).forge(all.map(\.vector), step: round, seed: seed)
+        if let attack, !byzantine.isEmpty {
+            ByzantineAttack(liars: byzantine.count, attack.kind).forge(all.map(\.vector), step: round, seed: seed)
         }
         for entry in all where entry.factor != 1 { entry.vector.scale(by: entry.factor) }
         if let rule {
             if !rule.apply(to: all.map(\.vector), updating: result, scratch: scratch) { worker.unconvergedSteps += 1 }
             return result
         }
-        let total = all.reduce(0) { $0 + $1.weight }
+        let totalWeight = all.reduce(0) { $0 + $1.weight }
         result.fill(with: 0)
-        for entry in all { result.add(entry.weight / total, times: entry.vector) }
+        for entry in all { result.add(entry.weight / totalWeight, times: entry.vector) }
         return result
     }
 }

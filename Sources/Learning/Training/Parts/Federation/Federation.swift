@@ -35,14 +35,13 @@ public final class Federation: FederatedRounds, @unchecked Sendable {
     let clientsPerRound: Int
     let plan: RunPlan
     private let mean: any ClientMean
-    /// Counts of the rows that clients have trained on. `waitingRows` counts them for the changes that await the
-    /// server's next step, and `usedRows` for all its steps so far. Relaxed: messages or a lock order the writers, and
-    /// other threads only display the count.
+    /// The rows that clients have trained on, for the server's next step and for all its steps so far. Relaxed:
+    /// messages or a lock order the writers, and other threads only display the count.
     private let waitingRows = PaddedCounter()
     private let usedRows = PaddedCounter()
 
-    /// `seats` is the number of clients that train at the same time. Each uploads `parts` vectors. For `damping`, see
-    /// `OuterStep`.
+    /// `seats` is the number of clients that train at the same time. Each uploads `parts` vectors. `takesProx` enables
+    /// the setting `prox`. `damping` lowers the default size of the server's step: see `OuterStep`.
     init(
         _ settings: inout NamedSettings, for run: RunPlan, clientsPerRound: Int, seats: Int, parts: Int = 1,
         takesProx: Bool = true, damping: Float? = nil
@@ -56,16 +55,19 @@ public final class Federation: FederatedRounds, @unchecked Sendable {
         optimizer = try outer.makeOptimizer(for: 0..<run.problem.parameterCount)
     }
 
+    /// The local steps that a client with an average number of rows makes in a round.
+    private var stepsOfAverageClient: Int { local.steps(of: max(1, plan.rowCount / plan.workers)) }
+
     var exchange: ExchangeShape {
         var shape = uplink.exchange
         shape.note = plan.options.exchange.robustNote
         shape.weighsModels = true
-        shape.coding?.localSteps = local.steps(of: max(1, plan.rowCount / plan.workers))
+        shape.coding?.localSteps = stepsOfAverageClient
         return shape
     }
 
     /// Adds a client's model change `delta` to the server's next step. `rows` is the number of rows that the client
-    /// has.
+    /// has. The change is multiplied by `factor`, and has `weight` in the mean.
     func add(_ delta: Span<Float>, of client: Int, rows: Int, weight: Float, factor: Float = 1) {
         mean.add(delta, of: client, weight: weight, factor: factor)
         count(rows: rows)
@@ -80,15 +82,14 @@ public final class Federation: FederatedRounds, @unchecked Sendable {
         countStep()
     }
 
+    /// Counts the waiting rows as used. Call this after each step of the server.
     func countStep() { usedRows.value.add(waitingRows.value.exchange(0, ordering: .relaxed), ordering: .relaxed) }
 
     /// Whether the clients follow their gradients alone, and the server adds a multiple of their mean change.
     var hasPlainSteps: Bool { !local.hasProx && outer.isPlain }
 
     /// The average number of minibatches that all clients of a round compute together.
-    var minibatchesPerRound: Double {
-        Double(clientsPerRound) * Double(local.steps(of: max(1, plan.rowCount / plan.workers)))
-    }
+    var minibatchesPerRound: Double { Double(clientsPerRound) * Double(stepsOfAverageClient) }
 
     /// The number of rows that the clients of a round visit, on average.
     var rowsPerRound: Double {

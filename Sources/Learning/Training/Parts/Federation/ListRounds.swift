@@ -6,43 +6,50 @@ internal import Kernels
 internal import Messaging
 internal import Platform
 
-/// `Rounds` without passes over the model. A client uploads the list of its changes, and undoes them in its seat, the
-/// buffers that it has borrowed. The server sends the list of its last step instead of x, and each seat applies that
-/// step to its model.
+/// Federated rounds like `Rounds`, but without passes over the model. A client trains in a seat: a borrowed copy of x
+/// and some lists. It uploads the list of its changes, and undoes them in that copy. The server sends the list of its
+/// last step instead of x, and each seat applies that step to its copy.
 ///
-/// With a penalty, the model is `scale` times x, as in `SparseDescent`.
+/// An L2 penalty shrinks all parameters in every step. To avoid that pass, the model is kept as a number, its scale,
+/// times x: see `SparseDescent`.
 ///
 /// A modelled clock charges what `Rounds` would send: the whole model down, and the nonzeros up, or all floats
 /// with a penalty.
 final class ListRounds: @unchecked Sendable {
-    // Sendable: as `Rounds`. The server changes `start` and its x only when all clients have answered, and reads a
+    // Sendable: as `Rounds`. The server changes its x and scale only when all clients have answered, and reads a
     // seat only after its answer.
 
-    /// The lists of one seat.
     private struct Seat {
-        let steps: SparseDescent
+        let descent: SparseDescent
+        /// The changes that `descent` has made in this round.
         let journal: SparseVector
         let sorter: SparseSorter
+        /// `journal` with one entry per index.
         let upload: SparseVector
     }
 
+    /// The problem.
     let rows: any ListsGradients
     private let rounds: Rounds
     private let seats: [Seat]
     private let width: Int
-    /// The server's x, the factor by which x must be multiplied to get the model, and whether the seats must copy it
-    /// instead of following its last step.
-    private var start: (x: Vector?, scale: Double, isCopied: Bool) = (nil, 1, true)
-    /// The server multiplies `scale` into x before it falls below this. The clients then seldom have to.
+    /// A round starts from the model `startScale` times `serverX`. `serverX` is nil until the server's loop begins.
+    private var serverX: Vector?
+    private var startScale = 1.0
+    /// Whether the seats must copy the server's x, instead of applying its last step.
+    private var seatsMustCopy = true
+    /// The server multiplies the scale into x before it falls below this. The clients then seldom have to.
     private static let leastScale = 0x1p-10
 
     /// Nil if the run cannot use lists, or if they would be slower.
     init?(_ rounds: Rounds, for run: RunPlan) throws(InputError) {
         let federation = rounds.federation
         let options = run.options
-        // Dense rounds pass over the model in each local step, and each seat follows the lists of all. The last term
-        // keeps the lists of a round within a few times the size of the model.
-        let minibatches = max(federation.clientsPerRound, Int(federation.minibatchesPerRound) / 64)
+        // Lists must be faster than the pass over the model that each dense local step makes. Each seat applies the
+        // lists of all clients, so one local step costs `clientsPerRound` lists. And the lists of a whole round may
+        // cost at most 64 passes, which keeps them within a few times the size of the model.
+        let mostPassesPerRound = 64
+        let minibatches = max(federation.clientsPerRound, Int(federation.minibatchesPerRound) / mostPassesPerRound)
         let penalty = run.capabilities.listedRows?.listShape.penalty ?? 0
         let hasPenalty = penalty > 0 && !options.exchange.sendsZeros
         guard run.hasLargeModel, run.omitsZeros || hasPenalty, run.reducerSettings.isEmpty, !run.timesNonzeros,
@@ -54,60 +61,64 @@ final class ListRounds: @unchecked Sendable {
         self.rounds = rounds
         self.width = width
         seats = try (0..<federation.clientsPerRound).map { _ throws(InputError) in
-            let steps = try SparseDescent(rows, for: run)
+            let descent = try SparseDescent(rows, for: run)
             let journal = SparseVector(width: width)
-            steps.changes = journal
+            descent.changes = journal
             let sorter = SparseSorter(elements: run.problem.parameterCount)
-            return Seat(steps: steps, journal: journal, sorter: sorter, upload: SparseVector(width: width))
+            return Seat(descent: descent, journal: journal, sorter: sorter, upload: SparseVector(width: width))
         }
     }
 
     /// The server's loop.
     func serve(_ server: RankWorker, over communicator: Communicator) throws {
         let federation = rounds.federation
-        let rows = server.schedule.workerRows
+        let rowCounts = server.schedule.workerRows
         let x = server.x
-        let update = SparseVector(width: width)
+        let serverStep = SparseVector(width: width)
         let change = SparseVector(width: width)
-        start.x = x
+        serverX = x
         while let step = try server.nextStep() {
             let clients = rounds.seatClients(for: step)
-            let lastStep = unsafe update.entries.bytes
+            let lastStep = unsafe serverStep.entries.bytes
             for client in clients {
                 try unsafe communicator.send(byteCount: lastStep.count, pricedAs: 4 * x.count, to: client) {
                     unsafe $0.copyMemory(from: lastStep)
                 }
             }
-            update.removeAll()
-            let totalRows = Float(clients.reduce(0) { $0 + rows[$1] })
-            var scale = start.scale
+            serverStep.removeAll()
+            let totalRows = Float(clients.reduce(0) { $0 + rowCounts[$1] })
+            var scale = startScale
             for (client, seat) in zip(clients, seats) {
                 change.removeAll()
                 try unsafe communicator.receive(from: client) { unsafe change.append(SparseEntries($0, width: width)) }
                 unsafe communicator.countReceived(change.entries.bytes.count, as: federation.uplink.price(of: change))
-                let weight = federation.outer.size * Float(rows[client]) / totalRows
-                scale += Double(weight) * (seat.steps.scale * seat.steps.foldedScale - start.scale)
-                change.scale(by: weight * Float(seat.steps.scale))
-                unsafe update.append(change.entries)
-                federation.count(rows: rows[client])
+                let weight = federation.outer.size * Float(rowCounts[client]) / totalRows
+                // The client's model is `clientScale` times the server's x, plus its scaled list. The server moves
+                // towards both terms by `weight`.
+                let clientScale = seat.descent.scale * seat.descent.foldedScale
+                scale += Double(weight) * (clientScale - startScale)
+                change.scale(by: weight * Float(seat.descent.scale))
+                unsafe serverStep.append(change.entries)
+                federation.count(rows: rowCounts[client])
             }
             // After a stop request, the clients have cut their training short, so discard this round.
             if server.schedule.stop.isRequested { return }
-            communicator.unpriced { move(server, by: update, to: scale) }
+            communicator.unpriced { move(server, by: serverStep, to: scale) }
             federation.countStep()
             server.run.show(done: step.t + 1)
         }
     }
 
-    /// Makes the server's model `scale` times x, plus `update`. Afterwards `update` is the change of x.
-    private func move(_ server: RankWorker, by update: SparseVector, to scale: Double) {
-        start.isCopied = abs(scale) < Self.leastScale || seats.contains { $0.steps.foldedScale != 1 }
-        start.scale = start.isCopied ? 1 : scale
-        if start.isCopied { server.x.decay(by: Float(scale)) }
-        if start.scale != 1 { update.scale(by: Float(1 / scale)) }
-        unsafe update.entries.add(to: server.x.floats.baseAddress!, scaledBy: 1)
-        if start.isCopied { update.removeAll() }
-        server.pauses.scale = Float(start.scale)
+    /// Makes the server's model `scale` times x, plus `serverStep`. Afterwards that list is what the seats add.
+    private func move(_ server: RankWorker, by serverStep: SparseVector, to scale: Double) {
+        // If the server or a client multiplies a scale into its x, all elements change, and no list can convey that.
+        seatsMustCopy = abs(scale) < Self.leastScale || seats.contains { $0.descent.foldedScale != 1 }
+        startScale = seatsMustCopy ? 1 : scale
+        if seatsMustCopy { server.x.decay(by: Float(scale)) }
+        if startScale != 1 { serverStep.scale(by: Float(1 / scale)) }
+        unsafe serverStep.entries.add(to: server.x.floats.baseAddress!, scaledBy: 1)
+        if seatsMustCopy { serverStep.removeAll() }
+        server.pauses.scale = Float(startScale)
     }
 
     /// A client's loop, which ends with the run.
@@ -118,7 +129,7 @@ final class ListRounds: @unchecked Sendable {
                 let turn = try download(client, over: communicator)
                 let seat = seats[turn.seat]
                 let y = turn.vectors[0]
-                try federation.local.train(y, of: client, by: seat.steps, stepSize: turn.step.size)
+                try federation.local.train(y, of: client, by: seat.descent, stepSize: turn.step.size)
                 communicator.unpriced {
                     unsafe seat.journal.undo(in: y.floats.baseAddress!)
                     unsafe seat.sorter.sort(seat.journal.entries, into: seat.upload)
@@ -134,8 +145,8 @@ final class ListRounds: @unchecked Sendable {
         try unsafe communicator.receive(from: client.server) { bytes in
             let turn = rounds.announcedTurn(of: client)
             let y = turn.vectors[0]
-            if start.isCopied, let x = start.x { y.copy(from: x) }
-            seats[turn.seat].steps.begin(atScale: start.scale)
+            if seatsMustCopy, let serverX { y.copy(from: serverX) }
+            seats[turn.seat].descent.begin(atScale: startScale)
             unsafe SparseEntries(bytes, width: width).add(to: y.floats.baseAddress!, scaledBy: 1)
             communicator.countReceived(bytes.count, as: 4 * y.count)
             return turn

@@ -48,7 +48,7 @@ struct LocalTraining: Sendable {
     private let plan: RunPlan
     private let workspaces: [Workspace]
     /// The clients from this rank on are Byzantine.
-    private let firstLiar: Int
+    private let firstByzantineRank: Int
 
     /// Prepares for `seats` clients that train at the same time. With `takesProx`, reads the setting `prox`.
     init(_ settings: inout NamedSettings, for run: RunPlan, seats: Int, takesProx: Bool) throws(InputError) {
@@ -67,9 +67,10 @@ struct LocalTraining: Sendable {
         self.prox = prox
         plan = run
         let attack = run.options.exchange.attack
-        firstLiar = run.workers - (attack?.liars ?? 0)
+        firstByzantineRank = run.workers - (attack?.liars ?? 0)
         let poisoned = try attack?.poisoned(run.problem)
         let batchSize = passes > 0 ? min(run.options.batchSize, run.rowCount) : run.options.batchSize
+        // If only one rank runs at a time, all seats share one workspace.
         workspaces = try (0..<(run.ranksTakeTurns ? 1 : seats)).map { _ throws(InputError) in
             try Workspace(run, batchSize: batchSize, poisoned: poisoned)
         }
@@ -81,7 +82,7 @@ struct LocalTraining: Sendable {
     func visited(of rows: Double) -> Double {
         switch length {
         case .steps(let count): Double(count) * Double(plan.options.batchSize)
-        case .passes(let count): Double(count) * (rows - Double(dropped(of: Int(rows))))
+        case .passes(let count): Double(count) * (rows - Double(droppedRows(of: Int(rows))))
         }
     }
 
@@ -93,18 +94,20 @@ struct LocalTraining: Sendable {
         }
     }
 
-    private func stepsPerPass(_ rows: Int) -> Int { (rows - dropped(of: rows) - 1) / plan.options.batchSize + 1 }
+    /// The number of minibatches in a pass, rounded up.
+    private func stepsPerPass(_ rows: Int) -> Int { (rows - droppedRows(of: rows) - 1) / plan.options.batchSize + 1 }
 
     /// The number of rows that a pass skips because they do not fill a minibatch. A client with fewer rows than one
     /// minibatch skips none.
-    private func dropped(of rows: Int) -> Int {
+    private func droppedRows(of rows: Int) -> Int {
         plan.dropsLastRows && rows > plan.options.batchSize ? rows % plan.options.batchSize : 0
     }
 
     private func batchSize(ofStep step: Int, _ rows: Int) -> Int {
-        let full = plan.options.batchSize
-        guard case .passes = length else { return full }
-        return min(full, rows - step % stepsPerPass(rows) * full)
+        let fullSize = plan.options.batchSize
+        guard case .passes = length else { return fullSize }
+        let rowsDoneInPass = (step % stepsPerPass(rows)) * fullSize
+        return min(fullSize, rows - rowsDoneInPass)
     }
 
     /// Trains from the model in `y`, and then overwrites `y` with the change of the model. `correct` may modify each
@@ -118,15 +121,16 @@ struct LocalTraining: Sendable {
         let workspace = workspaces[seat % workspaces.count]
         let rows = client.rowCount
         let g = workspace.gradient
-        let count = steps(of: rows)
+        let stepCount = steps(of: rows)
         let stop = client.schedule.stop
-        let source = client.rank >= firstLiar ? workspace.poisoned ?? workspace.honest : workspace.honest
-        try client.compute(steps: count) {
+        let isByzantine = client.rank >= firstByzantineRank
+        let source = isByzantine ? (workspace.poisoned ?? workspace.honest) : workspace.honest
+        try client.compute(steps: stepCount) {
             Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
         } body: {
             workspace.start.copy(from: y)
             workspace.optimizer.reset()
-            for step in 0..<count where !stop.isRequested {
+            for step in 0..<stepCount where !stop.isRequested {
                 guard client.minibatches.nextGradient(rows: batchSize(ofStep: step, rows), by: source, at: y, into: g)
                 else {
                     y.fill(with: 0)
@@ -141,22 +145,22 @@ struct LocalTraining: Sendable {
         }
     }
 
-    /// Trains the model in `y` by sparse `steps`, whose journal then has the changes. If a gradient is not finite, the
-    /// client stops there, and the run ends as diverged.
-    func train(_ y: Vector, of client: RankWorker, by steps: SparseDescent, stepSize: Float) throws {
+    /// Trains the model in `y` by sparse steps, which `descent` records in its `changes`. If a gradient is not
+    /// finite, the client stops there, and the run ends as diverged.
+    func train(_ y: Vector, of client: RankWorker, by descent: SparseDescent, stepSize: Float) throws {
         let rows = client.rowCount
-        let count = self.steps(of: rows)
+        let stepCount = steps(of: rows)
         let stop = client.schedule.stop
-        try client.compute(steps: count) {
+        try client.compute(steps: stepCount) {
             Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
         } body: {
-            for step in 0..<count where !stop.isRequested {
+            for step in 0..<stepCount where !stop.isRequested {
                 client.sampler.advance(rows: batchSize(ofStep: step, rows))
                 let isFinite = unsafe client.sampler.chosen.withUnsafeBufferPointer {
-                    unsafe steps.listGradient(of: WeightedRows(chosen: $0, weight: 1), at: y, into: steps.own)
+                    unsafe descent.listGradient(of: WeightedRows(chosen: $0, weight: 1), at: y, into: descent.own)
                 }
                 guard isFinite else { return false }
-                steps.descend(y, stepSize, share: 1)
+                descent.descend(y, stepSize, share: 1)
             }
             return true
         }

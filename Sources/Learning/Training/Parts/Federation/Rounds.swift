@@ -40,7 +40,7 @@ public final class Rounds: @unchecked Sendable {
     private var seatOfClient: [Int]
     /// The server's x, if clients read it directly instead of from a message: see `Uplink.readsInPlace`. It does not
     /// change until all clients have answered.
-    private var lent: Vector?
+    private var sharedX: Vector?
     private var step = RankWorker.Step(t: 0, size: 0)
 
     /// Prepares rounds in which the server and each client send each other `parts` vectors.
@@ -50,7 +50,7 @@ public final class Rounds: @unchecked Sendable {
         draw = try ClientDraw(&settings, for: run)
         federation = try Federation(
             &settings, for: run, clientsPerRound: draw.count, seats: draw.count, parts: parts, takesProx: takesProx)
-        // Count the memory of all clients' buffers at once, so that an error reports the total.
+        // Check all buffers at once, so that an error reports the total. Then undo it: each vector counts itself.
         let bytes = Vector.byteCount(of: run.problem.parameterCount).multiplied(by: draw.count * parts)
         try MemoryCount.add(bytes)
         MemoryCount.note(-bytes)
@@ -66,6 +66,7 @@ public final class Rounds: @unchecked Sendable {
     /// What the server and the sampled clients send in one round.
     public var exchange: ExchangeShape {
         var shape = federation.exchange
+        // Any client may be drawn, and messages go both ways.
         shape.pairs = 2 * seatOfClient.count
         shape.mostUnderWay = seats.count * seats[0].count
         return shape
@@ -87,11 +88,11 @@ public final class Rounds: @unchecked Sendable {
         let uplink = federation.uplink
         let vectors = [server.x] + more
         let rows = server.schedule.workerRows
-        if uplink.readsInPlace { lent = server.x }
+        if uplink.readsInPlace { sharedX = server.x }
         while let step = try server.nextStep() {
             let clients = seatClients(for: step)
             for client in clients {
-                for vector in vectors { try communicator.post(vector, to: client, isReadInPlace: vector === lent) }
+                for vector in vectors { try communicator.post(vector, to: client, isReadInPlace: vector === sharedX) }
             }
             try communicator.completeAll()
             for (client, seat) in zip(clients, seats) {
@@ -123,10 +124,10 @@ public final class Rounds: @unchecked Sendable {
     /// A client's loop, which ends with the run. `work` is called in each round for which the client is drawn.
     public func answer(_ client: RankWorker, over communicator: Communicator, work: (Turn) throws -> Void) throws {
         try communicator.withoutPauses {
-            var next: UInt64 = 0
+            var nextRound: UInt64 = 0
             while true {
-                let turn = try download(client, from: next, over: communicator)
-                next = turn.step.t + 1
+                let turn = try download(client, since: nextRound, over: communicator)
+                nextRound = turn.step.t + 1
                 try work(turn)
                 for (part, vector) in turn.vectors.enumerated() {
                     try federation.uplink.post(
@@ -151,7 +152,8 @@ public final class Rounds: @unchecked Sendable {
             turn.vectors[part], residual: residual, seat: turn.seat, part: part, round: turn.step.t, over: communicator)
     }
 
-    private func download(_ client: RankWorker, from round: UInt64, over communicator: Communicator) throws -> Turn {
+    /// Waits until the client is drawn, and receives the server's vectors into its seat.
+    private func download(_ client: RankWorker, since round: UInt64, over communicator: Communicator) throws -> Turn {
         var turn: Turn!
         for part in seats[0].indices {
             try unsafe communicator.receive(byteCount: 4 * seats[0][0].count, from: client.server) { bytes in
@@ -159,7 +161,8 @@ public final class Rounds: @unchecked Sendable {
                 if part == 0 {
                     turn = communicator.spansProcesses ? drawnTurn(of: client, from: round) : announcedTurn(of: client)
                 }
-                if part == 0, let lent { return turn.vectors[0].copy(from: lent) }
+                // A message that stands for x in place carries no data.
+                if part == 0, let sharedX { return turn.vectors[0].copy(from: sharedX) }
                 unsafe UnsafeMutableRawBufferPointer(turn.vectors[part].floats).copyMemory(from: bytes)
             }
         }

@@ -17,8 +17,8 @@ final class Uplink: @unchecked Sendable {
     private let codec: CodecConfiguration?
     /// Whether clients use error feedback, which they do if the codec is biased.
     private let hasFeedback: Bool
-    /// The factor for a change that later changes correct: see `Distortion.shrink`. With error feedback it is 1,
-    /// because the encoder applies it.
+    /// The factor by which an algorithm that corrects the codec's errors itself scales a vector: see
+    /// `Distortion.shrink`. With error feedback it is 1, because the encoder applies the factor.
     let shrink: Float
     /// The encoder of each seat, and the server's decoder. There are none without a codec.
     private let encoders: [CompressedUpload]
@@ -36,8 +36,9 @@ final class Uplink: @unchecked Sendable {
         let options = run.options
         let d = run.problem.parameterCount
         let skipsZeros = run.problem.hasSparseGradients && !options.exchange.sendsZeros
-        let named = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
-        let codec = try named.flatMap(run.layered) ?? named
+        let requested = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
+        // Some codecs are applied to each tensor of the model separately.
+        let codec = try requested.flatMap(run.layered) ?? requested
         let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
         self.codec = codec
         self.hasFeedback = hasFeedback
@@ -52,8 +53,8 @@ final class Uplink: @unchecked Sendable {
                 codec: codec, hasFeedback: hasFeedback, elements: d, slots: slots, number: number, seed: options.seed,
                 codecTime: run.codecTime(of: codec))
         }
-        encoders = try (0..<seats).map { seat throws(InputError) in try makeCoder(seat, slots: parts) }.compactMap(
-            \.self)
+        let seatCoders = try (0..<seats).map { seat throws(InputError) in try makeCoder(seat, slots: parts) }
+        encoders = seatCoders.compactMap(\.self)
         decoder = try makeCoder(seats, slots: 0)
         received = try Vector(count: codec == nil ? 0 : d)
     }
@@ -68,6 +69,7 @@ final class Uplink: @unchecked Sendable {
     /// Registers `worker` for the run's codec statistics. Returns its residual vector for error feedback; nil if it
     /// needs none.
     func join(_ worker: RankWorker) throws(InputError) -> Vector? {
+        // Encoders belong to seats, not to clients. So the client of rank k reports for seat k, whoever has used it.
         worker.coded =
             if worker.isServer { decoder } else if worker.rank < encoders.count { encoders[worker.rank] } else { nil }
         if let ranksPerProcess, !worker.isServer {
@@ -85,8 +87,8 @@ final class Uplink: @unchecked Sendable {
         _ vector: Vector, residual: Vector?, seat: Int, part: Int = 0, round: UInt64, over communicator: Communicator
     ) throws -> Int {
         guard codec != nil else { return 4 * elements }
-        let draw = round * UInt64(parts) + UInt64(part)
-        try encoders[seat].encode(vector, residual: residual, into: part, draw: draw, over: communicator)
+        let messageNumber = round * UInt64(parts) + UInt64(part)
+        try encoders[seat].encode(vector, residual: residual, into: part, draw: messageNumber, over: communicator)
         return encoders[seat].byteCount(of: part)
     }
 
@@ -102,7 +104,8 @@ final class Uplink: @unchecked Sendable {
         try communicator.post(vector, to: server, isReadInPlace: readsInPlace)
     }
 
-    /// The size of a list without duplicates under the codec `nonzeros`.
+    /// The bytes that a modelled clock charges for a list without duplicates: its size under the codec `nonzeros`, or
+    /// that of a dense vector if there is no codec.
     func price(of list: SparseVector) -> Int {
         unsafe codec == nil
             ? 4 * elements : NonzerosCodec.encodedBytes(count: elements, nonzeros: list.entries.nonzeroCount)

@@ -17,19 +17,20 @@ package struct CompressedNeighbours: Sendable {
     /// Whether the codec's errors stay in the models. Such an algorithm needs an unbiased codec.
     private let keepsErrors: Bool
 
-    /// Takes the settings of the graph, and the codec from the run's options. Default codec: `standard`.
+    /// Takes the settings of the graph, and the codec from the run's options, or else `defaultCodec`.
     ///
     /// Throws if the graph or its weights are not the same both ways, or if the codec does not accept the model's
     /// length. If `needsUnbiased` names an algorithm that needs an unbiased codec, this also throws for a biased one,
     /// unless `--allow-bias` is given.
     init(
-        _ settings: inout NamedSettings, for run: RunPlan, codec standard: String, hasFeedback: Bool = false,
+        _ settings: inout NamedSettings, for run: RunPlan, codec defaultCodec: String, hasFeedback: Bool = false,
         needsUnbiased algorithm: String? = nil
     ) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
         try graph.requireSymmetric(for: settings.name, at: settings.place)
-        let named = try run.codec(default: standard)
-        codec = try run.layered(named) ?? named
+        let requested = try run.codec(default: defaultCodec)
+        // Some codecs are applied to each tensor of the model separately.
+        codec = try run.layered(requested) ?? requested
         plan = run
         self.hasFeedback = hasFeedback
         keepsErrors = algorithm != nil
@@ -47,13 +48,13 @@ package struct CompressedNeighbours: Sendable {
     /// The number of parameters, d.
     var elements: Int { plan.problem.parameterCount }
 
-    private func messages(rank: Int) throws(InputError) -> CompressedGossip {
+    private func makeMessages(rank: Int) throws(InputError) -> CompressedGossip {
         try CompressedGossip(
             codec: codec, hasFeedback: hasFeedback, elements: plan.problem.parameterCount, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
     }
 
-    func prepare(_ worker: RankWorker) throws(InputError) { worker.coded = try messages(rank: worker.rank) }
+    func prepare(_ worker: RankWorker) throws(InputError) { worker.coded = try makeMessages(rank: worker.rank) }
 
     /// The messages that `prepare` has created.
     func messages(of worker: RankWorker) -> CompressedGossip {
@@ -68,13 +69,14 @@ package struct CompressedNeighbours: Sendable {
         let graph = graph.graph
         let elements = plan.problem.parameterCount
         var shape = self.graph.shape(elements: elements)
-        shape.bytes = (try? messages(rank: 0).messageBytes) ?? 4 * elements
+        shape.bytes = (try? makeMessages(rank: 0).messageBytes) ?? 4 * elements
         shape.varies = true
         shape.coding = MessageCoding(codec: codec, length: elements, hasFeedback: hasFeedback)
         shape.coding?.isGossip = true
         shape.coding?.movesMeanModel = keepsErrors
         shape.programs = { worker, coding in
-            guard let messages = worker.map(messages(of:)) ?? (try? messages(rank: 0)) else { return [] }
+            // Before a run there is no worker, so new messages supply the sizes.
+            guard let messages = worker.map(messages(of:)) ?? (try? makeMessages(rank: 0)) else { return [] }
             return messages.programs(
                 on: graph, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors)
         }
@@ -87,16 +89,17 @@ extension CompressedGossip {
     /// slowdown.
     package func programs(on graph: any Graph, codecSecondsPerMegabyte: Double, factors: [Double]) -> [any RankPrograms]
     {
-        func code(_ times: (_ rank: Int) -> Int) -> any RankPrograms {
+        func codingStage(vectors: (_ rank: Int) -> Int) -> any RankPrograms {
             CodingPrograms(
                 seconds: (0..<graph.workers).map { rank in
-                    let megabytes = Double(4 * elements * times(rank)) / 1e6
+                    let megabytes = Double(4 * elements * vectors(rank)) / 1e6
                     return megabytes * codecSecondsPerMegabyte * factors[rank]
                 })
         }
-        return [
-            code { _ in 1 }, NeighbourPrograms(graph, round: 0, megabytes: Double(typicalMessageBytes) / 1e6),
-            code { 1 + graph.sources(of: $0, round: 0).count },
-        ]
+        let encoding = codingStage(vectors: { _ in 1 })
+        let sending = NeighbourPrograms(graph, round: 0, megabytes: Double(typicalMessageBytes) / 1e6)
+        // A rank decodes its own message, and that of each neighbour.
+        let decoding = codingStage(vectors: { rank in 1 + graph.sources(of: rank, round: 0).count })
+        return [encoding, sending, decoding]
     }
 }

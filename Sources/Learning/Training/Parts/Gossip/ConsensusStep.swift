@@ -7,8 +7,8 @@ internal import Platform
 
 /// The consensus step size eta, which is the setting `step` of `choco-sgd` and `deep-squeeze`.
 ///
-/// Mixing passes a codec's error on to the models, multiplied by up to eta norm(I - W). So the default is omega /
-/// (omega + 3 s (1 - omega)), where:
+/// With the mixing matrix W, mixing passes a codec's error on to the models, multiplied by up to eta norm(I - W). So
+/// the default is eta = omega / (omega + 3 s (1 - omega)), where:
 /// - omega is the share of a vector's squared norm that the codec keeps.
 /// - s is the largest total weight that a worker gives to its neighbours, so that norm(I - W) is at most 2 s.
 ///
@@ -27,11 +27,12 @@ struct ConsensusStep: Sendable {
     init(_ settings: inout NamedSettings, for compressed: CompressedNeighbours) throws(InputError) {
         let given = settings.word("step", "auto") ? nil : try settings.positiveNumber("step", upTo: 1)
         let distortion = try compressed.codec.distortion(count: compressed.elements)
-        // The lower bound keeps eta above 0 for a codec that keeps almost nothing.
+        // A codec that needs no shrinking may still keep almost nothing. The lower bound then keeps eta above 0.
         let omega = distortion.shrink < 1 ? distortion.kept : max(0.005, distortion.kept)
         let mixing = compressed.graph.mixing
         let neighbourWeight = (0..<mixing.workers).map { 1 - mixing.own($0, round: 0) }.max() ?? 0
-        size = Float(given ?? omega / (omega + 3 * neighbourWeight * (1 - omega)))
+        let defaultSize = omega / (omega + 3 * neighbourWeight * (1 - omega))
+        size = Float(given ?? defaultSize)
         scale = Float(distortion.shrink)
         isDefault = given == nil
     }

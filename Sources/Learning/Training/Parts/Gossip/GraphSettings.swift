@@ -36,7 +36,7 @@ package struct GraphSettings: Sendable {
         _ settings: inout NamedSettings, for run: RunPlan, weights rule: MixingRule = .standard
     ) throws(InputError) {
         try self.init(&settings, workers: run.workers, seed: run.options.seed, weights: rule)
-        try Self.check(run.options.faults, on: graph)
+        try Self.checkCutLinks(run.options.faults, on: graph)
     }
 
     /// Reads the settings for N `workers`, outside a run.
@@ -69,7 +69,7 @@ package struct GraphSettings: Sendable {
     ) throws(InputError) -> (graph: any Graph, choice: GraphChoice) {
         let choice = try choice(&settings)
         let graph = try choice.make(workers: run.workers, seed: run.options.seed, at: settings.place)
-        try check(run.options.faults, on: graph)
+        try checkCutLinks(run.options.faults, on: graph)
         return (graph, choice)
     }
 
@@ -77,7 +77,7 @@ package struct GraphSettings: Sendable {
         try GraphChoice(settings.value("topology") ?? .text("ring"), at: settings.place)
     }
 
-    private static func check(_ faults: Faults, on graph: any Graph) throws(InputError) {
+    private static func checkCutLinks(_ faults: Faults, on graph: any Graph) throws(InputError) {
         for (a, b) in faults.cutLinks where !graph.links(a, b) && !graph.links(b, a) {
             throw InputError(
                 at: .faults, found: "a cut of the link \(a)-\(b)", expected: "a link of the graph \(graph.name)")
@@ -105,7 +105,7 @@ package struct GraphSettings: Sendable {
         GraphSettings(try Mixing(mixing.graph, rule, at: place), diameter: diameter)
     }
 
-    /// Throws unless W is symmetric and the same in every round.
+    /// Throws unless the mixing matrix is symmetric and the same in every round.
     package func requireSymmetric(for algorithm: String, at place: String) throws(InputError) {
         guard mixing.period == 1, !mixing.graph.isDirected, mixing.isSymmetric else {
             throw InputError(

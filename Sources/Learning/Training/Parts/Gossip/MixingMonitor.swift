@@ -10,19 +10,20 @@ internal import Messaging
 /// consensus step is too large for the codec's error, mixing overshoots and moves x much farther.
 struct MixingMonitor {
     private static let period: UInt64 = 16
+    /// The user is warned if mixing moves the models more than this many times as far as gradient steps do.
+    private static let largestHarmlessRatio = 2.0
 
     /// The total distances by which gradient steps and mixing have moved x.
     private(set) var bySteps = 0.0
     private(set) var byMixing = 0.0
     var distances: (bySteps: Double, byMixing: Double) { (bySteps, byMixing) }
 
-    /// How far mixing has moved the models, divided by how far gradient steps have moved them. Mixing only has to undo
-    /// the differences that steps create, so a ratio far above 1 means that it overshoots.
+    /// The record's entry for how far mixing has moved the models, divided by how far gradient steps have moved them.
     static func figures(from distances: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
-        let steps = distances.reduce(0) { $0 + $1.bySteps }
-        guard steps > 0 else { return [] }
-        let ratio = distances.reduce(0) { $0 + $1.byMixing } / steps
-        guard ratio > 2 else { return [AlgorithmFigure("mixingToSteps", ratio, in: .exchange)] }
+        let stepDistance = distances.reduce(0) { $0 + $1.bySteps }
+        guard stepDistance > 0 else { return [] }
+        let ratio = distances.reduce(0) { $0 + $1.byMixing } / stepDistance
+        guard ratio > largestHarmlessRatio else { return [AlgorithmFigure("mixingToSteps", ratio, in: .exchange)] }
         return [
             AlgorithmFigure(
                 "mixingToSteps", ratio, in: .exchange,
@@ -47,10 +48,10 @@ struct MixingMonitor {
     private static func distance(
         _ t: UInt64, _ x: Vector, _ scratch: Vector, _ body: () throws -> Void
     ) rethrows -> Double {
-        let isDue = t.isMultiple(of: period)
-        if isDue { scratch.copy(from: x) }
+        let isMeasured = t.isMultiple(of: period)
+        if isMeasured { scratch.copy(from: x) }
         try body()
-        guard isDue else { return 0 }
+        guard isMeasured else { return 0 }
         scratch.add(-1, times: x)
         return scratch.sumOfSquares.squareRoot()
     }

@@ -7,7 +7,7 @@ internal import Graphs
 internal import Messaging
 internal import Platform
 
-/// The copies x^_n of this worker's model and x^_j of its neighbours' models. At the start, all of them are x_0.
+/// The approximate copies x^_n of this worker's model and x^_j of its neighbours' models. All begin as the model x_0.
 ///
 /// Worker n and its neighbours compute x^_n from x_0 and the bytes that n has sent. They do the same operations, so
 /// they have the same x^_n, bit for bit.
@@ -42,14 +42,15 @@ final class NeighbourReplicas {
             in: copies)
     }
 
-    /// Sends Q(v). This worker and its neighbours then set x^_n to `share` x^_n + `scale` Q(v). The neighbours do the
-    /// same with their own messages, which changes x^_j here.
+    /// Sends Q(v), which is v through the codec. This worker and its neighbours then set x^_n to `share` x^_n + `scale`
+    /// Q(v). The neighbours do the same with their own messages, which changes x^_j here.
     func exchange(
         _ v: Vector, keeping share: Float = 1, adding scale: Float = 1, step t: UInt64, over communicator: Communicator
     ) throws {
         try neighbours.exchange(v, through: messages, step: t, over: communicator) {
-            place, _, message throws(CodecError) in
-            let replica = place.map { theirs[$0] } ?? own
+            neighbour, _, message throws(CodecError) in
+            // The worker's own message has no neighbour.
+            let replica = neighbour.map { theirs[$0] } ?? own
             if share != 1 { replica.scale(by: share) }
             try message.add(scale, to: replica)
         }

@@ -7,7 +7,10 @@ package import Messaging
 internal import Platform
 internal import SwitchModel
 
-/// One worker's neighbours and their weights, round by round.
+/// One worker's neighbours and their weights. A graph may change from step to step, in a cycle of rounds.
+///
+/// In the formulas, n is this worker, j is a neighbour, and W is the mixing matrix. The worker receives from its
+/// sources, and sends to its targets.
 package struct Neighbourhood: Sendable {
     private final class Round: Sendable {
         let peers: NeighbourRound
@@ -25,37 +28,38 @@ package struct Neighbourhood: Sendable {
 
         /// Implements `Neighbourhood.mix`. `Round` is a class, so that a step need not copy it and retain its arrays.
         func mix(
-            _ x: Vector, into mixed: Vector, from first: Int, step t: UInt64, under faults: Faults,
+            _ x: Vector, into mixed: Vector, from startIndex: Int, step t: UInt64, under faults: Faults,
             over communicator: Communicator
         ) throws(FabricError) {
-            // Defer scaling x until the first neighbours' vectors arrive, so that one pass can scale and add.
-            var isUnwritten = true
+            // `mixed` begins as `ownWeight` times x. That is deferred until the first vectors arrive, so that one pass
+            // can scale and add. Vectors arrive singly, in pairs (`combineBoth`), or not at all (`missing`).
+            var lacksOwnShare = true
             try communicator.exchange(
                 x, in: peers, at: t, under: faults,
                 missing: { source in
-                    if isUnwritten { writeOwnShare(of: x, to: mixed) }
-                    isUnwritten = false
+                    if lacksOwnShare { writeOwnShare(of: x, to: mixed) }
+                    lacksOwnShare = false
                     mixed.add(weights[source], times: x)
                 },
                 combineBoth: { sourceA, xA, sourceB, xB in
                     let weightA = weights[sourceA]
                     let weightB = weights[sourceB]
-                    if isUnwritten {
-                        mixed.mix(ownWeight, times: x, weightA, times: xA, weightB, times: xB, from: first)
-                        isUnwritten = false
+                    if lacksOwnShare {
+                        mixed.mix(ownWeight, times: x, weightA, times: xA, weightB, times: xB, from: startIndex)
+                        lacksOwnShare = false
                     } else {
                         mixed.add(weightA, times: xA, weightB, times: xB)
                     }
                 },
                 { source, received in
-                    if isUnwritten {
-                        mixed.mix(ownWeight, times: x, weights[source], times: received, from: first)
-                        isUnwritten = false
+                    if lacksOwnShare {
+                        mixed.mix(ownWeight, times: x, weights[source], times: received, from: startIndex)
+                        lacksOwnShare = false
                     } else {
                         mixed.add(weights[source], times: received)
                     }
                 })
-            if isUnwritten { writeOwnShare(of: x, to: mixed) }
+            if lacksOwnShare { writeOwnShare(of: x, to: mixed) }
         }
 
         private func writeOwnShare(of x: Vector, to mixed: Vector) {
@@ -68,7 +72,7 @@ package struct Neighbourhood: Sendable {
     private let faults: Faults
     /// Every second rank begins to mix in the middle of the vectors, because neighbours read each other's vectors at
     /// the same time. See `Vector.mix`.
-    private let isOdd: Bool
+    private let isOddRank: Bool
 
     package init(_ mixing: Mixing, rank: Int, under faults: Faults = .none) {
         self.init(
@@ -86,7 +90,7 @@ package struct Neighbourhood: Sendable {
         weights: (_ round: Int) -> [Double]
     ) {
         self.faults = faults
-        isOdd = !rank.isMultiple(of: 2)
+        isOddRank = !rank.isMultiple(of: 2)
         rounds = (0..<graph.period).map { round in
             Round(
                 peers: NeighbourRound(
@@ -112,7 +116,7 @@ package struct Neighbourhood: Sendable {
     func mix(
         _ x: Vector, into mixed: Vector, round: UInt64, step t: UInt64, over communicator: Communicator
     ) throws(FabricError) {
-        try self.round(round).mix(x, into: mixed, from: firstIndex(of: x), step: t, under: faults, over: communicator)
+        try self.round(round).mix(x, into: mixed, from: mixingStart(of: x), step: t, under: faults, over: communicator)
     }
 
     /// The round with this number. Most graphs have only one, and need no division.
@@ -120,9 +124,10 @@ package struct Neighbourhood: Sendable {
         rounds[rounds.count == 1 ? 0 : Int(number % UInt64(rounds.count))]
     }
 
-    /// Where this rank begins to mix. Short vectors travel as copies, so ranks do not compete for them.
-    @inline(__always) private func firstIndex(of x: Vector) -> Int {
-        isOdd && x.count > 256 ? x.count / 2 : 0
+    /// The index at which mixing begins. Short vectors travel as copies, so ranks do not compete for them.
+    @inline(__always) private func mixingStart(of x: Vector) -> Int {
+        let longestCopiedVector = 256
+        return isOddRank && x.count > longestCopiedVector ? x.count / 2 : 0
     }
 
     /// Sends u to the targets of step `t` and adds sum_j W_nj (u_j - u_n) to `target`. The terms that the two ends of
@@ -131,18 +136,18 @@ package struct Neighbourhood: Sendable {
         throws(FabricError)
     {
         let round = round(t)
-        let first = firstIndex(of: u)
+        let startIndex = mixingStart(of: u)
         try communicator.exchange(u, in: round.peers, at: t) { source, received in
-            target.add(round.weights[source], times: received, minus: u, from: first)
+            target.add(round.weights[source], times: received, minus: u, from: startIndex)
         }
     }
 
     /// Why a message of a neighbour cannot be decoded.
     package typealias DecodingFailure = CodecError
 
-    /// Sends `vector` through a codec to the targets of step `t`. Calls `decode` with this rank's own message, for
-    /// which `place` is nil, and with the message of each source. `weight` is the message's weight in sum_j W_nj (Q_j -
-    /// Q_n).
+    /// Sends `vector` through a codec to the targets of step `t`. Calls `decode` with this rank's own message Q_n and
+    /// with the message Q_j of each source. `place` is the source's index, or nil for Q_n. `weight` is the message's
+    /// factor in sum_j W_nj (Q_j - Q_n), so it is negative for Q_n.
     package func exchange(
         _ vector: Vector, through messages: CompressedGossip, step t: UInt64, over communicator: Communicator,
         _ decode: (_ place: Int?, _ weight: Float, _ message: CodedMessage) throws(DecodingFailure) -> Void
@@ -150,7 +155,8 @@ package struct Neighbourhood: Sendable {
         let round = round(t)
         try messages.exchange(vector, step: t, in: round.peers, over: communicator) {
             place, message throws(CodecError) in
-            try decode(place, place.map { round.weights[$0] } ?? -round.weightSum, message)
+            let weight = place.map { round.weights[$0] } ?? -round.weightSum
+            try decode(place, weight, message)
         }
     }
 }

@@ -39,6 +39,7 @@ extension Reducer {
         let mean = try makeReduction(for: worker)
         if isExact { return MeanOfModels(mean: mean) }
         let start = try worker.makeVector()
+        // The run evaluates this vector instead of x.
         worker.pauses.model = start
         return MeanOfChanges(mean: mean, share: share, start: start)
     }

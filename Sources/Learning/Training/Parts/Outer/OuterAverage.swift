@@ -13,8 +13,8 @@ struct OuterAverage: ModelAverage {
     /// The model x_0 at the start of the round.
     let start: Vector
 
-    /// With `dividesByStepSize`, the gradient is (x_0 - x_H) / gamma and the step size is eta gamma, so that a velocity
-    /// follows the schedule of gamma. Adaptive optimizers ignore this, because they remove the scale of a gradient.
+    /// With `dividesByStepSize`, the gradient is (x_0 - x_H) / gamma and the outer step size is multiplied by gamma,
+    /// the local step size. A velocity then follows gamma's schedule. Adaptive optimizers have no scale, and ignore it.
     init(_ mean: any ModelAverage, _ outer: OuterStep, dividesByStepSize: Bool, for worker: RankWorker)
         throws(InputError)
     {

@@ -17,9 +17,9 @@ public struct OuterStep: Sendable {
     /// An algorithm's default outer step, and its own names for the settings.
     struct Defaults {
         var optimizer = "sgd"
-        /// The default outer step size eta, for the optimizers `momentum` and `nesterov`. The property `momentum` below
-        /// overrides their default mu.
+        /// The default outer step size eta, for the optimizers `momentum` and `nesterov`.
         var size: Float = 1
+        /// The default mu of those optimizers; nil keeps their own default.
         var momentum: String?
         /// Overrides for the defaults of Adam's settings.
         var adam: [String: String] = [:]
@@ -28,13 +28,20 @@ public struct OuterStep: Sendable {
         var names: (optimizer: String?, size: String?, momentum: String?) = (nil, nil, nil)
         /// Settings of the optimizer that can also be given directly as settings of the algorithm.
         var forwarded: [String] = []
+
+        /// The algorithm's settings that stand for settings of this optimizer.
+        fileprivate func aliases(for facts: OptimizerFacts) -> [(alias: String, optimizerKey: String)] {
+            let ownNames = forwarded.map { (alias: $0, optimizerKey: $0) }
+            guard let alias = names.momentum else { return ownNames }
+            return [(alias: alias, optimizerKey: facts.hasSetting("beta1") ? "beta1" : "momentum")] + ownNames
+        }
     }
 
     /// The outer step size eta.
     let size: Float
     private let optimizer: OptimizerConfiguration
     /// The name of the setting by which the user raised eta above its default; nil if eta was not raised.
-    private let enlargedBy: String?
+    private let raisedBy: String?
 
     /// Reads `settings`. Default: the plain average, which is `sgd` with eta = 1.
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -54,7 +61,7 @@ public struct OuterStep: Sendable {
         if let own = optimizer.facts.ownStepSize { defaultSize = Float(own) }
         let key = try settings.name(of: "outer-step", or: defaults.names.size)
         size = try settings.positiveFloat(key) ?? defaultSize
-        enlargedBy = size > defaultSize ? key : nil
+        raisedBy = size > defaultSize ? key : nil
     }
 
     /// Reads the outer optimizer, and moves the algorithm's aliases and defaults into its settings.
@@ -65,33 +72,35 @@ public struct OuterStep: Sendable {
         let tree = settings.value(key)?.tree ?? SettingTree(defaults.optimizer)
         var optimizer = try OptimizerConfiguration(tree, option: settings.place, of: kinds)
         let facts = optimizer.facts
-        var names: [(alias: String, optimizerKey: String)] = []
-        if let name = defaults.names.momentum { names.append((name, facts.hasSetting("beta1") ? "beta1" : "momentum")) }
-        names += defaults.forwarded.map { ($0, $0) }
-        for (alias, optimizerKey) in names {
+        // A bare `sgd` means the plain step, so it accepts no further settings.
+        let isBareSGD = facts.isPlainStep && tree.entries.isEmpty
+        for (alias, optimizerKey) in defaults.aliases(for: facts) {
             if alias != optimizerKey {
                 // Check the value under its alias first, so that an error shows the name that the user typed.
                 var copy = settings
                 _ = optimizerKey == "momentum" ? try copy.momentum(alias) : try copy.share(alias)
             }
             guard let value = settings.take(alias) else { continue }
-            // A bare `sgd` means the plain step, so it accepts no further settings.
-            guard facts.hasSetting(optimizerKey), !(facts.isPlainStep && tree.entries.isEmpty) else {
-                let others = kinds.map(\.facts).filter {
-                    !$0.isPlainStep
-                        && ($0.hasSetting(optimizerKey) || (optimizerKey == "momentum" && $0.hasSetting("beta1")))
-                }
+            guard facts.hasSetting(optimizerKey), !isBareSGD else {
+                let suitable = optimizers(among: kinds, accepting: optimizerKey)
                 throw InputError(
                     at: settings.place, found: "\(alias) with \(key)=\(facts.name)",
-                    expected: others.map { "\(key)=\($0.name)" }.joined(separator: " or "))
+                    expected: suitable.map { "\(key)=\($0.name)" }.joined(separator: " or "))
             }
             optimizer = try optimizer.adding(optimizerKey, value)
         }
-        if facts.hasSetting(AdamMoments.biasCorrection.key) {
-            for (key, value) in defaults.adam { optimizer = optimizer.withDefault(key, value) }
-        }
+        let isAdam = facts.hasSetting(AdamMoments.biasCorrection.key)
+        for (adamKey, value) in defaults.adam where isAdam { optimizer = optimizer.withDefault(adamKey, value) }
         if let mu = defaults.momentum, !facts.isPlainStep { optimizer = optimizer.withDefault("momentum", mu) }
         return optimizer
+    }
+
+    /// The optimizers other than `sgd` that have the setting `key`. `beta1` counts as `momentum`.
+    private static func optimizers(among kinds: [OptimizerKind], accepting key: String) -> [OptimizerFacts] {
+        kinds.map(\.facts).filter { facts in
+            let hasKey = facts.hasSetting(key) || (key == "momentum" && facts.hasSetting("beta1"))
+            return hasKey && !facts.isPlainStep
+        }
     }
 
     /// Whether the optimizer is adaptive like Adam, so that its steps do not grow with the change.
@@ -109,7 +118,7 @@ public struct OuterStep: Sendable {
     func figures(text: FigureText? = nil) -> [AlgorithmFigure] {
         // Convert through the decimal text, so that the Float 0.01 becomes the Double 0.01.
         let value = Double("\(size)") ?? Double(size)
-        return [AlgorithmFigure("serverStep", value, text: text, advice: enlargedBy.map { "try a smaller \($0)" })]
+        return [AlgorithmFigure("serverStep", value, text: text, advice: raisedBy.map { "try a smaller \($0)" })]
     }
 }
 

@@ -78,8 +78,8 @@ public struct PeriodicAverage: Sendable {
     /// Runs the loop with the given way of averaging. `adapted` is called after each step, and may return a new period
     /// H for the current round.
     ///
-    /// With `serverSitsOut`, a server does not count the local steps on a modelled clock. The slowdown of its encoding
-    /// and decoding then stays the same in all steps.
+    /// On a server, `computeGradient` only tells a modelled clock that a step begins. With `serverSitsOut` that call is
+    /// left out, so the slowdown of the server's encoding and decoding stays the same in all steps.
     func run(
         _ worker: RankWorker, _ mean: any ModelAverage, over communicator: Communicator,
         serverSitsOut: Bool = false, adapted: (RankWorker.Step) -> Int? = { _ in nil },
@@ -92,6 +92,7 @@ public struct PeriodicAverage: Sendable {
             if let activeWorkers = try mean.beginStep(worker, step, over: communicator) {
                 if !worker.isServer {
                     try mean.localStep(worker, step)
+                    // This worker's model lacks the steps that the others have made since the last average.
                     worker.recordStaleness(UInt64((activeWorkers - 1) * stepsSinceAverage))
                 } else if !serverSitsOut {
                     try worker.computeGradient()

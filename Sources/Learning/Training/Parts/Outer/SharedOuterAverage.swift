@@ -3,31 +3,32 @@
 internal import Messaging
 internal import Platform
 
-/// Gives the same results as `OuterAverage`, but all N workers share one x_0, one outer optimizer and one gradient
-/// buffer.
+/// Gives the same results as `OuterAverage`, but all N workers share one copy of the model at the start of the round,
+/// one outer optimizer and one gradient buffer.
 final class SharedOuterAverage: ModelAverage {
     /// Creates the `SharedOuterAverage` of each rank, starting with rank 0.
     final class Maker: @unchecked Sendable {
         // Sendable: only the coordinator uses it, before the run.
 
         private let outer: OuterStep
-        private let dividesByStepSize, isShared: Bool
+        private let dividesByStepSize, canShare: Bool
         private weak var shared: Shared?
 
         init(_ outer: OuterStep, dividesByStepSize: Bool, for run: RunPlan) {
             self.outer = outer
             self.dividesByStepSize = dividesByStepSize
-            isShared = run.ranksTakeTurns && run.options.startSpread == nil
+            // Sharing requires that only one rank runs at a time, and that all start from the same model.
+            canShare = run.ranksTakeTurns && run.options.startSpread == nil
         }
 
         /// Adds the outer step to `mean`. A server, or a worker that cannot share, gets a plain `OuterAverage`.
         func average(_ mean: any ModelAverage, for worker: RankWorker) throws(InputError) -> any ModelAverage {
             if worker.rank > 0, !worker.isServer, let shared { return SharedOuterAverage(mean, shared) }
             let outerAverage = try OuterAverage(mean, outer, dividesByStepSize: dividesByStepSize, for: worker)
-            guard isShared, !worker.isServer else { return outerAverage }
-            let first = Shared(outerAverage, gradient: worker.gradient)
-            shared = first
-            return SharedOuterAverage(mean, first)
+            guard canShare, !worker.isServer else { return outerAverage }
+            let newState = Shared(outerAverage, gradient: worker.gradient)
+            shared = newState
+            return SharedOuterAverage(mean, newState)
         }
     }
 
@@ -35,7 +36,7 @@ final class SharedOuterAverage: ModelAverage {
         let outer: OuterAverage
         let gradient: Vector
         /// The rounds that the fastest worker has begun.
-        var rounds = 0
+        var roundsBegun = 0
 
         init(_ outer: OuterAverage, gradient: Vector) {
             self.outer = outer
@@ -45,7 +46,7 @@ final class SharedOuterAverage: ModelAverage {
 
     private let mean: any ModelAverage
     private let shared: Shared
-    private var rounds = 0
+    private var roundsBegun = 0
 
     private init(_ mean: any ModelAverage, _ shared: Shared) {
         self.mean = mean
@@ -53,9 +54,9 @@ final class SharedOuterAverage: ModelAverage {
     }
 
     func beginRound(at x: Vector) {
-        rounds += 1
-        if rounds > shared.rounds {
-            shared.rounds = rounds
+        roundsBegun += 1
+        if roundsBegun > shared.roundsBegun {
+            shared.roundsBegun = roundsBegun
             shared.outer.start.copy(from: x)
         }
         mean.beginRound(at: x)
@@ -71,9 +72,11 @@ final class SharedOuterAverage: ModelAverage {
     /// another round before all have copied it.
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try mean.average(worker, step, over: communicator)
-        if rounds == shared.rounds {
+        let isFirstToFinish = roundsBegun == shared.roundsBegun
+        if isFirstToFinish {
             shared.outer.move(worker.x, step)
         } else {
+            // The first worker has begun the next round, so `start` holds its result.
             worker.x.copy(from: shared.outer.start)
         }
     }

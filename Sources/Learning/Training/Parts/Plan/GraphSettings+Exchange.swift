@@ -10,13 +10,13 @@ extension GraphSettings {
         let bytes = 4 * elements
         // A ring of two workers has only one edge, so it does not match the ring pattern, which always sends two
         // messages.
-        let hasPattern = graph is Ring && graph.workers != 2
+        let hasClosedForm = graph is Ring && graph.workers != 2
         var shape =
-            hasPattern
+            hasClosedForm
             ? ExchangeShape.plain("ring-exchange", .ringExchange, elements: elements, workers: graph.workers)
             : ExchangeShape(name: "\(graph.name)-exchange", bytes: bytes)
         shape.isInStep = true
-        if hasPattern { return shape }
+        if hasClosedForm { return shape }
         if let file = graph as? FileGraph, !file.notes.isEmpty { shape.note = file.notes.joined(separator: "; ") }
         var pairs: Set<[Int]> = []
         for round in 0..<graph.period {
@@ -25,6 +25,7 @@ extension GraphSettings {
             }
         }
         shape.pairs = pairs.count
+        // The time is only predicted for a graph that is the same in every round.
         guard graph.period == 1 else { return shape }
         shape.programs = { _, _ in
             [NeighbourPrograms(graph, round: 0, megabytes: Double(bytes) / 1e6)]

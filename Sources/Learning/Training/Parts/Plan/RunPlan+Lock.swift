@@ -3,7 +3,8 @@
 internal import DataRows
 internal import Platform
 
-/// The values of the setting `lock`.
+/// The values of the setting `lock`. With `fifo`, workers get the lock in the order in which they asked, and with
+/// `mutex` the fastest gets it. With `delegate`, they send their updates to one worker, which applies them all.
 enum ServerLock: String, CaseIterable {
     case fifo, mutex, delegate
 }
@@ -11,7 +12,7 @@ enum ServerLock: String, CaseIterable {
 extension RunPlan {
     /// Delegation is chosen from this many workers on. With fewer, passing the lock between cores is as fast as sending
     /// a request.
-    private static let fewestDelegating = 3
+    private static let fewestWorkersToDelegate = 3
     /// Delegation is chosen up to this mean length of a row. With longer rows, one worker takes too long to serve all
     /// requests.
     private static let mostDelegatedNonzeros = 128
@@ -36,7 +37,8 @@ extension RunPlan {
             throw refusal("\(Setting.clock) native: on the other clocks, the network decides the order")
         }
         guard servers.lock == .delegate else {
-            return options.algorithm.tree["lock"] == nil && gainsByDelegating(servers, store) ? .delegate : servers.lock
+            let isLeftToRun = options.algorithm.tree["lock"] == nil
+            return isLeftToRun && gainsByDelegating(servers, store) ? .delegate : servers.lock
         }
         guard hasRowUpdates(servers, store) else {
             throw refusal(
@@ -44,14 +46,14 @@ extension RunPlan {
             )
         }
         if needsLogs { throw refusal("a run without a timeline, \(Setting.straggler) or \(Setting.compute)") }
-        // A server that shares its core would mostly answer its own requests.
+        // A serving worker that shares its core would mostly answer its own requests.
         let canDelegate = workers == 1 || (workersHaveOwnCores && updatesByRows(servers, store))
         return canDelegate ? .delegate : .fifo
     }
 
     /// Whether the run may choose its lock, and `delegate` is expected to be the fastest.
     private func gainsByDelegating(_ servers: ModelServers, _ store: GradientStore) -> Bool {
-        guard options.attached.takesFastestLock, workers >= Self.fewestDelegating, workersHaveOwnCores,
+        guard options.attached.takesFastestLock, workers >= Self.fewestWorkersToDelegate, workersHaveOwnCores,
             updatesByRows(servers, store), case .derivatives(let problem) = store
         else { return false }
         return problem.train.nonzeroCount <= Self.mostDelegatedNonzeros * problem.train.rowCount
@@ -59,6 +61,8 @@ extension RunPlan {
 
     private var workersHaveOwnCores: Bool {
         let cpus = options.attached.places?.compactMap(\.cpu) ?? []
-        return Spinning(threads: workers) == .long && Set(cpus).count == cpus.count
+        // Threads spin long exactly if the process has a CPU for each.
+        let hasEnoughCPUs = Spinning(threads: workers) == .long
+        return hasEnoughCPUs && Set(cpus).count == cpus.count
     }
 }

@@ -16,37 +16,46 @@ extension RunPlan {
         let asked = reducerSettings
         if asked.count > 1 { throw InputError(at: asked[0], "cannot be combined with \(asked[1])") }
         switch asked.first {
-        case .codec?: return try chosen(exchange.codec!)
-        case .byzantine?, .aggregate?:
-            if let other = exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
-                throw InputError(
-                    at: .collective, found: "\(other) with \(asked[0])",
-                    expected: "parameter-server, where one rank sees each worker's vector")
-            }
-            return try RobustMean(exchange.aggregate ?? .mean, against: exchange.attack, for: self)
-        case .overlap?, .layerwise?:
-            let whole = try plainSum(parts: max(1, capabilities.layers?.parameters.count ?? 1))
-            guard let layers = capabilities.layers, layers.parameters.count > 1 else {
-                throw InputError(at: asked[0], "needs a model with several layers: \(Setting.hidden)")
-            }
-            return LayerwiseSum(whole, layers: layers, overlaps: exchange.layerwise == .overlapping)
+        case .codec?: return try meanThroughOptionalCodec(exchange.codec!)
+        case .byzantine?, .aggregate?: return try robustMean(askedFor: asked[0])
+        case .overlap?, .layerwise?: return try layerwiseSum(askedFor: asked[0])
         case _ where exchange.collective == Pattern.allGather.rawValue && !needsServers:
+            // The all-gather sends encoded messages, so it gets the codec that changes nothing.
             return try compressedMean(CodecConfiguration(parsing: "identity"), hasFeedback: false)
-        default:
-            let plain =
-                needsServers
-                ? PlainSum(
-                    .flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
-                : try plainSum(parts: parts)
-            guard omitsZeros, let collective = CompressedCollective(rawValue: plain.name) else { return plain }
-            // Between threads, encoding takes longer than sending the zeros. The ring gives the same bits either way.
-            // Servers would round differently, so that the clock would change the model.
-            if collective == .ring && !options.clock.sendsMessages { return plain }
-            // This codec is lossless.
-            return try CompressedMean(
-                CodecConfiguration(parsing: "nonzeros"), by: .coded(collective), hasFeedback: false,
-                isChosen: plain.isChosen, for: self)
+        default: return try losslessReducer(needsServers: needsServers, parts: parts)
         }
+    }
+
+    private func robustMean(askedFor setting: Setting) throws(InputError) -> RobustMean {
+        if let other = options.exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
+            throw InputError(
+                at: .collective, found: "\(other) with \(setting)",
+                expected: "parameter-server, where one rank sees each worker's vector")
+        }
+        return try RobustMean(options.exchange.aggregate ?? .mean, against: options.exchange.attack, for: self)
+    }
+
+    private func layerwiseSum(askedFor setting: Setting) throws(InputError) -> LayerwiseSum {
+        let whole = try plainSum(parts: max(1, capabilities.layers?.parameters.count ?? 1))
+        guard let layers = capabilities.layers, layers.parameters.count > 1 else {
+            throw InputError(at: setting, "needs a model with several layers: \(Setting.hidden)")
+        }
+        return LayerwiseSum(whole, layers: layers, overlaps: options.exchange.layerwise == .overlapping)
+    }
+
+    /// The plain sum, or the same collective without the zeros of sparse gradients.
+    private func losslessReducer(needsServers: Bool, parts: Int) throws(InputError) -> any Reducer {
+        let plain =
+            needsServers
+            ? PlainSum(.flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
+            : try plainSum(parts: parts)
+        guard omitsZeros, let coded = CompressedCollective(rawValue: plain.name) else { return plain }
+        // Between threads, encoding takes longer than sending the zeros, and the ring gives the same bits either way.
+        // Servers always encode: otherwise they would round differently, and the clock would change the model.
+        if coded == .ring && !options.clock.sendsMessages { return plain }
+        return try CompressedMean(
+            CodecConfiguration(parsing: "nonzeros"), by: .coded(coded), hasFeedback: false, isChosen: plain.isChosen,
+            for: self)
     }
 
     /// The mean or robust rule for a round in which `clients` clients each send a vector.
@@ -64,6 +73,7 @@ extension RunPlan {
     /// An uncompressed sum through the collective that the options name. See `allReduce` for the default and the
     /// errors.
     func plainSum(parts: Int = 1) throws(InputError) -> PlainSum {
+        // If the options name no collective, a modelled network gets the one that is fastest on it.
         if let cost = networkOfChoice {
             return PlainSum(fastestSum(over: cost, parts: parts), isChosen: true, for: self)
         }
@@ -73,7 +83,7 @@ extension RunPlan {
 
     /// The compressed mean for an algorithm whose codec is optional. A biased codec gets error feedback, unless the
     /// algorithm compresses whole models, whose errors do not accumulate.
-    private func chosen(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
+    private func meanThroughOptionalCodec(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
         let isBiased = try codec.needsFeedback(count: problem.parameterCount)
         return try compressedMean(codec, hasFeedback: isBiased && options.algorithm.facts.averaged != nil)
     }
@@ -88,7 +98,7 @@ extension RunPlan {
         insteadOfOthers: String = "", hasFeedback: Bool
     ) throws(InputError) -> CompressedMean {
         var routes = collectives.map(ExchangeRoute.coded)
-        var standard = routes[0]
+        var fallback = routes[0]
         if collectives.contains(.natural) {
             if let hierarchy = try hierarchy() {
                 return try CompressedMean(
@@ -96,14 +106,15 @@ extension RunPlan {
             }
             routes.append(.allGather)
             if codec.isSummable {
+                // `direct` needs shared memory, which a modelled clock does not have.
                 let plain = AllReduceAlgorithm.allCases.filter { $0 != .direct || !options.clock.kind.isModel }
                 routes += plain.map(ExchangeRoute.summed)
             }
-            standard = .usual(forLayered: try layered(codec)?.makeCodec(count: problem.parameterCount)) ?? standard
+            fallback = .usual(forLayered: try layered(codec)?.makeCodec(count: problem.parameterCount)) ?? fallback
         }
         let name = try collectiveName(among: routes.map(\.name), or: insteadOfOthers)
         return try CompressedMean(
-            codec, by: routes.first { $0.name == name } ?? standard, hasFeedback: hasFeedback, for: self)
+            codec, by: routes.first { $0.name == name } ?? fallback, hasFeedback: hasFeedback, for: self)
     }
 
     /// Describes the exchange of a vector of d floats, such as the model or a gradient, through `collective`.
@@ -117,19 +128,21 @@ extension RunPlan {
     /// steps. With `steps`, the lists hold the changes of that many local steps. Otherwise they hold gradients.
     func reducerOfSparseSteps(changesOf steps: Int? = nil) throws(InputError) -> any Reducer {
         let dense = try reducer()
-        let isModel = options.clock.kind.isModel
+        let isModelled = options.clock.kind.isModel
         let mayList = !options.exchange.sendsZeros && (!timesNonzeros || dense.isExact)
         guard mayList, reducerSettings.isEmpty, options.exchange.collective != Pattern.allGather.rawValue else {
             return dense
         }
         let plain = try plainSum()
+        // Many threads that sum gradients directly share one model, of which each owns a part: see `OwnedSum`.
         let hasOwners =
             steps == nil && hasLockedWindows && workers >= OwnedSum.fewestWorkers
             && plain.name == AllReduceAlgorithm.direct.rawValue
-        // An owner handles its own list and about as many entries of others.
-        guard let rows = listedRows(listing: hasOwners ? 2 : workers.multiplied(by: steps ?? 1)) else { return dense }
+        // An owner handles its own list and about as many entries of others. Otherwise a worker handles all lists.
+        let listsPerWorker = hasOwners ? 2 : workers.multiplied(by: steps ?? 1)
+        guard let rows = listedRows(listing: listsPerWorker) else { return dense }
         let lists = ListSum(
-            rows, by: plain, pricedAs: isModel ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
+            rows, by: plain, pricedAs: isModelled ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
         return hasOwners ? try OwnedSum(rows, like: lists) : lists
     }
 }

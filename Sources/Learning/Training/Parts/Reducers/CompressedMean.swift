@@ -29,7 +29,7 @@ struct CompressedMean: Reducer {
         elements = plan.problem.parameterCount
         self.isChosen = isChosen
         self.plan = plan
-        if collective == .natural { _ = try average(rank: 0) }
+        if collective == .natural { _ = try newAverage(rank: 0) }
     }
 
     var terms: Int { 1 }
@@ -42,7 +42,7 @@ struct CompressedMean: Reducer {
         return resized
     }
 
-    private func average(rank: Int) throws(InputError) -> CompressedAverage {
+    private func newAverage(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
             scheme, elements: elements, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.codecTime(of: codec))
@@ -54,11 +54,11 @@ struct CompressedMean: Reducer {
 
     /// Like `makeReduction`, but returns the concrete type, for algorithms that need more than a `Reduction` offers.
     func makeAverage(for worker: RankWorker) throws(InputError) -> CompressedAverage {
-        let average = try average(rank: worker.rank)
+        let average = try newAverage(rank: worker.rank)
         worker.coded = average
         worker.average = average
         // Count the memory in which `figures` sums the residuals in double precision.
-        if hasFeedback && worker.rank == 0 { try MemoryCount.add(8, times: elements) }
+        if hasFeedback && worker.rank == 0 { try MemoryCount.add(MemoryLayout<Double>.size, times: elements) }
         return average
     }
 
@@ -68,6 +68,7 @@ struct CompressedMean: Reducer {
         guard hasFeedback else { return [] }
         var omega = [Double](repeating: 0, count: plan.problem.parameterCount)
         for worker in workers { worker.average?.addResiduals(to: &omega) }
+        // Add the residuals that other processes have reported.
         for other in workers.map(\.reported.residuals) where !other.isEmpty { omega = zip(omega, other).map(+) }
         let squares = omega.reduce(0) { $0 + $1 * $1 }
         guard squares.isFinite else { return [] }
@@ -82,17 +83,20 @@ struct CompressedMean: Reducer {
 
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { shape(isPush: true, then: [pull]) }
 
+    /// With `isPush`, the result only reaches the servers. Before a run, messages are assumed to have typical sizes.
     private func shape(isPush: Bool, then laterPrograms: [any RankPrograms]) -> ExchangeShape {
         var shape = ExchangeShape(name: scheme.route.name, pattern: scheme.route.pattern)
         shape.chosenCollective = isChosen ? scheme.route.name : nil
         if case .hierarchical = scheme.route { shape.pairs = 2 * plan.workers }
-        shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
+        shape.bytes = (try? newAverage(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
         let chunks = collective.pattern?.chunks(workers: plan.workers) ?? 1
-        shape.coding = MessageCoding(codec: codec, length: (elements + chunks - 1) / chunks, hasFeedback: hasFeedback)
+        let longestChunk = (elements + chunks - 1) / chunks
+        shape.coding = MessageCoding(codec: codec, length: longestChunk, hasFeedback: hasFeedback)
+        // The other collectives encode a sum of decoded vectors again.
         shape.coding?.hasTwoStages = collective != .natural
         shape.programs = { worker, coding in
-            guard let average = worker?.average ?? (try? average(rank: 0)) else { return laterPrograms }
+            guard let average = worker?.average ?? (try? newAverage(rank: 0)) else { return laterPrograms }
             let programs = average.programs(
                 isPush: isPush, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors,
                 isTypical: worker == nil)

@@ -12,6 +12,7 @@ internal import SwitchModel
 /// clock lets each exchange begin when its layer would have been ready: see `LayerSizes`.
 struct LayerwiseSum: Reducer, Reduction {
     private let ranges: [Range<Int>]
+    /// For each exchange, the share of the gradient's computing time that it waits for, after that of the one before.
     private let shares: [Double]
     private let overlaps: Bool
     private let whole: PlainSum
@@ -30,8 +31,8 @@ struct LayerwiseSum: Reducer, Reduction {
 
     var exchange: ExchangeShape {
         var shape = whole.exchange
-        let parts = ranges.compactMap { whole.shape(elements: $0.count).programs }
-        if !parts.isEmpty { shape.programs = { worker, coding in parts.flatMap { $0(worker, coding) } } }
+        let layers = ranges.compactMap { whole.shape(elements: $0.count).programs }
+        if !layers.isEmpty { shape.programs = { worker, coding in layers.flatMap { $0(worker, coding) } } }
         shape.computeShares = shares
         shape.note = "\(ranges.count) layers are exchanged one by one, \(overlaps ? "during" : "after") backpropagation"
         return shape

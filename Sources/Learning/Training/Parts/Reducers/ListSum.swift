@@ -7,11 +7,11 @@ internal import Platform
 
 /// The sum of lists of nonzeros, for ranks that take sparse steps.
 struct ListSum: Reducer {
-    private let rows: any ListsGradients
+    private let problem: any ListsGradients
     private let plain: PlainSum
-    /// The reducer whose bytes and times a modelled clock charges; nil on the other clocks.
+    /// The dense reducer whose bytes and times a modelled clock charges; nil on other clocks, and with `pricesLists`.
     private let priced: (any Reducer)?
-    /// Whether a modelled clock charges for the lists themselves, because `priced` would send their zeros.
+    /// Whether a modelled clock charges for the lists themselves: the run omits zeros, but the dense reducer would not.
     private let pricesLists: Bool
     /// The number of steps whose changes a list holds; nil if it holds a gradient.
     private let changedSteps: Int?
@@ -19,10 +19,10 @@ struct ListSum: Reducer {
     private let isBetweenThreads: Bool
 
     init(
-        _ rows: any ListsGradients, by plain: PlainSum, pricedAs priced: (any Reducer)?, omitsZeros: Bool,
+        _ problem: any ListsGradients, by plain: PlainSum, pricedAs priced: (any Reducer)?, omitsZeros: Bool,
         changedSteps: Int?, for plan: RunPlan
     ) {
-        self.rows = rows
+        self.problem = problem
         self.plain = plain
         pricesLists = omitsZeros && priced?.isExact == true
         self.priced = pricesLists ? nil : priced
@@ -31,7 +31,7 @@ struct ListSum: Reducer {
         isBetweenThreads = plan.hasLockedWindows
     }
 
-    var listedRows: (any ListsGradients)? { rows }
+    var listedRows: (any ListsGradients)? { problem }
     var terms: Int { plain.terms }
     var isExact: Bool { true }
 
@@ -44,6 +44,7 @@ struct ListSum: Reducer {
         shape.sendsLists = true
         // The sizes of lists cannot be predicted.
         if pricesLists { shape.programs = nil }
+        // Without other information, assume that each of the N workers sends to all others.
         if shape.pattern == nil && shape.pairs == nil { shape.pairs = terms * (terms - 1) }
         // Each list is in flight only once, and all of them together are shorter than one dense vector.
         shape.mostUnderWay = 1
@@ -55,9 +56,9 @@ struct ListSum: Reducer {
         let width = steps.own.width
         if changedSteps != nil { steps.changes = SparseVector(width: width) }
         let average = try priced?.compressed?.makeAverage(for: worker)
+        let price: SparseSum.Price = average.map(SparseSum.Price.nonzeros) ?? (pricesLists ? .list : .dense)
         let sum = SparseSum(
-            by: plain.collective, elements: elements, width: width, workers: terms,
-            price: average.map(SparseSum.Price.nonzeros) ?? (pricesLists ? .list : .dense),
+            by: plain.collective, elements: elements, width: width, workers: terms, price: price,
             isBetweenThreads: isBetweenThreads)
         steps.allocateSum = { [terms, minibatches = changedSteps ?? 1, changes = steps.changes] entries in
             changes?.allocate(entries: minibatches * entries)
@@ -72,11 +73,13 @@ struct ListSum: Reducer {
         let sum: SparseSum
         /// Sums other vectors than the rank's gradient and model.
         let plain: PlainSum
+        /// Whether a single worker may apply its list unmerged, which rounds differently than the merged list.
         let mayRoundDifferently: Bool
 
         func reduce(
             _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
         ) throws {
+            // The dense gradient only stands for the list in `steps.own`.
             guard vector === worker.gradient else {
                 return try plain.reduce(vector, of: worker, step: t, stepSize: stepSize, over: communicator)
             }
@@ -95,6 +98,7 @@ struct ListSum: Reducer {
             guard let changes = steps.changes else { preconditionFailure("the reducer was made for gradients") }
             let x = unsafe worker.x.floats.baseAddress!
             communicator.unpriced {
+                // `touched` must learn of every entry of x that changes, here and below.
                 unsafe steps.touched?.append(splitting: changes.entries)
                 unsafe changes.undo(in: x)
                 if let weight = worker.weightOfModel { changes.scale(by: weight) }

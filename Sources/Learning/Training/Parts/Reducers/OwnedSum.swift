@@ -41,16 +41,19 @@ struct OwnedSum: Reducer {
 
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
         guard let steps = worker.sparse else { preconditionFailure("lists need an algorithm that steps sparsely") }
+        // The entries of all workers' gradients that fall into this rank's part of x.
         let owned = SparseVector(width: steps.own.width)
         steps.share = (board.owners, worker.rank)
         // The entries of several floats are merged before they travel, as in `SparseSum`.
         if owned.width > 1 { steps.mergeEntries() }
         steps.allocateSum = { [board, rank = worker.rank] entries in
             board.allocate(entries: entries, of: rank)
-            // An owner of frequent features gets more than the mean.
+            // An owner of frequent features gets more than the mean, so leave room for three times as much.
             owned.allocate(entries: 3 * entries)
         }
-        try MemoryCount.add(5 * 4 * (owned.width + 1), times: steps.usualEntries)
+        // Count five times the usual entries: the rank's own list, its copy on the board, and three for `owned`.
+        let bytesPerEntry = 4 * (owned.width + 1)
+        try MemoryCount.add(5 * bytesPerEntry, times: steps.usualEntries)
         return Member(steps: steps, board: board, owned: owned)
     }
 

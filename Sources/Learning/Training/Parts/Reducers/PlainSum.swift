@@ -66,7 +66,7 @@ struct PlainSum: Reducer, Reduction {
     }
 
     func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
-        if worker.sparse != nil { worker.countPass() }
+        if worker.sparse != nil { worker.countPass() }  // Sparse runs count their passes over the whole model.
         worker.weigh(worker.x)
         try sum(worker.x, in: 0..<worker.x.count, over: communicator)
         worker.x.scale(by: share)

@@ -13,6 +13,7 @@ struct RobustMean: Reducer {
     private let attack: ByzantineAttack?
     private let note: String
     private let rule: any RobustRule
+    /// The problem with flipped labels, on which Byzantine workers train; nil without that attack.
     private let poisoned: (any MinibatchProblem)?
     private let plan: RunPlan
     /// The length of the vectors; nil if they are as long as the model.
@@ -49,6 +50,7 @@ struct RobustMean: Reducer {
         if let attack, let poisoned, (plan.workers - attack.liars..<plan.workers).contains(worker.rank) {
             worker.minibatches.source = try poisoned.makeGradients(batchSize: plan.options.batchSize)
         }
+        // Only the server needs buffers. Its gradient serves as scratch space, unless the vectors have another length.
         return try RobustReduction(
             rule: rule, attack: attack, seed: plan.options.seed,
             received: worker.makeVectors(worker.isServer ? plan.workers : 0, count: elements),

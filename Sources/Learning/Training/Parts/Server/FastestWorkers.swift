@@ -55,8 +55,8 @@ struct FastestWorkers {
         while let step = try server.nextStep() {
             var isEnough = false
             while !isEnough {
-                isEnough = try unsafe communicator.receiveNumbered(from: workers) { n, t, gradient in
-                    unsafe t == step.t && accept(n, gradient)
+                isEnough = try unsafe communicator.receiveNumbered(from: workers) { rank, gradientStep, gradient in
+                    unsafe gradientStep == step.t && accept(rank, gradient)
                 }
             }
             update(step)
@@ -73,11 +73,11 @@ struct FastestWorkers {
         while let step = try worker.nextStep() {
             func follow(_ message: UnsafeRawBufferPointer) { unsafe traffic.follow(message, step, on: worker) }
             if try unsafe communicator.tryReceive(from: worker.server, follow) != nil {
+                // The server has already finished this step without this worker.
                 worker.skipGradient()
             } else {
-                if try worker.computeGradient(untilMessageFrom: worker.server) {
-                    try traffic.sendGradient(of: worker, step: step.t, over: communicator)
-                }
+                let finishedInTime = try worker.computeGradient(untilMessageFrom: worker.server)
+                if finishedInTime { try traffic.sendGradient(of: worker, step: step.t, over: communicator) }
                 try unsafe communicator.receive(from: worker.server, follow)
             }
         }

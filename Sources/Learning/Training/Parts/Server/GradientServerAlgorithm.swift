@@ -16,7 +16,7 @@ protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, Gradien
     /// Whether `apply` looks at the model that was read. Default: false.
     var needsReadModel: Bool { get }
 
-    /// The server's part of an update: applies g, which was computed at `read`, to x.
+    /// The server's part of an update: applies g to x. g was computed at the model `read`, `tau` updates ago.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64)
 
     /// The same for a gradient at a few coordinates, which is in a `slot` of `rows`. `read` is the vector that was
@@ -41,8 +41,10 @@ extension GradientServerAlgorithm {
     /// The staleness for which the automatic step size is chosen. If the step size already falls with the staleness, a
     /// smaller staleness is assumed.
     func stepFacts(workers: Int) -> StepFacts {
-        let tau = min(workers.multiplied(by: layout.pipelined) - 1, largestStaleness ?? .max)
-        return StepFacts(staleness: Double(tau) * Double(delayed.size(1, tau: UInt64(tau))))
+        let otherGradientsInFlight = workers.multiplied(by: layout.pipelined) - 1
+        let tau = min(otherGradientsInFlight, largestStaleness ?? .max)
+        let stepFactor = delayed.size(1, tau: UInt64(tau))
+        return StepFacts(staleness: Double(tau) * Double(stepFactor))
     }
 
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
@@ -56,8 +58,8 @@ extension GradientServerAlgorithm {
         rows.descend(x, delayed.size(stepSize, tau: tau), slot)
     }
 
-    /// The ratings, if `RatingLink` can make the run's steps: plain ones along single ratings in shared memory, which
-    /// nothing compares or times.
+    /// The ratings, if `RatingLink` can make the run's steps. They must be plain SGD steps along single ratings in
+    /// shared memory, and the run must not probe, trace or replay them.
     private var singleRatings: RatingsProblem? {
         let options = plan.options
         guard !needsReadModel, serverStateCount == 0, plan.hasLockedWindows, optimizer.hasNoOptimizer,
@@ -120,7 +122,9 @@ extension GradientServerAlgorithm {
 
 /// The state of a worker that pushes gradients to a server: its gradients, in the form of the `GradientStore`.
 package struct OutgoingGradients {
+    /// For a linear model: one derivative for each row.
     var steps: SparseSteps?
+    /// For other sparse gradients: their values at the coordinates that the rows touch.
     var rows: SparseGradients?
     /// For single ratings: room for the parameters of one user and one item.
     var rating: Vector?

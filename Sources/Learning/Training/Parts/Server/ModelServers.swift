@@ -28,6 +28,7 @@ struct ModelServers: Sendable {
     let servers: Int
     /// The relative size of each server's chunk.
     private let split: [Int]
+    /// The number of gradients that a worker may have in flight.
     let pipelined: Int
     /// The number of pieces of each server's chunk; 1 if updates are atomic.
     let pieces: Int
@@ -45,31 +46,39 @@ struct ModelServers: Sendable {
 
     init(_ settings: inout NamedSettings) throws(InputError) {
         let place = settings.place
-        let text = settings.take("split")
-        let shares = text.map { $0.split(separator: ":", omittingEmptySubsequences: false).map { Int($0) } }
-        if let text, let shares, shares.contains(where: { !(1...1_000_000).contains($0 ?? 0) }) {
-            throw InputError(at: place, found: "split=\(text)", expected: "whole numbers from 1, such as split=4:2:1:1")
-        }
+        let splitText = settings.take("split")
+        let shares = try splitText.map { text throws(InputError) in try Self.parseSplit(text, at: place) }
         servers = try settings.integer("servers", default: 1, in: 1...1_024)
-        if let text, let shares, shares.count != servers {
+        if let splitText, let shares, shares.count != servers {
             throw InputError(
-                at: place, found: "split=\(text) for \(servers) servers", expected: "one number for each server")
+                at: place, found: "split=\(splitText) for \(servers) servers", expected: "one number for each server")
         }
-        split = shares?.compactMap(\.self) ?? Array(repeating: 1, count: servers)
+        split = shares ?? Array(repeating: 1, count: servers)
         pipelined = try settings.integer("pipelined", default: 1, in: 1...1_024)
+        pieces = try Self.readPieces(&settings)
+        lock = try settings.choice("lock", ServerLock.self)
+    }
+
+    private static func parseSplit(_ text: String, at place: String) throws(InputError) -> [Int] {
+        let fields = text.split(separator: ":", omittingEmptySubsequences: false)
+        let shares = fields.compactMap { Int($0) }.filter { (1...1_000_000).contains($0) }
+        if shares.count == fields.count { return shares }
+        throw InputError(at: place, found: "split=\(text)", expected: "whole numbers from 1, such as split=4:2:1:1")
+    }
+
+    /// Reads the settings `atomic` and `pieces`. Returns 1 for atomic updates.
+    private static func readPieces(_ settings: inout NamedSettings) throws(InputError) -> Int {
         enum Answer: String, CaseIterable { case yes, no }
         let isAtomic = try settings.choice("atomic", Answer.self) == .yes
-        let pieces = settings.take("pieces")
-        if let pieces, isAtomic {
+        guard let text = settings.take("pieces") else { return isAtomic ? 1 : 8 }
+        if isAtomic {
             throw InputError(
-                at: place, found: "pieces=\(pieces) without atomic=no", expected: "both settings together")
+                at: settings.place, found: "pieces=\(text) without atomic=no", expected: "both settings together")
         }
-        guard let count = Int(pieces ?? "8"), (2...1_024).contains(count) else {
-            throw InputError(
-                at: place, found: "pieces=\(pieces ?? "")", expected: "pieces from 2 to 1024")
+        guard let count = Int(text), (2...1_024).contains(count) else {
+            throw InputError(at: settings.place, found: "pieces=\(text)", expected: "pieces from 2 to 1024")
         }
-        self.pieces = isAtomic ? 1 : count
-        lock = try settings.choice("lock", ServerLock.self)
+        return count
     }
 
     /// The same servers with the lock that suits the run.
@@ -85,7 +94,7 @@ struct ModelServers: Sendable {
     /// Whether this is the asgd of section 4.1 of the book: one server, atomic updates, and no pipelining.
     var isSingleWindow: Bool { servers == 1 && pipelined == 1 && pieces == 1 }
 
-    /// The number of windows: one for each piece.
+    /// The number of windows, the vectors that servers expose to workers: one for each piece.
     var windowCount: Int { servers * pieces }
 
     /// The range of parameters of each window, server by server.
@@ -100,10 +109,9 @@ struct ModelServers: Sendable {
             let end = totalShares.dividingFullWidth(parameters.multipliedFullWidth(by: sharesSoFar)).quotient
             let count = end - begin
             for piece in 0..<pieces {
-                chunks.append(
-                    ModelChunk(
-                        server: server,
-                        range: begin + count * piece / pieces..<begin + count * (piece + 1) / pieces))
+                let pieceBegin = begin + count * piece / pieces
+                let pieceEnd = begin + count * (piece + 1) / pieces
+                chunks.append(ModelChunk(server: server, range: pieceBegin..<pieceEnd))
             }
             begin = end
         }

@@ -11,6 +11,7 @@ internal import Messaging
     private let shape: MatrixFactorisation
     private let ratings: UnsafePointer<Rating>
     private let sampler: RowSampler
+    /// The weight of this worker's rows, which multiplies each gradient.
     private let weight: Float
     private let penalty: Float
     /// The user's factors, the item's factors and both biases, as they were read from the server.
@@ -39,11 +40,11 @@ internal import Messaging
         super.init(algorithm, worker, OutgoingGradients(), over: communicator)
     }
 
-    /// The number of parameters that a rating touches.
-    private var floats: Int { 2 &* shape.factors &+ 2 }
+    /// The number of parameters that a rating touches: the factors and the bias of its user and of its item.
+    private var floatsPerRating: Int { 2 &* shape.factors &+ 2 }
 
     override func read(beforePorts: Bool) throws {
-        readVersion = try server.pull(floats: floats, when: readCondition) {
+        readVersion = try server.pull(floats: floatsPerRating, when: readCondition) {
             unsafe readNext(from: $0.floats.baseAddress!)
         }
         finishPull()
@@ -52,9 +53,9 @@ internal import Messaging
     override func computeGradient() throws {
         current = next
         next = unsafe ratings[sampler.nextRow()]
-        let count = shape.factors
-        let product = unsafe factorProduct(atomics(copy), atomics(copy + count), count)
-        let biases = unsafe copy[2 &* count] + copy[2 &* count &+ 1]
+        let factorCount = shape.factors
+        let product = unsafe factorProduct(atomics(copy), atomics(copy + factorCount), factorCount)
+        let biases = unsafe copy[2 &* factorCount] + copy[2 &* factorCount &+ 1]
         error = product + (shape.biasUnit * biases + shape.mean) - current.value
         worker.note(finite: error.isFinite)
     }
@@ -64,12 +65,12 @@ internal import Messaging
         let hasCondition = readCondition != nil
         var readsNow = true
         let waitStamp = worker.beginWait(for: server)
-        let (t, isUpdate) = try server.post(byteCount: 4 &* floats) { vector, t in
+        let (t, isUpdate) = try server.post(byteCount: 4 &* floatsPerRating) { vector, t in
             worker.endWait(waitStamp)
             let x = unsafe vector.floats.baseAddress!
             let isAccepted = t - readVersion < bound
             if isAccepted && error.isFinite {
-                unsafe step(x, delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion))
+                unsafe applyCurrent(x, delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion))
             }
             if hasCondition { readsNow = pushMayRead }
             if readsNow { unsafe readNext(from: x) }
@@ -84,34 +85,36 @@ internal import Messaging
     @inline(__always) private func readNext(from x: UnsafeMutablePointer<Float>) {
         let user = Int(next.user)
         let item = Int(next.item)
-        let count = shape.factors
-        let users = unsafe x + user &* count
-        let items = unsafe x + (shape.itemFactors &+ item &* count)
+        let factorCount = shape.factors
+        let userFactors = unsafe x + user &* factorCount
+        let itemFactors = unsafe x + (shape.itemFactors &+ item &* factorCount)
         let copy = unsafe copy
         // Copy by hand, because two calls of memmove would take a tenth of an update's time.
         var k = 0
-        while k &+ 8 <= count {
-            unsafe store(loadEightFloats(users + k), at: copy + k)
-            unsafe store(loadEightFloats(items + k), at: copy + count + k)
+        while k &+ 8 <= factorCount {
+            unsafe store(loadEightFloats(userFactors + k), at: copy + k)
+            unsafe store(loadEightFloats(itemFactors + k), at: copy + factorCount + k)
             k &+= 8
         }
-        for k in k..<count {
-            unsafe copy[k] = users[k]
-            unsafe copy[count &+ k] = items[k]
+        for k in k..<factorCount {
+            unsafe copy[k] = userFactors[k]
+            unsafe copy[factorCount &+ k] = itemFactors[k]
         }
-        unsafe copy[2 &* count] = x[shape.userBiases &+ user]
-        unsafe copy[2 &* count &+ 1] = x[shape.itemBiases &+ item]
+        unsafe copy[2 &* factorCount] = x[shape.userBiases &+ user]
+        unsafe copy[2 &* factorCount &+ 1] = x[shape.itemBiases &+ item]
     }
 
-    @inline(__always) private func step(_ x: UnsafeMutablePointer<Float>, _ size: Float) {
+    /// Makes the step along the rating `current` in the server's model.
+    @inline(__always) private func applyCurrent(_ x: UnsafeMutablePointer<Float>, _ size: Float) {
         let user = Int(current.user)
         let item = Int(current.item)
-        let count = shape.factors
-        unsafe move(x + user &* count, from: copy, along: copy + count, size)
-        unsafe move(x + (shape.itemFactors &+ item &* count), from: copy + count, along: copy, size)
-        let ofBias = error * shape.biasUnit
-        unsafe x[shape.userBiases &+ user].addProduct(-size, weight * (ofBias + penalty * copy[2 &* count]))
-        unsafe x[shape.itemBiases &+ item].addProduct(-size, weight * (ofBias + penalty * copy[2 &* count &+ 1]))
+        let factorCount = shape.factors
+        unsafe move(x + user &* factorCount, from: copy, along: copy + factorCount, size)
+        unsafe move(x + (shape.itemFactors &+ item &* factorCount), from: copy + factorCount, along: copy, size)
+        let biasError = error * shape.biasUnit
+        let biasStart = 2 &* factorCount
+        unsafe x[shape.userBiases &+ user].addProduct(-size, weight * (biasError + penalty * copy[biasStart]))
+        unsafe x[shape.itemBiases &+ item].addProduct(-size, weight * (biasError + penalty * copy[biasStart &+ 1]))
     }
 
     /// Updates the factors `x` of a user or an item. `own` is the copy of them that was read, and `other` is the copy
@@ -123,17 +126,17 @@ internal import Messaging
         let error = error
         let penalty = penalty
         let weight = weight
-        let count = shape.factors
+        let factorCount = shape.factors
         var k = 0
-        while k &+ 8 <= count {
-            let a = unsafe loadEightFloats(own + k)
-            let b = unsafe loadEightFloats(other + k)
+        while k &+ 8 <= factorCount {
+            let ownFactors = unsafe loadEightFloats(own + k)
+            let otherFactors = unsafe loadEightFloats(other + k)
             let old = unsafe loadEightFloats(x + k)
-            let gradient: SIMD8<Float> = error * b + penalty * a
+            let gradient: SIMD8<Float> = error * otherFactors + penalty * ownFactors
             unsafe store(old.addingProduct(-size, weight * gradient), at: x + k)
             k &+= 8
         }
-        for k in k..<count { unsafe x[k].addProduct(-size, weight * (error * other[k] + penalty * own[k])) }
+        for k in k..<factorCount { unsafe x[k].addProduct(-size, weight * (error * other[k] + penalty * own[k])) }
     }
 }
 

@@ -18,6 +18,7 @@ final class RemoteLink: ServerLink {
     }
 
     override func push(below bound: UInt64) throws {
+        // The server's answer. It stays nil if the window takes no more updates.
         var receipt: Window.Receipt?
         server.send(worker.gradient, read: readVersion, below: bound) { receipt = $0 }
         try communicator.awaitPosted(atMost: 0)
@@ -44,6 +45,8 @@ struct ServerRule: WindowRule {
 
     func noteRead(of x: Vector, by rank: Int) { if !reads.isEmpty { reads[rank].copy(from: x) } }
 
+    /// Applies g. An update may take several gradients: `part` is the index of g among them, and `isUpdate` says
+    /// whether g was the last.
     func apply(
         _ g: Vector, from rank: Int, to x: Vector, serverState: Vector, t: UInt64, tau: UInt64
     ) -> (isUpdate: Bool, part: Int) {
@@ -52,11 +55,10 @@ struct ServerRule: WindowRule {
             algorithm.optimizer.descend(x, chunk: chunk, along: g, size)
             return (true, 0)
         }
-        let group = algorithm.gradientsPerUpdate
-        let part = group > 1 ? algorithm.collectedGradients(in: serverState) : 0
-        algorithm.apply(
-            g, of: reads.isEmpty ? x : reads[rank], to: x, serverState: serverState, schedule.stepSize(ofUpdate: t),
-            tau: tau)
-        return (part == group - 1, part)
+        let gradientsPerUpdate = algorithm.gradientsPerUpdate
+        let part = gradientsPerUpdate > 1 ? algorithm.collectedGradients(in: serverState) : 0
+        let readModel = reads.isEmpty ? x : reads[rank]
+        algorithm.apply(g, of: readModel, to: x, serverState: serverState, schedule.stepSize(ofUpdate: t), tau: tau)
+        return (part == gradientsPerUpdate - 1, part)
     }
 }

@@ -44,6 +44,7 @@ final class ReplayLink: ServerLink {
             chosen = minibatch + 1
             return try super.read(beforePorts: false)
         }
+        // Each choice replaces the one before, so only the rows of `minibatch` remain.
         for _ in chosen...minibatch { steps.chooseNext(worker.sampler) }
         chosen = minibatch + 1
         try server.pull(floats: 0) { x in
@@ -66,7 +67,9 @@ final class ReplayLink: ServerLink {
     /// before this worker's next read.
     override func push(below bound: UInt64) throws {
         let nextRead = computed < positions.count ? nextReadSecond : .max
-        while computed - applied == pipelined || (applied < computed && 2 * positions[applied] < nextRead) {
+        while applied < computed {
+            let isPipelineFull = computed - applied == pipelined
+            guard isPipelineFull || 2 * positions[applied] < nextRead else { break }
             try apply(at: positions[applied])
             applied += 1
         }
@@ -74,13 +77,16 @@ final class ReplayLink: ServerLink {
 
     /// The time in the timetable at which this worker reads the model for its next gradient.
     private var nextReadSecond: Int {
-        2 * gradientsPerUpdate * (positions[computed] / gradientsPerUpdate - Int(updates[positions[computed]].tau))
+        let position = positions[computed]
+        let version = position / gradientsPerUpdate - Int(updates[position].tau)
+        // Each gradient that went into this version takes two seconds of the timetable.
+        return 2 * gradientsPerUpdate * version
     }
 
-    private func apply(at place: Int) throws {
-        try wait(until: 2 * place + 1)
-        let update = updates[place]
-        let part = place % gradientsPerUpdate
+    private func apply(at position: Int) throws {
+        try wait(until: 2 * position + 1)
+        let update = updates[position]
+        let part = position % gradientsPerUpdate
         let tau = UInt64(update.tau)
         let (t, isUpdate) = try server.post(byteCount: 0) { x, _ in
             if let steps = gradients.steps {

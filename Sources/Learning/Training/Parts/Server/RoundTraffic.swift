@@ -7,7 +7,7 @@ internal import Platform
 
 /// The form in which gradients reach the server, and in which its step returns to the workers.
 protocol RoundTraffic {
-    /// Sends the worker's gradient, after the number of its step.
+    /// Sends the worker's gradient, preceded by the number of its step.
     func sendGradient(of worker: RankWorker, step t: UInt64, over communicator: Communicator) throws
     /// Adds a gradient that has arrived to the server's sum. The first one of a step replaces the sum.
     func add(_ gradient: UnsafeRawBufferPointer, isFirst: Bool, to server: RankWorker)

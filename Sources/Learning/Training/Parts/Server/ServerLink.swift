@@ -6,6 +6,9 @@ internal import Platform
 /// One worker's link to the parameter server. An algorithm calls `pull` to read the model, and `push` to apply a
 /// gradient.
 ///
+/// A server holds the model in a window: a vector whose version t counts its updates. If a gradient was computed at
+/// version D(t) and is applied at version t, its staleness is tau = t - D(t).
+///
 /// This class handles a model in a single window. Subclasses handle the other cases, such as several servers
 /// (`StreamLink`) or linear models on sparse rows (`SparseLink`), so an algorithm's loop is the same for all.
 /// `GradientServerAlgorithm.connect` chooses the class.
@@ -16,6 +19,7 @@ internal import Platform
 @safe class ServerLink {
     final let worker: RankWorker
     final let algorithm: any GradientServerAlgorithm
+    /// How the step size depends on tau.
     final let delayed: DelayedStep
     final let server: Window
     /// The number of gradients in an update.
@@ -39,12 +43,12 @@ internal import Platform
     private let pricesWholeVectors: Bool
     /// The number of floats of a message.
     private var messageFloats: Int
-    /// The slot of `sparse` with the current minibatch.
+    /// The slot of `sparse` with the current minibatch, 0 or 1. The other slot is for the next minibatch.
     private var slot = 0
     /// Whether `computeGradient` has already chosen the rows of the next minibatch.
-    private var hasChosenRows = false
+    private var hasChosenNextRows = false
     /// The number of floats that those rows read.
-    private var nextFloats = 0
+    private var nextMessageFloats = 0
     /// The model and the server's sum of gradients, if they exceed the cache. The addresses serve only to prefetch.
     private var prefetched: (model: UnsafePointer<Float>?, sum: UnsafePointer<Float>?)
     /// Whether the next `pull` should tell the recorder that all later reads come right after this worker's own
@@ -74,7 +78,7 @@ internal import Platform
     }
 
     /// Reads the model, at version D(t), unless the last push has read it. Waits until `readCondition` holds.
-    /// `beforePorts` is as in `Window.pull`.
+    /// With `beforePorts`, a modelled clock reads the model at once, and not when the network's ports become free.
     @inline(__always) final func pull(beforePorts: Bool = false) throws {
         if !hasReadModel { try read(beforePorts: beforePorts) }
     }
@@ -82,13 +86,14 @@ internal import Platform
     /// The part of `pull` that asks the server.
     func read(beforePorts: Bool) throws {
         if let sparse {
-            if !hasChosenRows {
+            // Only the coordinates of the minibatch are read, so its rows must be chosen first.
+            if !hasChosenNextRows {
                 let floats = sparse.choose(worker.sampler, slot)
                 if !pricesWholeVectors { messageFloats = floats }
             }
             readVersion = try server.pull(floats: messageFloats, beforePorts: beforePorts, when: readCondition) {
                 sparse.copy(slot, from: $0, to: worker.x)
-                if readsAhead && !hasChosenRows { noteAddresses(of: $0) }
+                if readsAhead && !hasChosenNextRows { noteAddresses(of: $0) }
             }
         } else {
             readVersion = try server.pull(into: worker.x, beforePorts: beforePorts, when: readCondition)
@@ -118,23 +123,25 @@ internal import Platform
     /// Computes the gradient of the next minibatch at the model that was read, outside every lock.
     func computeGradient() throws {
         guard let sparse else { return try worker.computeGradient() }
+        let nextSlot = 1 - slot
         if readsAhead {
             // The parameters of the next rows arrive from memory while this gradient is computed.
-            nextFloats = sparse.choose(worker.sampler, 1 - slot)
-            hasChosenRows = true
-            if let model = unsafe prefetched.model { unsafe sparse.prefetch(1 - slot, in: model) }
+            nextMessageFloats = sparse.choose(worker.sampler, nextSlot)
+            hasChosenNextRows = true
+            if let model = unsafe prefetched.model { unsafe sparse.prefetch(nextSlot, in: model) }
             if let sum = unsafe prefetched.sum { unsafe sparse.prefetch(slot, in: sum) }
         }
         try worker.computeTimed { sparse.computeAtCopy(slot, in: ownModel, gradient) }
-        if readsAhead { sparse.prefetchState(1 - slot) }
+        if readsAhead { sparse.prefetchState(nextSlot) }
     }
 
     /// Applies the gradient under the server's lock, as update t of the model, and records its staleness tau = t -
     /// D(t). The server drops the gradient if tau is `bound` or more.
     func push(below bound: UInt64) throws {
+        // The gradient's index among those of its update. Only the last of them advances the version.
         var part = 0
         var readsNow = false
-        let nextSlot = hasChosenRows ? 1 - slot : slot
+        let nextSlot = hasChosenNextRows ? 1 - slot : slot
         let waitStamp = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 * messageFloats) { x, t in
             worker.endWait(waitStamp)
@@ -154,7 +161,7 @@ internal import Platform
         }
         record(part: part, of: t, isUpdate, below: bound)
         slot = nextSlot
-        if hasChosenRows { messageFloats = nextFloats }
+        if hasChosenNextRows { messageFloats = nextMessageFloats }
         hasReadModel = readsNow
         readVersion = isUpdate ? t + 1 : t
     }
@@ -169,7 +176,8 @@ internal import Platform
         }
     }
 
-    /// Records a gradient that has reached the server at version `t`.
+    /// Records a gradient that has reached the server at version `t`: as one `part` of an update that takes several, as
+    /// an update of its own, or as dropped.
     @inline(__always) final func record(part: Int, of t: UInt64, _ isUpdate: Bool, below bound: UInt64) {
         if gradientsPerUpdate > 1 && t - readVersion < bound {
             worker.recordPart(part, of: t)

@@ -7,11 +7,12 @@ final class SparseLink: ServerLink {
     let steps: SparseSteps
     private let sampler: RowSampler
     private let windows: [Window]
+    /// The number of gradients that the worker may have in flight.
     private let pipelined: Int
     private let isSingleWindow: Bool
     /// The versions at which the next gradient is computed, by window.
     private var readVersions: [UInt64]
-    /// The versions that the minibatches in flight have read: a ring buffer of `pipelined` lists.
+    /// The versions that the minibatches in flight have read: a ring buffer of `pipelined` copies of `readVersions`.
     private var versionsInFlight: [UInt64]
     /// The number of gradients computed so far.
     private var computed = 0
@@ -49,7 +50,7 @@ final class SparseLink: ServerLink {
     }
 
     @inline(__always) private func readNext(_ chunk: Int, from window: Window) throws {
-        readVersions[chunk] = try window.pull(floats: steps.nextCount(chunk), when: readCondition) { x in
+        readVersions[chunk] = try window.pull(floats: steps.nextCount(inChunk: chunk), when: readCondition) { x in
             steps.bind(to: x, chunk: chunk)
             steps.readNext(chunk)
         }
@@ -62,12 +63,12 @@ final class SparseLink: ServerLink {
     }
 
     override func push(below bound: UInt64) throws {
-        if !isSingleWindow { return try pushParts() }
+        if !isSingleWindow { return try pushOldest() }
         let readVersion = readVersion
         let hasCondition = readCondition != nil
         var readsNow = true
         let waitStamp = worker.beginWait(for: server)
-        let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { x, t in
+        let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(inChunk: 0)) { x, t in
             worker.endWait(waitStamp)
             let isAccepted = t - readVersion < bound
             if gradientProbe != nil && isAccepted { compareGradients(at: x, t: t) }
@@ -90,16 +91,19 @@ final class SparseLink: ServerLink {
         if let gradientProbe, gradientProbe.isSampled(t) { steps.compareGradients(at: x, gradientProbe) }
     }
 
-    /// Pushes the oldest gradient in flight once the pipeline is full.
-    @inline(never) private func pushParts() throws {
-        let count = windows.count
-        for chunk in 0..<count { versionsInFlight[computed % pipelined * count + chunk] = readVersions[chunk] }
+    /// The push for several windows or a pipeline. Once the pipeline is full, it applies the oldest gradient in flight.
+    @inline(never) private func pushOldest() throws {
+        let windowCount = windows.count
+        let newestOffset = (computed % pipelined) * windowCount
+        for chunk in 0..<windowCount { versionsInFlight[newestOffset + chunk] = readVersions[chunk] }
         computed += 1
         if computed < pipelined { return try readNext() }
-        for chunk in 0..<count {
+        let oldestOffset = (computed % pipelined) * windowCount
+        for chunk in 0..<windowCount {
+            // Only the wait for the first window is timed. The stamp 0 means no timing.
             let waitStamp = chunk == 0 ? worker.beginWait(for: server) : 0
-            let readVersion = versionsInFlight[computed % pipelined * count + chunk]
-            let t = try windows[chunk].push(byteCount: 4 * steps.nextCount(chunk)) { _, t in
+            let readVersion = versionsInFlight[oldestOffset + chunk]
+            let t = try windows[chunk].push(byteCount: 4 * steps.nextCount(inChunk: chunk)) { _, t in
                 worker.endWait(waitStamp)
                 steps.descend(delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion), chunk)
                 steps.readNext(chunk)
@@ -109,6 +113,6 @@ final class SparseLink: ServerLink {
                 seconds: 0)
             readVersions[chunk] = t + 1
         }
-        if count > 1 { worker.recordRead(readVersions) }
+        if windowCount > 1 { worker.recordRead(readVersions) }
     }
 }

@@ -11,26 +11,26 @@ internal import Synchronization
 /// One worker's sparse minibatches: their rows, and the derivatives of the rows' losses. It also holds the rows of the
 /// next minibatch, which are chosen before the lock is taken, and the model's coordinates that were read for them.
 ///
-/// If the model is in several windows, a step on one window uses only the part of each row that belongs to it.
+/// If the model is split into chunks, a step on one chunk uses only the part of each row that belongs to it.
 @safe final class SparseSteps {
     private let problem: LinearProblem
     private let penalty: SparsePenalty?
     /// The random state for rounding a penalty, one word.
     private let dither: PageBuffer<UInt64>
     /// The rows of the next minibatch and of the earlier ones that may still be in flight, in a ring buffer with
-    /// `slots` entries.
+    /// `slotCount` slots of `batchSize` rows.
     private let rows: PageBuffer<Int>
     private let derivatives: PageBuffer<Float>
     /// For each row in `rows`, the positions at which its nonzeros are split among the model's chunks. Empty if there
     /// is only one chunk.
     private let cuts: PageBuffer<Int>
-    private let slots: Int
+    private let slotCount: Int
     /// The slot of the next minibatch. When the pipeline is full, the following slot holds the oldest one in flight.
-    private var next = 0
+    private var nextSlot = 0
+    /// The model's values that were read for the next minibatch, row after row.
     private let coordinates: PageBuffer<Float>
-    /// The batch size B.
-    private let count: Int
-    /// The divisor of the sum of the gradients: B, divided by the weight of the worker's partition.
+    private let batchSize: Int
+    /// The divisor of the sum of the gradients: `batchSize`, divided by the weight of the worker's partition.
     let divisor: Float
     /// Whether other workers change the model, too. If so, an update first prefetches all cache lines that it and the
     /// next update will change. Waiting for these lines takes most of an update's time, and prefetching lets the waits
@@ -45,13 +45,13 @@ internal import Synchronization
     let isSingleRow: Bool
     /// The prediction for the next row, if the last update has computed it instead of copying `coordinates`.
     private var readPrediction: Float?
-    /// A copy of `targets[0]` for the fast path (`isSingleRow`).
-    private(set) var target: LinearStep
+    /// A copy of `chunkSteps[0]` for the fast path (`isSingleRow`).
+    private(set) var modelStep: LinearStep
     /// A step that is only used to access the rows. Its model is never read.
-    private let view: LinearStep
+    private let rowAccess: LinearStep
     /// The chunk of the model in each window, and the step on the window's vector.
     private let chunks: [ModelChunk]
-    private var targets: [LinearStep]
+    private var chunkSteps: [LinearStep]
 
     /// `pipelined` is the largest number of minibatches in flight, and `chunks` are those of the model.
     init(
@@ -60,27 +60,27 @@ internal import Synchronization
     ) throws(InputError) {
         self.problem = problem
         self.chunks = chunks
-        slots = pipelined + 1
-        let rowsWithCuts = chunks.count > 1 ? slots.multiplied(by: plan.options.batchSize) : 0
+        slotCount = pipelined + 1
+        let rowsWithCuts = chunks.count > 1 ? slotCount.multiplied(by: plan.options.batchSize) : 0
         cuts = try PageBuffer(count: rowsWithCuts.multiplied(by: chunks.count + 1))
-        count = plan.options.batchSize
+        batchSize = plan.options.batchSize
         isShared = plan.workers > 1
         prefetchesWeights = chunks.count == 1 && CoreCache.isExceeded(byParameters: problem.parameterCount)
-        divisor = Float(Double(count) / sampler.weight)
+        divisor = Float(Double(batchSize) / sampler.weight)
         penalty = try problem.rowPenalty()
         dither = try PageBuffer(count: 1)
         var stream = RandomStream(seed: plan.options.seed, for: .rounding, rank: UInt32(rank))
         unsafe dither.pointer.pointee = stream.next()
-        rows = try PageBuffer(count: slots * plan.options.batchSize)
-        derivatives = try PageBuffer(count: slots * plan.options.batchSize)
+        rows = try PageBuffer(count: slotCount * plan.options.batchSize)
+        derivatives = try PageBuffer(count: slotCount * plan.options.batchSize)
         coordinates = try PageBuffer(count: try problem.train.mostCoordinates(in: sampler.partition, plan.options))
-        unsafe view = Self.view(problem, penalty, dither.pointer, model: coordinates.pointer)
-        unsafe targets = Array(repeating: view, count: chunks.count)
-        unsafe target = view
-        isSingleRow = count == 1 && chunks.count == 1 && pipelined == 1
+        unsafe rowAccess = Self.makeStep(problem, penalty, dither.pointer, model: coordinates.pointer)
+        unsafe chunkSteps = Array(repeating: rowAccess, count: chunks.count)
+        unsafe modelStep = rowAccess
+        isSingleRow = batchSize == 1 && chunks.count == 1 && pipelined == 1
     }
 
-    private static func view(
+    private static func makeStep(
         _ problem: LinearProblem, _ penalty: SparsePenalty?, _ dither: UnsafeMutablePointer<UInt64>,
         model: UnsafeMutablePointer<Float>
     ) -> LinearStep {
@@ -95,16 +95,16 @@ internal import Synchronization
         // An empty chunk has no address and is never read. For other chunks, shift the pointer so that parameter j has
         // index j.
         guard let floats = unsafe x.floats.baseAddress else { return }
-        unsafe targets[chunk] = Self.view(
+        unsafe chunkSteps[chunk] = Self.makeStep(
             problem, penalty, dither.pointer, model: floats - chunks[chunk].range.lowerBound)
-        unsafe target = targets[chunk]
+        unsafe modelStep = chunkSteps[chunk]
     }
 
     // MARK: Single rows
 
     /// The next row, and its prediction at the coordinates that were read.
-    var firstRow: (row: Int, prediction: Float) {
-        unsafe (rows.pointer[next], view.prediction(rows.pointer[next], from: coordinates.pointer))
+    var nextRowAndPrediction: (row: Int, prediction: Float) {
+        unsafe (rows.pointer[nextSlot], rowAccess.prediction(rows.pointer[nextSlot], from: coordinates.pointer))
     }
 
     /// Room for the coordinates of any row.
@@ -113,36 +113,39 @@ internal import Synchronization
 
     /// The fast path for `isSingleRow`: does the work of `computeDerivatives` and then of `chooseNext`.
     @inline(__always) func computeRowAndChooseNext(_ sampler: RowSampler) -> Bool {
-        let slot = next
+        let slot = nextSlot
         let current = unsafe rows.pointer[slot]
-        // The next row is chosen first, so that its data arrive while the derivative is computed.
-        next = slot ^ 1
+        // The next row is chosen first, so that its data arrive while the derivative is computed. This path has two
+        // slots, so `^ 1` gives the other one.
+        nextSlot = slot ^ 1
         let row = sampler.nextRow()
-        unsafe rows.pointer[next] = row
+        unsafe rows.pointer[nextSlot] = row
         coordinateCount = prefetch(row)
-        if prefetchesWeights { unsafe target.prefetchWeights(of: sampler.upcomingRow ?? row) }
-        var derivative = unsafe readPrediction ?? view.prediction(current, from: coordinates.pointer)
-        let isFinite = unsafe view.differentiate(current, &derivative)
+        if prefetchesWeights { unsafe modelStep.prefetchWeights(of: sampler.upcomingRow ?? row) }
+        // This begins as the prediction, which `differentiate` replaces by the derivative.
+        var derivative = unsafe readPrediction ?? rowAccess.prediction(current, from: coordinates.pointer)
+        let isFinite = unsafe rowAccess.differentiate(current, &derivative)
         unsafe derivatives.pointer[slot] = isFinite ? derivative : 0
         return isFinite
     }
 
     /// The fast path for `isSingleRow`: does the work of `descend` and then of `readNext`. The caller holds the lock.
     @inline(__always) func descendRowAndReadNext(_ stepSize: Float) {
-        let step = unsafe target
-        let row = unsafe rows.pointer[next ^ 1]
-        let following = unsafe rows.pointer[next]
+        let step = unsafe modelStep
+        let currentSlot = nextSlot ^ 1
+        let row = unsafe rows.pointer[currentSlot]
+        let nextRow = unsafe rows.pointer[nextSlot]
         if isShared {
             unsafe step.claim(row)
-            unsafe step.claim(following)
+            unsafe step.claim(nextRow)
         }
         let rowStepSize = divisor == 1 ? stepSize : stepSize / divisor
-        unsafe step.apply(row, derivative: derivatives.pointer[next ^ 1], stepSize: rowStepSize)
+        unsafe step.apply(row, derivative: derivatives.pointer[currentSlot], stepSize: rowStepSize)
         if isShared {
-            _ = unsafe step.read(following, into: coordinates.pointer) as Int
+            _ = unsafe step.read(nextRow, into: coordinates.pointer) as Int
         } else {
             // No other worker waits for the lock, so the coordinates need not be copied.
-            readPrediction = unsafe step.prediction(following)
+            readPrediction = unsafe step.prediction(nextRow)
         }
     }
 
@@ -150,35 +153,35 @@ internal import Synchronization
 
     /// Prefetches a row, and returns the number of its coordinates.
     @inline(__always) private func prefetch(_ row: Int) -> Int {
-        let data = unsafe view.rows
+        let data = unsafe rowAccess.rows
         let start = unsafe data.rowOffsets[row]
         unsafe prefetchRow(data.indices + start, data.values + start, data.rowOffsets[row &+ 1] &- start)
         unsafe prefetchForReading(data.labels + row)
-        return unsafe view.coordinateCount(row)
+        return unsafe rowAccess.coordinateCount(row)
     }
 
     /// Chooses the rows of the next minibatch, and prefetches the data that the hardware cannot predict.
     func chooseNext(_ sampler: RowSampler) {
-        let rows = unsafe rows.pointer + next &* count
+        let rows = unsafe rows.pointer + nextSlot &* batchSize
         var sum = 0
-        for i in 0..<count {
+        for i in 0..<batchSize {
             unsafe rows[i] = sampler.nextRow()
             sum += unsafe prefetch(rows[i])
         }
         coordinateCount = sum
         if chunks.count > 1 { cutNext() }
-        if prefetchesWeights { for i in 0..<count { unsafe target.prefetchWeights(of: rows[i]) } }
+        if prefetchesWeights { for i in 0..<batchSize { unsafe modelStep.prefetchWeights(of: rows[i]) } }
     }
 
     /// Finds where the nonzeros of the next minibatch's rows pass from one chunk to the next.
     private func cutNext() {
-        for i in 0..<count {
-            let row = unsafe rows.pointer[next &* count &+ i]
-            let places = unsafe cuts.pointer + (next &* count &+ i) &* (chunks.count &+ 1)
+        for i in 0..<batchSize {
+            let row = unsafe rows.pointer[nextSlot &* batchSize &+ i]
+            let rowCuts = unsafe cuts.pointer + (nextSlot &* batchSize &+ i) &* (chunks.count &+ 1)
             for (k, chunk) in chunks.enumerated() {
-                unsafe places[k] = view.nonzeros(row, below: chunk.range.lowerBound)
+                unsafe rowCuts[k] = rowAccess.nonzeros(row, below: chunk.range.lowerBound)
             }
-            unsafe places[chunks.count] = view.nonzeros(row, below: .max)
+            unsafe rowCuts[chunks.count] = rowAccess.nonzeros(row, below: .max)
         }
     }
 
@@ -186,26 +189,27 @@ internal import Synchronization
     /// nonzeros, because there is only one chunk.
     @inline(__always) private func nonzeros(_ i: Int, _ slot: Int, _ chunk: Int) -> Range<Int>? {
         if chunks.count == 1 { return nil }
-        let places = unsafe cuts.pointer + (slot &* count &+ i) &* (chunks.count &+ 1)
-        return unsafe places[chunk]..<places[chunk &+ 1]
+        let rowCuts = unsafe cuts.pointer + (slot &* batchSize &+ i) &* (chunks.count &+ 1)
+        return unsafe rowCuts[chunk]..<rowCuts[chunk &+ 1]
     }
 
     /// Whether the chunk has the intercept, which is the last parameter.
     @inline(__always) private func hasIntercept(_ chunk: Int) -> Bool {
-        unsafe chunks.count == 1 || chunks[chunk].range.contains(view.interceptIndex)
+        unsafe chunks.count == 1 || chunks[chunk].range.contains(rowAccess.interceptIndex)
     }
 
     /// The number of coordinates in a chunk that the next minibatch reads.
-    @inline(__always) func nextCount(_ chunk: Int) -> Int {
+    @inline(__always) func nextCount(inChunk chunk: Int) -> Int {
         if chunks.count == 1 { return coordinateCount }
-        return (0..<count).reduce(hasIntercept(chunk) ? count : 0) { $0 + (nonzeros($1, next, chunk)?.count ?? 0) }
+        let intercepts = hasIntercept(chunk) ? batchSize : 0
+        return (0..<batchSize).reduce(intercepts) { $0 + (nonzeros($1, nextSlot, chunk)?.count ?? 0) }
     }
 
     /// Makes the next minibatch the current one, and computes the derivatives of its rows at the coordinates that were
     /// read. If one is not finite, all are set to 0 and this returns false.
     func computeDerivatives() -> Bool {
-        let slot = next
-        next = slot &+ 1 == slots ? 0 : slot &+ 1
+        let slot = nextSlot
+        nextSlot = slot &+ 1 == slotCount ? 0 : slot &+ 1
         return switch problem.objective.loss {
         case .logistic: takeDerivatives(LogisticLoss.self, slot)
         case .hinge: takeDerivatives(HingeLoss.self, slot)
@@ -214,19 +218,19 @@ internal import Synchronization
     }
 
     private func takeDerivatives<L: Loss>(_: L.Type, _ slot: Int) -> Bool {
-        let step = unsafe view
-        let rows = unsafe rows.pointer + slot &* count
-        let derivatives = unsafe derivatives.pointer + slot &* count
+        let step = unsafe rowAccess
+        let rows = unsafe rows.pointer + slot &* batchSize
+        let derivatives = unsafe derivatives.pointer + slot &* batchSize
         var source = unsafe UnsafePointer(coordinates.pointer)
         var isFinite = true
-        for i in 0..<count {
+        for i in 0..<batchSize {
             let row = unsafe rows[i]
             let derivative = unsafe L.derivative(step.prediction(row, from: source), step.target(row))
             unsafe source += step.coordinateCount(row)
             unsafe derivatives[i] = derivative
             isFinite = isFinite && derivative.isFinite
         }
-        if !isFinite { unsafe derivatives.update(repeating: 0, count: count) }
+        if !isFinite { unsafe derivatives.update(repeating: 0, count: batchSize) }
         return isFinite
     }
 
@@ -235,16 +239,16 @@ internal import Synchronization
     /// Copies the coordinates of a chunk for the next rows.
     func readNext(_ chunk: Int) {
         readPrediction = nil
-        let step = unsafe targets[chunk]
-        let rows = unsafe rows.pointer + next &* count
-        var place = unsafe coordinates.pointer
-        for i in 0..<count {
+        let step = unsafe chunkSteps[chunk]
+        let rows = unsafe rows.pointer + nextSlot &* batchSize
+        var destination = unsafe coordinates.pointer
+        for i in 0..<batchSize {
             let row = unsafe rows[i]
-            if let range = nonzeros(i, next, chunk) {
-                unsafe step.read(row, nonzeros: range, intercept: hasIntercept(chunk), into: place)
-                unsafe place += step.coordinateCount(row)
+            if let range = nonzeros(i, nextSlot, chunk) {
+                unsafe step.read(row, nonzeros: range, intercept: hasIntercept(chunk), into: destination)
+                unsafe destination += step.coordinateCount(row)
             } else {
-                unsafe place += step.read(row, into: place)
+                unsafe destination += step.read(row, into: destination)
             }
         }
     }
@@ -252,8 +256,9 @@ internal import Synchronization
     /// Compares the stale gradient of the minibatch in flight with its gradient at the current model `x`. Only for a
     /// model in one chunk.
     func compareGradients(at x: Vector, _ probe: GradientProbe) {
-        let first = (next + 1) % slots * count
-        let rows = unsafe UnsafeBufferPointer(start: rows.pointer + first, count: count)
+        let oldestSlot = (nextSlot + 1) % slotCount
+        let first = oldestSlot * batchSize
+        let rows = unsafe UnsafeBufferPointer(start: rows.pointer + first, count: batchSize)
         unsafe probe.compare(rows, derivatives: derivatives.pointer + first, of: problem, write: x.floats.baseAddress!)
     }
 
@@ -261,19 +266,20 @@ internal import Synchronization
     /// one by one, each with its share of the penalty. If the pipeline may not be full, pass the number of minibatches
     /// applied so far as `minibatch`.
     func descend(_ stepSize: Float, _ chunk: Int, minibatch: Int? = nil) {
-        let oldest = minibatch.map { $0 % slots } ?? (next &+ 1 == slots ? 0 : next &+ 1)
-        let step = unsafe targets[chunk]
-        let next = unsafe rows.pointer + next &* count
-        let rows = unsafe rows.pointer + oldest &* count
-        let derivatives = unsafe derivatives.pointer + oldest &* count
+        let slotAfterNext = nextSlot &+ 1 == slotCount ? 0 : nextSlot &+ 1
+        let oldest = minibatch.map { $0 % slotCount } ?? slotAfterNext
+        let step = unsafe chunkSteps[chunk]
+        let nextRows = unsafe rows.pointer + nextSlot &* batchSize
+        let rows = unsafe rows.pointer + oldest &* batchSize
+        let derivatives = unsafe derivatives.pointer + oldest &* batchSize
         // Avoid the division if possible, because other workers are waiting for the lock.
         let rowStepSize = divisor == 1 ? stepSize : stepSize / divisor
-        for i in 0..<count {
+        for i in 0..<batchSize {
             let row = unsafe rows[i]
             let range = nonzeros(i, oldest, chunk)
             if isShared {
                 unsafe step.claim(row, nonzeros: range)
-                unsafe step.claim(next[i], nonzeros: nonzeros(i, self.next, chunk))
+                unsafe step.claim(nextRows[i], nonzeros: nonzeros(i, nextSlot, chunk))
             }
             if let range {
                 unsafe step.apply(
@@ -295,8 +301,8 @@ extension SparseDataset {
         if options.order != .withReplacement {
             // No row comes twice in one pass over the rows, but a minibatch may begin at the end of one pass and
             // continue into the next ones.
-            let orders = (batch - 1) / max(1, partition.rowCount) + 2
-            most = min(most, orders.multiplied(by: nonzeroCount + rowCount))
+            let mostPasses = (batch - 1) / max(1, partition.rowCount) + 2
+            most = min(most, mostPasses.multiplied(by: nonzeroCount + rowCount))
         }
         guard most < 1 << 40 else {
             throw InputError(

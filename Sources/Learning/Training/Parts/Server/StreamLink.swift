@@ -11,7 +11,7 @@ final class StreamLink: ServerLink {
         private(set) var versions: [UInt64]
         private(set) var seconds: [Double]
         /// The number of chunks that the last push has read.
-        var count = 0
+        var chunksRead = 0
 
         init(_ worker: RankWorker, over communicator: Communicator) {
             self.worker = worker
@@ -24,7 +24,7 @@ final class StreamLink: ServerLink {
             worker.x.copy(at: worker.chunks[chunk].range.lowerBound, from: x)
             versions[chunk] = version
             seconds[chunk] = communicator.lastReadSeconds
-            count += 1
+            chunksRead += 1
         }
     }
 
@@ -47,6 +47,7 @@ final class StreamLink: ServerLink {
     private let servers: [[(chunk: Int, window: Window)]]
     /// The same windows, as one message for each server.
     private let streams: [WindowStream]
+    /// The number of gradients that the worker may have in flight.
     private let pipelined: Int
     private let reader: Reader
     /// Each gradient that can be in flight, and its message to each server. They are made once, so that a step
@@ -82,11 +83,13 @@ final class StreamLink: ServerLink {
         let chunks = servers[server].map(\.chunk)
         let schedule = worker.schedule
         let optimizer = algorithm.optimizer
+        // In shared memory, the push also reads the chunk for the next gradient.
         let reader = readsAhead ? reader : nil
-        return communicator.preparePush(to: streams[server]) { [worker, delayed] place, x, arrival in
-            let chunk = chunks[place]
+        return communicator.preparePush(to: streams[server]) { [worker, delayed] windowIndex, x, arrival in
+            let chunk = chunks[windowIndex]
             let read = flight.reads[chunk]
-            let size = delayed.size(schedule.stepSize(ofUpdate: arrival.version), tau: arrival.version - read.version)
+            let tau = arrival.version - read.version
+            let size = delayed.size(schedule.stepSize(ofUpdate: arrival.version), tau: tau)
             optimizer.descend(x, chunk: chunk, along: flight.gradient, size)
             worker.recordUpdate(
                 chunk: chunk, minibatch: flight.minibatch, read: read.version, readSeconds: read.seconds,
@@ -95,15 +98,15 @@ final class StreamLink: ServerLink {
         }
     }
 
-    /// Pulls the servers' chunks one right after the other.
+    /// Pulls the servers' chunks one right after the other, unless the last push has read them all.
     override func read(beforePorts: Bool) throws {
-        if reader.count < reader.versions.count {
-            for (parts, stream) in zip(servers, streams) {
-                try communicator.beginPull(stream) { reader.take(parts[$0].chunk, from: $1, version: $2) }
+        if reader.chunksRead < reader.versions.count {
+            for (windows, stream) in zip(servers, streams) {
+                try communicator.beginPull(stream) { reader.take(windows[$0].chunk, from: $1, version: $2) }
             }
             try communicator.awaitPulled()
         }
-        reader.count = 0
+        reader.chunksRead = 0
         if reader.versions.count > 1 { worker.recordRead(reader.versions) }
     }
 
@@ -120,6 +123,7 @@ final class StreamLink: ServerLink {
             try communicator.post(push)
         }
         minibatch += 1
+        // Leave room for one more gradient in the pipeline. Each gradient is one message per server.
         try communicator.awaitPosted(atMost: (pipelined - 1) * servers.count)
     }
 

@@ -73,7 +73,8 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     var values: [String: String] {
         let replaced = Self.replacedByOuterSettings.filter { hosted == nil && tree[$0.key] != nil }.flatMap(\.value)
         return facts.settings.reduce(into: [:]) { values, setting in
-            values[setting.key] = tree[setting.key]?.text ?? (replaced.contains(setting.key) ? nil : setting.standard)
+            let defaultValue = replaced.contains(setting.key) ? nil : setting.standard
+            values[setting.key] = tree[setting.key]?.text ?? defaultValue
         }
     }
 
@@ -84,10 +85,10 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         for key in Self.outerOptimizerKeys where hosted == nil {
             guard case .part(var outer) = tree[key], let kind = kinds.first(where: { $0.facts.name == outer.name })
             else { continue }
-            let own = facts.settings.map(\.key)
-            let stray = tree.entries.filter { kind.facts.hasSetting($0.key) && !own.contains($0.key) }
-            outer.entries += stray
-            tree = tree.filter { !stray.contains($0) }
+            let algorithmKeys = facts.settings.map(\.key)
+            let moved = tree.entries.filter { kind.facts.hasSetting($0.key) && !algorithmKeys.contains($0.key) }
+            outer.entries += moved
+            tree = tree.filter { !moved.contains($0) }
             tree[key] = .part(outer)
         }
         return tree
@@ -99,6 +100,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         -> any TrainingAlgorithm
     {
         var settings = try NamedSettings(settled(among: plan.options.optimizerKinds), at: "\(Setting.algorithm)")
+        // Files that the settings name are read through the tree's cache.
         let made = try tree.files.serve { () throws(InputError) in try (other ?? type).init(&settings, for: plan) }
         try settings.finish()
         return made

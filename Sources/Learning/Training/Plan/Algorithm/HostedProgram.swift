@@ -7,6 +7,7 @@ struct HostedProgram: Sendable {
     let facts: AlgorithmFacts
     let link: HostLink
     let location: HostedModelLocation
+    /// The host's text that changes whenever the algorithm's results would change.
     let fingerprint: String?
     /// Whether the host gave its settings as separate values instead of lines of text. Values may contain any
     /// character.

@@ -40,6 +40,7 @@ final class RunOptimizers: @unchecked Sendable {
             family, steps: 0, vectors: Array(repeating: Array(repeating: 0, count: count), count: family.vectorCount))
         let before = start.flatMap { $0.family == family ? $0 : nil } ?? zeros
         var state = before
+        // Go backwards, so that the first optimizer's values overwrite the others.
         for entry in entries.reversed() {
             guard let optimizer = entry.optimizer, optimizer.family == family else { continue }
             state.steps = max(state.steps, optimizer.stepCount)

@@ -1,4 +1,4 @@
-// Applies the `Blend` of a run that continues a linear model. The coordinator's thread uses this code.
+// Blends the saved and the trained parameters of a continued linear model. The coordinator's thread uses this code.
 
 internal import Glibc
 internal import Platform
@@ -9,9 +9,11 @@ extension RunPlan {
         guard let blend = options.attached.blend, let saved = options.startParameters,
             let rows = capabilities.linearRows, trained.count == saved.count
         else { return trained }
-        // The step size of an adaptive optimizer has another unit.
-        let start = options.stepRule.optimizer.facts.isAdaptive ? nil : options.stepSize.start
-        let length = start.map { $0 * options.stepsPerRow(of: problem, workers: workers) } ?? problem.automaticStepSize
+        // The run's length is the sum of its step sizes per row. It cannot be computed from the step size of an
+        // adaptive optimizer, which has another unit.
+        let firstStepSize = options.stepRule.optimizer.facts.isAdaptive ? nil : options.stepSize.start
+        let estimatedLength = firstStepSize.map { $0 * options.stepsPerRow(of: problem, workers: workers) }
+        let length = estimatedLength ?? problem.automaticStepSize
         return try blend.parameters(saved: saved, trained: trained, on: rows, length: length)
     }
 
@@ -31,8 +33,11 @@ extension TrainingOptions {
         let sampledRows = rowsPerUpdate * (algorithm.facts.isDataParallel ? workers : 1)
         let rows = algorithm.facts.rowUse == .allRows ? problem.rowCount : sampledRows
         let decay = stepSize.decay
-        let decayed = decay < 1 ? (1 - pow(decay, Double(epochs))) / (1 - decay) : Double(epochs)
-        let annealed = stepSize.annealing == nil ? decayed : decayed / 2
-        return annealed / Double(rows) / (1 - stepRule.appliedMomentum.mu)
+        // Each epoch multiplies the step size by `decay`, so the epochs form a geometric series.
+        let sumOverEpochs = decay < 1 ? (1 - pow(decay, Double(epochs))) / (1 - decay) : Double(epochs)
+        // Annealing is taken to halve the mean step size.
+        let annealedSum = stepSize.annealing == nil ? sumOverEpochs : sumOverEpochs / 2
+        // An epoch has 1 / `rows` steps per row. Momentum mu lengthens each step by the factor 1 / (1 - mu).
+        return annealedSum / Double(rows) / (1 - stepRule.appliedMomentum.mu)
     }
 }

@@ -7,19 +7,21 @@ internal import Losses
 internal import Messaging
 internal import Platform
 
-/// The link for the shortest updates, which take about 30 ns. It is compiled for each loss and lock, and asks its worker
-/// for several steps at a time. Each update still takes the lock.
+/// The link for the shortest updates, which take about 30 ns. It is compiled for each loss and lock, and asks its
+/// worker for several steps at a time. Each update still takes the lock.
 @safe struct RowLink<RowLoss: Loss, Lock: RowLock>: ServerConnection {
     /// The steps between two checks for a stop request.
-    private static var mostSteps: Int { 64 }
+    private static var stepsPerGrant: Int { 64 }
 
     private let worker: RankWorker
     private let sampler: RowSampler
     private let window: Window
+    /// Gives access to the rows and to the server's model.
     private let step: LinearStep
     private let prefetchesWeights: Bool
     private var lock: Lock
-    private var steps = RankWorker.Steps()
+    /// The steps that may still be made before asking `worker` again. Emptying it forces that check.
+    private var grantedSteps = RankWorker.Steps()
     /// The row of the next gradient, and its prediction at version `readVersion` of the model.
     private var row: Int
     private var prediction: Float
@@ -28,28 +30,28 @@ internal import Platform
     /// The pushes that the communicator has not counted yet, and the floats of their rows.
     private var unreported = (pushes: 0, floats: 0)
     private var isFinite = true
-    private var isOver = false
+    private var isWindowClosed = false
 
     /// `link` must have read the model for its first row.
     init(_ link: SparseLink, lock: Lock) {
         worker = link.worker
         sampler = worker.sampler
         window = link.server
-        unsafe step = link.steps.target
+        unsafe step = link.steps.modelStep
         prefetchesWeights = link.steps.prefetchesWeights
-        (row, prediction) = link.steps.firstRow
+        (row, prediction) = link.steps.nextRowAndPrediction
         readVersion = link.readVersion
         self.lock = lock
     }
 
     @inline(__always) mutating func nextStep() throws -> Bool {
-        if worker.take(from: &steps, at: readVersion) { return true }
+        if worker.take(from: &grantedSteps, at: readVersion) { return true }
         try window.report(pushes: unreported.pushes, byteCount: 4 * unreported.floats, version: readVersion)
         unreported = (0, 0)
         // After a gradient that was not finite, the other workers must stop, too.
         if !isFinite { window.close() }
-        guard !isOver, let next = try worker.nextSteps(atMost: Self.mostSteps) else { return false }
-        steps = next
+        guard !isWindowClosed, let next = try worker.nextSteps(atMost: Self.stepsPerGrant) else { return false }
+        grantedSteps = next
         return true
     }
 
@@ -66,7 +68,7 @@ internal import Platform
         update.derivative = 0
         worker.note(finite: false)
         isFinite = false
-        steps = RankWorker.Steps()
+        grantedSteps = RankWorker.Steps()
     }
 
     @inline(__always) mutating func push() {
@@ -74,8 +76,8 @@ internal import Platform
         unreported.pushes &+= 1
         unsafe unreported.floats &+= step.coordinateCount(row)
         guard let answer = lock.apply(update, waitStamp: worker.beginWait(for: window)) else {
-            isOver = true
-            steps = RankWorker.Steps()
+            isWindowClosed = true
+            grantedSteps = RankWorker.Steps()
             return
         }
         worker.recordUpdate(read: readVersion, t: answer.t)
@@ -94,7 +96,7 @@ extension GradientServerAlgorithm where Self: ServerLoop {
         try sparse.pull()
         let server = RowServer(sparse)
         if let board = layout.board {
-            // A server hardly ever leaves the lock free, so a worker that still needed it for its first read would starve.
+            // The workers delegate. The serving worker hardly ever frees the lock, so all must finish their first read.
             try communicator.barrier()
             try runLoop(sparse, DelegatedRowLock(server, board, longestRow: sparse.steps.longestRow))
         } else if worker.workers == 1 {
@@ -102,15 +104,16 @@ extension GradientServerAlgorithm where Self: ServerLoop {
         } else {
             unsafe try runLoop(sparse, SharedRowLock(server: server, coordinates: sparse.steps.coordinateMemory))
         }
+        // The loop uses pointers into memory that `link` refers to.
         withExtendedLifetime(link) {}
     }
 
     private func runLoop<Lock: RowLock>(_ link: SparseLink, _ lock: Lock) throws {
         @inline(never) func run<RowLoss: Loss>(_: RowLoss.Type) throws {
-            var rows = RowLink<RowLoss, Lock>(link, lock: lock)
-            try loop(&rows)
+            var rowLink = RowLink<RowLoss, Lock>(link, lock: lock)
+            try loop(&rowLink)
         }
-        switch unsafe link.steps.target.loss {
+        switch unsafe link.steps.modelStep.loss {
         case .logistic: try run(LogisticLoss.self)
         case .hinge: try run(HingeLoss.self)
         case .squared: try run(SquaredLoss.self)

@@ -1,5 +1,5 @@
-// Applies the gradient of one sparse row atomically, and reads the model for the next row. The worker's thread uses this
-// code.
+// Applies the gradient of one sparse row atomically, and reads the model for the next row. The worker's thread uses
+// this code.
 
 internal import Losses
 internal import Messaging
@@ -36,12 +36,12 @@ protocol RowLock {
         worker = link.worker
         rank = worker.rank
         window = DirectWindow(link.server)
-        unsafe step = link.steps.target
+        unsafe step = link.steps.modelStep
         divisor = link.steps.divisor
         delayed = link.delayed
     }
 
-    /// The step size of one row, if the schedule has `gamma`.
+    /// The step size of one row, given the scheduled size `gamma`, the staleness `tau` and its worker's `divisor`.
     @inline(__always) func stepSize(_ gamma: Float, tau: UInt64, divisor: Float) -> Float {
         let size = delayed.size(gamma, tau: tau)
         // Other workers are waiting, so avoid the division if possible.
@@ -74,7 +74,7 @@ struct SoleRowLock: RowLock {
         let step = unsafe server.step
         server.window.lock()
         server.worker.endWait(waitStamp)
-        // Waiting for these lines takes most of an update's time, and prefetching lets the waits overlap.
+        // Prefetch both rows' weights for writing, so that the waits overlap. They take most of an update's time.
         unsafe step.claim(update.row)
         unsafe step.claim(update.nextRow)
         let t = server.window.beginUpdate(of: server.rank)
