@@ -8,7 +8,9 @@ extension HostedProblem.Facts {
     /// The upper limit for counts, because row orders and message headers store them in 32 bits.
     private static let mostCount = Int(Int32.max)
 
+    /// Copies the caller's struct. A field that is 0 or null keeps its default.
     init(_ pointer: UnsafePointer<relaxed_problem>) throws(InputError) {
+        // Read only the first field, `size`, until it shows that the caller's struct has the expected length.
         let size = unsafe UnsafeRawPointer(try checked(pointer, "problem")).load(as: UInt.self)
         guard unsafe size == MemoryLayout<relaxed_problem>.size else {
             throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_problem)")
@@ -35,7 +37,8 @@ extension HostedProblem.Facts {
         }
         if unsafe given.max_rows != 0 { mostRows = unsafe try checked(given.max_rows, in: 1...Int.max, "max_rows") }
         let step = unsafe given.step_size
-        guard step == 0 || Float(step).isNormal && step > 0 else {
+        let isPositiveFloat = Float(step).isNormal && step > 0
+        guard step == 0 || isPositiveFloat else {
             throw InputError(at: "step_size", found: "\(step)", expected: "a positive number that a float can hold")
         }
         stepSize = step == 0 ? nil : step
@@ -44,9 +47,10 @@ extension HostedProblem.Facts {
     private static func finiteFloats(
         _ pointer: UnsafePointer<Float>?, count: Int, _ name: String
     ) throws(InputError) -> [Float] {
-        if count >= 1 << 20 {
+        let fewestFloatsForMemoryCheck = 1 << 20
+        if count >= fewestFloatsForMemoryCheck {
             var estimate = MemoryEstimate()
-            estimate.add(4, times: count)
+            estimate.add(MemoryLayout<Float>.size, times: count)
             try estimate.requireFit(at: name, "\(count) floats")
         }
         let floats = unsafe Array(try buffer(pointer, count: count, name))

@@ -21,12 +21,13 @@ public func broadcast(_ root: Int64, _ bytes: UnsafeMutableRawPointer?, _ length
         let root = try checked(root, in: 0...group.count - 1, "root")
         let callersBytes = unsafe try buffer(
             UnsafePointer(bytes?.assumingMemoryBound(to: UInt8.self)), count: length, "bytes")
-        guard root == group.process else {
-            let found = try group.receive(from: root).bytes
-            guard found.count == length else {
-                throw InputError(at: "process \(root)", found: "\(found.count) bytes", expected: "\(length)")
+        if root != group.process {
+            let received = try group.receive(from: root).bytes
+            guard received.count == length else {
+                throw InputError(at: "process \(root)", found: "\(received.count) bytes", expected: "\(length)")
             }
-            return unsafe found.withUnsafeBytes(UnsafeMutableRawBufferPointer(start: bytes, count: length).copyMemory)
+            unsafe received.withUnsafeBytes(UnsafeMutableRawBufferPointer(start: bytes, count: length).copyMemory)
+            return
         }
         let message = ControlMessage(bytes: unsafe Array(callersBytes))
         for other in 0..<group.count where other != root { group.send(message, to: other) }

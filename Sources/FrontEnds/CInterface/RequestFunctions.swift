@@ -5,6 +5,7 @@ import Glibc
 import Platform
 import Training
 
+/// The memory that `relaxed_hold` keeps mapped until `relaxed_release`, by handle. See PythonFunctions.h.
 private let holds = Handles<[HeldPages]>("hold")
 
 @_cdecl("relaxed_next_request")
@@ -26,6 +27,7 @@ public func replyWithGradient(_ handle: UInt64, _ id: UInt64) -> Int32 {
 public func listGradient(_ handle: UInt64, _ id: UInt64, _ ranges: UnsafePointer<Int64>?, _ count: Int64) -> Int32 {
     perform {
         let queue = try Job.open[handle].queue
+        // Each range is two numbers: its first index and its length.
         let count = try checked(count, in: 0...Int(Int32.max) / 2, "the number of ranges")
         unsafe try queue.list(buffer(ranges, count: 2 * count, "ranges"), for: id)
     }
@@ -80,6 +82,7 @@ public func holdMemory(_ handle: UInt64, _ id: UInt64, _ hold: UnsafeMutablePoin
 @_cdecl("relaxed_release")
 public func releaseMemory(_ hold: UInt64) -> Int32 { perform { try holds.remove(hold) } }
 
+/// Selects the requests that a caller takes: all, those of one worker, or (with nil) those that belong to no worker.
 private func lane(of rank: Int32) throws(InputError) -> RequestQueue.Lane {
     let rank = try checked(rank, in: RELAXED_ANY_RANK...Int(Int32.max), "rank")
     if rank == RELAXED_ANY_RANK { return .all }

@@ -27,23 +27,24 @@ enum Interruption {
         unsafe sigemptyset(&set)
         for signal in signals { unsafe sigaddset(&set, signal) }
         unsafe pthread_sigmask(SIG_UNBLOCK, &set, nil)
-        handle { signal in _exit(128 + signal) }
+        installHandler { signal in _exit(128 + signal) }
     }
 
     /// Returns a request that the first signal sets. A later signal ends the process at once.
     static func stopRequest() -> StopRequest {
-        // Initialise the static variable now. Its first use must not happen in a signal handler.
+        // Initialise both static variables now. Their first use must not happen in a signal handler.
         let request = request
         _ = received.first
-        handle { signal in Interruption.take(signal) }
+        installHandler { signal in Interruption.handle(signal) }
         return request
     }
 
     /// The signal handler. It may only call async-signal-safe functions.
-    private static func take(_ signal: Int32) {
+    private static func handle(_ signal: Int32) {
         // Store the signal before setting the request, because `exitCode` is read after the request was seen.
         let arrival = received.take(signal, atNanoseconds: monotonicNanoseconds())
         if arrival == .later {
+            // This is a second request to stop. Let the signal's default action end the process.
             Glibc.signal(signal, SIG_DFL)
             raise(signal)
         }
@@ -58,7 +59,7 @@ enum Interruption {
         _ = unsafe write(STDERR_FILENO, line.utf8Start, line.utf8CodeUnitCount)
     }
 
-    private static func handle(with handler: @escaping @convention(c) (Int32) -> Void) {
+    private static func installHandler(_ handler: @escaping @convention(c) (Int32) -> Void) {
         var action = sigaction()
         unsafe action.__sigaction_handler.sa_handler = handler
         action.sa_flags = SA_RESTART

@@ -12,6 +12,7 @@ struct ReceivedSignals: ~Copyable, Sendable {
     private static var echoNanoseconds: UInt64 { 500_000_000 }
 
     private let firstSignal = Atomic<Int32>(0)
+    /// The time of the first signal; 0 until it is recorded. A recorded time is at least 1.
     private let firstNanoseconds = Atomic<UInt64>(0)
 
     /// The first signal, or 0.
@@ -22,8 +23,10 @@ struct ReceivedSignals: ~Copyable, Sendable {
         let isFirst = firstSignal.compareExchange(expected: 0, desired: signal, ordering: .sequentiallyConsistent)
             .exchanged
         // Relaxed ordering suffices, because the time publishes no other data.
-        let first = firstNanoseconds.compareExchange(expected: 0, desired: max(1, now), ordering: .relaxed).original
+        let earlierTime = firstNanoseconds.compareExchange(expected: 0, desired: max(1, now), ordering: .relaxed)
+            .original
         if isFirst { return .first }
-        return first != 0 && now > first + Self.echoNanoseconds ? .later : .echo
+        // If no time was recorded yet, the first signal's handler is still running, so this signal is an echo.
+        return earlierTime != 0 && now > earlierTime + Self.echoNanoseconds ? .later : .echo
     }
 }

@@ -27,7 +27,7 @@ package func runCommandLine(_ words: [String]) -> Int32 {
     let console = ProcessConsole(commandLine: words)
     let code = Relaxed.run(on: console)
     _ = console.flush()
-    // The exit code of a failure says more than that of a closed pipe.
+    // If a pipe was closed, this ends the process as it would end other programs. A failure keeps its own exit code.
     if code == 0 { ClosedPipes.stopTolerating() }
     return code
 }
@@ -68,7 +68,7 @@ struct Relaxed: ParsableCommand {
         var command: any ParsableCommand
         var words = words
         do {
-            // The idle threads of OpenBLAS would disturb measurements.
+            // Reading this value limits OpenBLAS to one thread. Its idle threads would disturb measurements.
             _ = SquareMatrix.oneThread
             words = try ArgumentFile.expanding(words)
             // Start MPI before parsing the arguments, so that only one process reports a mistake in them.
@@ -103,6 +103,7 @@ struct Relaxed: ParsableCommand {
         try checkVerb(words)
         let command = try parsed(words)
         try (command as? any VerbCommand)?.check()
+        // `--algorithm help` lists the algorithms. Benchmarks use that option for their collectives instead.
         if (command as? any VerbCommand)?.given.algorithm == "help", words.first != "bench" {
             return try parseAsRoot(["algorithms"])
         }
@@ -179,7 +180,7 @@ struct UnknownOption {
     /// The word that follows the option.
     private let value: String?
     /// All names in the command line, such as those of algorithms and codecs.
-    private let named: Set<Substring>
+    private let mentionedNames: Set<Substring>
 
     /// Parses ArgumentParser's `message`. Returns nil if it is not about an unknown option. `words` is the command
     /// line.
@@ -190,9 +191,10 @@ struct UnknownOption {
             })
         else { return nil }
         let typed = String(found.output.1)
+        // Split `--name=value`, so that a value is always the word after its option.
         let texts = words.flatMap { $0.hasPrefix("-") ? $0.split(separator: "=", maxSplits: 1).map(String.init) : [$0] }
         value = texts.drop { $0 != typed }.dropFirst().first.flatMap { $0.hasPrefix("--") ? nil : $0 }
-        named = Set(texts.flatMap { $0.split { ",;:".contains($0) } })
+        mentionedNames = Set(texts.flatMap { $0.split { ",;:".contains($0) } })
         self.typed = typed
         self.verb = verb
     }
@@ -201,6 +203,7 @@ struct UnknownOption {
     /// that accept the typed option. Nil if there is nothing to suggest.
     var answer: String? {
         let name = String(typed.drop { $0 == "-" })
+        // `soughtAs` has other names under which users may look for an option.
         let meant = Options.all.map(\.facts).filter { $0.verbs.contains(verb) && $0.soughtAs.contains(name) }
         if !meant.isEmpty {
             return "Unknown option '\(typed)'. Did you mean \(meant.map(\.description).listed("or"))?"
@@ -214,12 +217,15 @@ struct UnknownOption {
     private func asSetting(_ name: String) -> String? {
         let algorithm = Options.run.algorithm.facts
         let codec = Options.exchange.codec.facts
-        let owners =
-            Algorithm.builtIn.map { (algorithm, $0.facts.name, $0.facts.settings) }
-            + CodecFacts.all.map { (codec, $0.name, $0.settings) }
-        let known = owners.filter { $0.0.verbs.contains(verb) && $0.2.contains { $0.key == name } }
+        typealias Owner = (option: OptionFacts, name: String, settings: [SettingFacts])
+        let algorithms = Algorithm.builtIn.map { entry -> Owner in (algorithm, entry.facts.name, entry.facts.settings) }
+        let codecs = CodecFacts.all.map { entry -> Owner in (codec, entry.name, entry.settings) }
+        let owners = (algorithms + codecs).filter { owner in
+            owner.option.verbs.contains(verb) && owner.settings.contains { $0.key == name }
+        }
         // The algorithm or codec that the user has named is the best example.
-        guard let (option, owner, _) = known.first(where: { named.contains($0.1[...]) }) ?? known.first else {
+        guard let (option, owner, _) = owners.first(where: { mentionedNames.contains($0.name[...]) }) ?? owners.first
+        else {
             return nil
         }
         return

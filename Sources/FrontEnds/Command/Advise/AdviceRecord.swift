@@ -40,10 +40,12 @@ struct AdviceHeader: Encodable {
     /// The caveat that accompanies all advice without data.
     static let onlySeconds = "Without data, advise knows only seconds per iteration, not convergence."
 
-    func line(_ place: String) -> String {
+    /// The first line of the output. `setting` names the workers and the bandwidth; it is empty or ends with ", ".
+    func line(_ setting: String) -> String {
         let minibatch = batchSize.map { "a minibatch of \($0) rows" } ?? "a minibatch"
         let links = network ?? "latency \(Quantity.seconds(latencySeconds))"
-        return (data.map { "\(baseName($0)), " } ?? "") + "\(Quantity.grouped(parameters)) parameters, \(place)\(links)"
+        return (data.map { "\(baseName($0)), " } ?? "")
+            + "\(Quantity.grouped(parameters)) parameters, \(setting)\(links)"
             + "; \(minibatch) takes \(Quantity.seconds(computeSeconds))"
             + (computeWasMeasured ? ", as measured here" : "") + (straggler.map { ", straggler \($0)" } ?? "")
             + (seeds.map { "; medians of \($0.count) seeds" } ?? "") + "\n"
@@ -51,17 +53,20 @@ struct AdviceHeader: Encodable {
 }
 
 /// The advice for one network and one number of workers: all candidates with their times, and the recommended ones.
+///
+/// A candidate is an algorithm with its collective or codec. With data, the advice is the candidate that first reaches
+/// the target loss. Without data, there is one recommendation per tier: exact gradients, compression and local steps.
 struct AdviceRecord: AdviceText, JSONRecord {
-    let asked: AdviceHeader
+    let header: AdviceHeader
     let workers: Int
     let bitsPerSecond: Double
     /// The candidates, the mildest relaxation first.
     let lines: [Line]
     /// The candidates with long averaging periods, which are not in `lines`. In the JSON record they appear only under
     /// `tiers`.
-    private let further: [Line]
+    private let longPeriodLines: [Line]
     private let tiers: [TierAdvice]
-    /// The index of the recommended candidate.
+    /// The index in `lines` of the recommended candidate.
     let advised: Int
     /// The best candidate that suits Adam; nil if the recommended one does.
     private let forAdam: Line?
@@ -69,8 +74,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
     var run: AdvisedRun?
-    /// The `relaxed train` command for `shownTier`. The text shows this command instead of `run`, because `run` may
-    /// train a candidate that no tier recommends.
+    /// The `relaxed train` command for `shownRecommendation`. Without data, the text shows this command instead of
+    /// `run`, which may train a candidate that no tier recommends.
     var tierRun: AdvisedRun?
 
     /// One candidate with its times, as a line of the table.
@@ -97,30 +102,32 @@ struct AdviceRecord: AdviceText, JSONRecord {
         /// run.
         var secondsToTarget: Double? { row.measured?.seconds ?? row.predictedSeconds }
         /// The iteration at which the search was abandoned, because the candidate was already slower than others.
-        private var givenUp: Double? { if case .givenUp(let updates) = row.free { updates } else { nil } }
+        private var iterationsWhenAbandoned: Double? {
+            if case .givenUp(let updates) = row.free { updates } else { nil }
+        }
         /// Says why a candidate has no time to the target loss. Either the search gave it up because others were
         /// faster, or its runs did not reach the loss.
-        var withoutTarget: String { givenUp == nil ? "not reached" : "slower" }
+        var reasonWithoutTime: String { iterationsWhenAbandoned == nil ? "not reached" : "slower" }
 
         var json: JSONObject {
-            var below: Double?
-            var above: Double?
+            var paysBelowBitsPerSecond: Double?
+            var paysAboveLatency: Double?
             var pays: String?
             switch row.breakEven {
-            case .belowBytesPerSecond(let rate): below = 8 * rate
-            case .aboveLatencySeconds(let latency): above = latency
+            case .belowBytesPerSecond(let rate): paysBelowBitsPerSecond = 8 * rate
+            case .aboveLatencySeconds(let latency): paysAboveLatency = latency
             case .always, .never: pays = paysText
             case nil: break
             }
-            let free = row.free?.progress
+            let withFreeMessages = row.free?.progress
             return [
                 "relaxation": row.candidate.relaxation, "algorithm": algorithm, "exchange": row.candidate.exchange,
                 "secondsPerIteration": row.price.seconds, "gradientsPerIteration": row.price.gradients,
                 "bytesPerIteration": row.price.bytes,
                 "secondsPerGradient": row.price.secondsPerGradient, "speedUp": speedUp, "slowedBy": row.slowedBy,
-                "paysBelowBitsPerSecond": below, "paysAboveLatencySeconds": above, "pays": pays,
-                "iterationsToTarget": free?.updates,
-                "iterationsLookedAt": givenUp,
+                "paysBelowBitsPerSecond": paysBelowBitsPerSecond, "paysAboveLatencySeconds": paysAboveLatency,
+                "pays": pays, "iterationsToTarget": withFreeMessages?.updates,
+                "iterationsLookedAt": iterationsWhenAbandoned,
                 "predictedSeconds": row.predictedSeconds, "measuredSeconds": row.measured?.seconds,
                 "measuredIterations": row.measured?.updates, "codingSecondsPerMegabyte": row.codingSeconds,
                 "measuredCodingSecondsPerMegabyte": row.codingTime?.secondsPerMegabyte,
@@ -150,33 +157,37 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
     }
 
-    init(_ asked: AdviceHeader, _ rows: [Advisor.Row], further: [Advisor.Row], workers: Int, over cost: NetworkCost) {
-        self.asked = asked
+    init(
+        _ header: AdviceHeader, _ rows: [Advisor.Row], longPeriodRows: [Advisor.Row], workers: Int,
+        over cost: NetworkCost
+    ) {
+        self.header = header
         self.workers = workers
         bitsPerSecond = cost.bitsPerSecond
         lines = rows.map { Line(row: $0, workers: workers) }
-        self.further = further.map { Line(row: $0, workers: workers) }
-        let all = lines + self.further
-        tiers = Tier.allCases.compactMap { TierAdvice($0, among: all, isWithData: asked.isWithData) }
+        longPeriodLines = longPeriodRows.map { Line(row: $0, workers: workers) }
+        let all = lines + longPeriodLines
+        tiers = Tier.allCases.compactMap { TierAdvice($0, among: all, isWithData: header.isWithData) }
         // If candidates ran on the modelled network, their measured times decide.
         let hasMeasuredTimes = rows.contains { $0.measured != nil }
         let seconds = rows.map { row in
-            guard asked.isWithData else { return row.price.secondsPerGradient }
+            guard header.isWithData else { return row.price.secondsPerGradient }
             return (hasMeasuredTimes ? row.measured?.seconds : row.predictedSeconds) ?? .infinity
         }
         let candidates = rows.map(\.candidate)
         func choose(_ seconds: [Double]) -> Int {
-            asked.isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: candidates, seconds: seconds)
+            header.isWithData ? NetworkAdvice.fastest(seconds) : Candidate.choice(among: candidates, seconds: seconds)
         }
         let best = choose(seconds)
         advised = best
         // Use predicted times too, because only the best candidates are measured, and none of them may suit Adam.
-        let secondsForAdam = asked.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
+        let secondsForAdam = header.isWithData ? lines.map { $0.secondsToTarget ?? .infinity } : seconds
         let adamIndex = Candidate.forAdam(insteadOf: best, among: candidates, seconds: secondsForAdam, by: choose)
         forAdam = adamIndex.map { Line(row: rows[$0], workers: workers) }
-        let closeLimit = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
-        let faster = asked.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
-        let close = Self.contenders(seconds, withFasterCoding: faster, atMost: closeLimit)
+        let closeFactor = header.isWithData ? 1.1 : NetworkAdvice.slack
+        let longestCloseSeconds = closeFactor * (seconds.min() ?? 0)
+        let faster = header.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
+        let close = Self.contenders(seconds, withFasterCoding: faster, atMost: longestCloseSeconds)
         func winsWithSomeSeed(_ row: Advisor.Row) -> Bool {
             zip(row.measured?.secondsBySeed ?? [], rows[best].measured?.secondsBySeed ?? []).contains { $0 < $1 }
         }
@@ -187,15 +198,18 @@ struct AdviceRecord: AdviceText, JSONRecord {
     ///
     /// The time of a codec is measured, and so depends on the machine's momentary load. That load should not decide
     /// whether compression is listed. So the fastest candidate with a codec is judged by `faster`, which has each
-    /// candidate's time under an optimistic estimate of its coding time.
+    /// candidate's time under an optimistic estimate of its coding time, or nil if that time was not measured.
     static func contenders(_ seconds: [Double], withFasterCoding faster: [Double?], atMost most: Double) -> [Int] {
-        let coded = faster.indices.filter { faster[$0] != nil }.min { seconds[$0] < seconds[$1] }
-        return seconds.indices.filter { seconds[$0].isFinite && ($0 == coded ? faster[$0]! : seconds[$0]) <= most }
+        let fastestWithCodec = faster.indices.filter { faster[$0] != nil }.min { seconds[$0] < seconds[$1] }
+        return seconds.indices.filter { index in
+            let judgedSeconds = index == fastestWithCodec ? faster[index]! : seconds[index]
+            return seconds[index].isFinite && judgedSeconds <= most
+        }
     }
 
     var json: JSONObject {
         [
-            "asked": asked, "workers": workers, "bitsPerSecond": bitsPerSecond, "candidates": lines,
+            "asked": header, "workers": workers, "bitsPerSecond": bitsPerSecond, "candidates": lines,
             "advised": advised, "tooCloseToCall": tooCloseToCall, "command": run?.command.description,
             "commandSeconds": run?.seconds, "tiers": tiers, "tierCommand": tierRun?.command.description,
             "tierCommandSeconds": tierRun?.seconds, "adamArguments": forAdam?.arguments,
@@ -207,10 +221,10 @@ struct AdviceRecord: AdviceText, JSONRecord {
     /// The advice, the recommended command, and a table of the candidates. With `isDetailed`, the table has all
     /// columns, includes the candidates with long averaging periods, and is followed by remarks.
     func text(isDetailed: Bool) -> String {
-        let rate = asked.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
-        let head = asked.line("\(workers) workers, \(rate)") + (asked.targetLoss.map(advice) ?? adviceInTiers) + "\n"
+        let rate = header.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
+        let head = header.line("\(workers) workers, \(rate)") + (header.targetLoss.map(advice) ?? adviceInTiers) + "\n"
         if isDetailed { return head + command + "\n" + table.rendered() + remarks }
-        let speedUp = asked.isWithData ? "" : "; speed-up: over synchronous SGD"
+        let speedUp = header.isWithData ? "" : "; speed-up: over synchronous SGD"
         let note = "\(roundTitle): time to compute and exchange them\(speedUp)".wrapped() + "\n"
         return head.wrapped() + command + "\n" + shortTable.rendered(width: Terminal.shortWidth) + note
     }
@@ -225,14 +239,15 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let loss = Quantity.number(target)
         let seconds = chosen.secondsToTarget
         let name = (chosen.isSynchronous ? "stay synchronous: " : "") + chosen.title
+        let scope = longPeriodLines.contains { $0.secondsToTarget != nil } ? " in the table" : ""
         var text =
             seconds.map { "Advice: \(name), a loss of \(loss) after \(Quantity.seconds($0))." }
-            ?? "No candidate\(further.contains { $0.secondsToTarget != nil } ? " in the table" : "") reaches a loss of \(loss)."
-        let predicted = further.map { $0.row.predictedSeconds ?? .infinity }
+            ?? "No candidate\(scope) reaches a loss of \(loss)."
+        let predicted = longPeriodLines.map { $0.row.predictedSeconds ?? .infinity }
         let chosenSeconds = seconds ?? .infinity
         if let least = predicted.min(), least < chosenSeconds {
-            text +=
-                "\nPredicted to be faster: \(further[NetworkAdvice.fastest(predicted)].title), \(Quantity.seconds(least))."
+            let fastest = longPeriodLines[NetworkAdvice.fastest(predicted)]
+            text += "\nPredicted to be faster: \(fastest.title), \(Quantity.seconds(least))."
         }
         if seconds == nil { return text }
         if let forAdam { text += "\nBest \(AdamAdvice.lead): \(forAdam.title). \(AdamAdvice.reason)" }
@@ -244,8 +259,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     ///
     /// Gossip and asynchronous candidates belong to no tier. One of them is added if its speed-up exceeds
     /// `NetworkAdvice.slack`, or if there is no other recommendation.
-    private var named: [(name: String, line: Line)] {
-        if asked.isWithData { return [] }
+    private var recommendations: [(name: String, line: Line)] {
+        if header.isWithData { return [] }
         let chosen = tiers.compactMap { tier in tier.chosen.map { (name: tier.tier.rawValue, line: $0) } }
         let others = lines.filter {
             Tier($0.row.candidate.relaxation) == nil && ($0.speedUp > NetworkAdvice.slack || chosen.isEmpty)
@@ -255,15 +270,14 @@ struct AdviceRecord: AdviceText, JSONRecord {
         return chosen + [(other.row.candidate.relaxation.rawValue, other)]
     }
 
-    /// The recommendation whose command is printed. It is the first of `named` that is about as fast as the fastest
-    /// one.
-    var shownTier: (name: String, line: Line)? {
-        let named = named
-        return named.isEmpty ? nil : named[NetworkAdvice.choice(named.map(\.line.row.price.secondsPerGradient))]
+    /// The recommendation whose command is printed: the first that is about as fast as the fastest. Nil with data.
+    var shownRecommendation: (name: String, line: Line)? {
+        let all = recommendations
+        return all.isEmpty ? nil : all[NetworkAdvice.choice(all.map(\.line.row.price.secondsPerGradient))]
     }
 
     private var adviceInTiers: String {
-        let chosen = named
+        let chosen = recommendations
         func text(_ name: String, _ line: Line) -> String {
             "\n\(name): \(line.title), \(Quantity.seconds(line.roundSeconds))"
                 + (line.isSynchronous ? "" : ", speed-up \(Quantity.number(line.speedUp, digits: 3))")
@@ -291,36 +305,37 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
     /// The recommended command with its time and caveats; empty if there is none.
     private var command: String {
-        guard let run = asked.isWithData ? run : tierRun else { return "" }
-        let time = Quantity.seconds(run.seconds * (shownTier?.line.iterationsPerRound ?? 1))
+        guard let run = header.isWithData ? run : tierRun else { return "" }
+        let time = Quantity.seconds(run.seconds * (shownRecommendation?.line.iterationsPerRound ?? 1))
         let what =
-            shownTier.map { "This runs the advice for \($0.name): \(time) for \(roundTitle)" }
+            shownRecommendation.map { "This runs the advice for \($0.name): \(time) for \(roundTitle)" }
             ?? "This takes \(time) to reach that loss"
         let command = run.command.wrapped(to: Terminal.shortWidth)
-        let standIn = "\(Options.clock.asParameters)"
-        let layered = command.contains(standIn) ? lines.map(\.row.candidate).first(where: \.hasLayeredCodec) : nil
-        let doubt = layered.map { " Runs with \(standIn) overstate the messages of \($0.exchange)." } ?? ""
+        // This option scales all messages with the model's size, which is wrong for those that depend on its layers.
+        let asParameters = "\(Options.clock.asParameters)"
+        let layered = command.contains(asParameters) ? lines.map(\.row.candidate).first(where: \.hasLayeredCodec) : nil
+        let doubt = layered.map { " Runs with \(asParameters) overstate the messages of \($0.exchange)." } ?? ""
         let lists = run.remarkOnLists.map { " But \($0)." } ?? ""
         return "\n\(command)\n" + "\(what) in modelled time.\(doubt)\(lists)".wrapped() + "\n"
     }
 
     private var shortTable: TextTable {
-        let titles = named.map(\.line.title)
-        let shown = lines + further.filter { titles.contains($0.title) }
+        let titles = recommendations.map(\.line.title)
+        let shown = lines + longPeriodLines.filter { titles.contains($0.title) }
         // Merge the algorithm and exchange columns if a name is long, as with the settings of Streaming DiLoCo.
         let names: [TableField<Line>] =
             shown.contains { $0.algorithm.count > 28 }
             ? [.text("algorithm, exchange") { $0.row.candidate.description }]
             : [.text("algorithm") { $0.algorithm }, .text("exchange") { $0.row.candidate.exchange }]
         let result: TableField<Line> =
-            asked.isWithData
-            ? .number("to the loss") { $0.secondsToTarget.map { Quantity.seconds($0) } ?? $0.withoutTarget }
+            header.isWithData
+            ? .number("to the loss") { $0.secondsToTarget.map { Quantity.seconds($0) } ?? $0.reasonWithoutTime }
             : .number("speed-up") { Quantity.number($0.speedUp, digits: 3) }
         return TextTable(shown, names + [.number(roundTitle) { Quantity.seconds($0.roundSeconds) }, result])
     }
 
     private var table: TextTable {
-        let lines = lines + further
+        let lines = lines + longPeriodLines
         var fields: [TableField<Line>] = [
             .text("relaxation") { $0.row.candidate.relaxation.rawValue }, .text("algorithm") { $0.algorithm },
             .text("exchange") { $0.row.candidate.wholeExchange },
@@ -340,12 +355,12 @@ struct AdviceRecord: AdviceText, JSONRecord {
                 })
         }
         fields.append(.text("pays") { $0.paysText })
-        if asked.isWithData {
+        if header.isWithData {
             fields += [
                 .number("gradients") { line in
                     line.row.free?.progress.map {
                         Quantity.plain($0.updates * Double(line.row.price.gradients), digits: 3)
-                    } ?? line.withoutTarget
+                    } ?? line.reasonWithoutTime
                 },
                 .number("predicted") { $0.row.predictedSeconds.map { Quantity.seconds($0) } ?? "-" },
                 .number("measured") { $0.row.measured.map { Quantity.seconds($0.seconds) } ?? "" },
@@ -370,15 +385,18 @@ struct AdviceRecord: AdviceText, JSONRecord {
                 remarks.append("compression does not make iterations faster" + benefit)
             }
         }
-        if let exact = best(.none)?.row.slowedBy {
-            let gaining = lines.filter { !$0.isSynchronous && ($0.row.slowedBy ?? exact) < 0.8 * exact }
-            let names = gaining.map { "\($0.algorithm) (\(Quantity.fixed($0.row.slowedBy ?? 1, decimals: 2)))" }
+        if let synchronousSlowdown = best(.none)?.row.slowedBy {
+            let lessAffected = lines.filter {
+                !$0.isSynchronous && ($0.row.slowedBy ?? synchronousSlowdown) < 0.8 * synchronousSlowdown
+            }
+            let names = lessAffected.map { "\($0.algorithm) (\(Quantity.fixed($0.row.slowedBy ?? 1, decimals: 2)))" }
+            let factor = Quantity.fixed(synchronousSlowdown, decimals: 2)
             remarks.append(
-                "slow workers make synchronous SGD take \(Quantity.fixed(exact, decimals: 2)) times as long; "
+                "slow workers make synchronous SGD take \(factor) times as long; "
                     + (names.isEmpty
                         ? "no other candidate suffers much less" : "less affected: " + names.joined(separator: ", ")))
         }
-        if !asked.isWithData {
+        if !header.isWithData {
             remarks.append(
                 "each tier names its mildest candidate that takes at most \(NetworkAdvice.slack) times as long per "
                     + "gradient as its fastest")

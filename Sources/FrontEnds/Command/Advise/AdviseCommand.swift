@@ -45,8 +45,9 @@ struct AdviseCommand: VerbCommand {
         output.note(sweep.networks[0].notes(workers: sweep.workers.max() ?? 1, servers: 1))
         let seed = given.seed ?? 1
         let environment = console.environment(seed: seed)
-        let rows = given.parameters == nil ? try plan.readProblem(output) : nil
-        let problem = rows?.rows.problem
+        // With --parameters, there is no data, and nothing is trained.
+        let loaded = given.parameters == nil ? try plan.readProblem(output) : nil
+        let problem = loaded?.rows.problem
         let parameterCount = given.parameters ?? given.asParameters ?? problem?.parameterCount ?? 1
         // The trained model can be smaller than `parameterCount`. Its transfer times are then scaled up, so that its
         // messages take as long as those of the larger model. Check that the network allows this scale.
@@ -54,14 +55,9 @@ struct AdviseCommand: VerbCommand {
             scale: max(
                 IterationCost.largestScale(parameters: parameterCount),
                 Double(parameterCount) / Double(problem?.parameterCount ?? parameterCount)))
-        let batchSize = try rows?.rows.batchSize(given.batchSize, workers: sweep.workers.max() ?? 1)
-        let team = try rows?.team ?? WorkerTeam(placement: .unpinned(workers: 1))
-        let codingSeconds: Double? =
-            switch try given.codingTime() ?? CodecTime.measured {
-            case .none: 0
-            case .measured, .declared: nil
-            case .perMegabyte(let seconds): seconds
-            }
+        let batchSize = try loaded?.rows.batchSize(given.batchSize, workers: sweep.workers.max() ?? 1)
+        let team = try loaded?.team ?? WorkerTeam(placement: .unpinned(workers: 1))
+        let codingSeconds = try codingSecondsPerMegabyte()
         let computeSeconds: Double
         if let compute = given.compute {
             computeSeconds = compute
@@ -89,7 +85,7 @@ struct AdviseCommand: VerbCommand {
         advisor.algorithms = algorithms
         advisor.codecs = codecs
         let header = AdviceHeader(
-            data: rows?.rows.name, parameters: parameterCount, batchSize: batchSize,
+            data: loaded?.rows.name, parameters: parameterCount, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
             latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss, seeds: runs?.seeds,
             network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary,
@@ -105,28 +101,41 @@ struct AdviseCommand: VerbCommand {
             let candidateRows = try advisor.rows(workers: workers, over: sweep.networks[0], running: given.runs ?? 3) {
                 progressLine.update(.init($0))
             }
-            let further = try advisor.rowsWithLongPeriods(
+            let longPeriodRows = try advisor.rowsWithLongPeriods(
                 after: candidateRows, workers: workers, over: sweep.networks[0]
             ) {
                 progressLine.update(.init($0))
             }
             var record = AdviceRecord(
-                header, candidateRows, further: further, workers: workers, over: sweep.networks[0])
+                header, candidateRows, longPeriodRows: longPeriodRows, workers: workers, over: sweep.networks[0])
             // The recommended command can fail, for instance on the bundled data. The advice is then printed without a
             // command.
-            func run(_ row: Advisor.Row) -> AdvisedRun? {
-                try? AdvisedRun(row, header, workers: workers, given, data: data, rows: rows?.rows, team: team)
-            }
-            let advised = record.lines[record.advised]
-            let shown = record.shownTier?.line
-            record.tierRun = shown.flatMap { run($0.row) }
-            if shown?.title == advised.title {
-                record.run = record.tierRun
-            } else if shown == nil || given.json != nil {
-                record.run = run(advised.row)
+            addCommands(to: &record) { row in
+                try? AdvisedRun(row, header, workers: workers, given, data: data, rows: loaded?.rows, team: team)
             }
             progressLine.clear()
             try write(record, environment, output)
+        }
+    }
+
+    /// The time of --codec-time; nil if the advisor is to measure each codec.
+    private func codingSecondsPerMegabyte() throws -> Double? {
+        switch try given.codingTime() ?? CodecTime.measured {
+        case .none: return 0
+        case .measured, .declared: return nil
+        case .perMegabyte(let seconds): return seconds
+        }
+    }
+
+    /// Adds the `relaxed train` commands that the output needs. Each call of `makeRun` trains once to time its command.
+    private func addCommands(to record: inout AdviceRecord, makeRun: (Advisor.Row) -> AdvisedRun?) {
+        let advised = record.lines[record.advised]
+        let shown = record.shownRecommendation?.line
+        if let shown { record.tierRun = makeRun(shown.row) }
+        if shown?.title == advised.title {
+            record.run = record.tierRun
+        } else if shown == nil || given.json != nil {
+            record.run = makeRun(advised.row)
         }
     }
 

@@ -38,6 +38,7 @@ struct AdvisedRun {
         rows: (any TrainingRows)?, team: WorkerTeam
     ) throws {
         // Start from the user's options that `train` also accepts, without those for output.
+        // `texts` maps option names to values. A flag has the value "", and setting nil removes an option.
         var texts: [String: String] = [:]
         for (option, text) in given.all where option.verbs.contains(.train) { texts[option.name] = text }
         let output = Options.output.options.map(\.facts.name)
@@ -71,14 +72,16 @@ struct AdvisedRun {
             return nil
         } else {
             let iterations = max(Self.fewestIterations, 2 * (candidate.longPeriod ?? 0))
-            let needed = iterations * workers * candidate.algorithm.facts.batchSize
-            set(run.epochs, "\(max(1, (needed + Self.bundledRows - 1) / Self.bundledRows))")
+            let neededRows = iterations * workers * candidate.algorithm.facts.batchSize
+            let epochsRoundedUp = (neededRows + Self.bundledRows - 1) / Self.bundledRows
+            set(run.epochs, "\(max(1, epochsRoundedUp))")
             if candidate.algorithm.facts.options.contains(.denseMessages) { set(Options.exchange.denseMessages, "") }
             let limit = try Self.timeLimit(candidate.algorithm, workers: workers, secondsPerUpdate: row.price.seconds)
             set(run.maxSeconds, limit.map { Quantity.typedSeconds($0) })
         }
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
 
+        // Run the command in this process, without output, to measure its time.
         set(Options.output.quiet, "")
         let plan = try VariantRequest(GivenOptions(texts, for: .train), data: data ?? Self.standIn?.path)
         let machine = try Topology.ofThisMachine()
@@ -98,13 +101,17 @@ struct AdvisedRun {
     /// A limit on virtual time that keeps a run with parameter servers short. The run then ends after about
     /// `IterationCost.mostMessages` messages. Nil if an epoch on the bundled data needs fewer messages anyway.
     static func timeLimit(_ algorithm: Algorithm, workers: Int, secondsPerUpdate: Double) throws -> Double? {
-        guard algorithm.facts.evaluates == .window else { return nil }
+        let hasModelOnServer = algorithm.facts.evaluates == .window
+        guard hasModelOnServer else { return nil }
+        // Forecast a run on a small model and a free network, only to learn the number of servers.
         var options = TrainingOptions(algorithm)
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         let forecast = try TrainingRun.forecast(
             problem: ModelSize(parameters: 1 << 10), workers: workers, options: options)
+        // An update takes one message to each server, and one back.
         let updates = IterationCost.mostMessages / (2 * max(1, forecast.servers))
         guard updates < bundledRows / algorithm.facts.batchSize else { return nil }
-        return max(1e-6, min(1e9, Double(updates) * secondsPerUpdate))
+        let limits = (shortest: 1e-6, longest: 1e9)
+        return max(limits.shortest, min(limits.longest, Double(updates) * secondsPerUpdate))
     }
 }

@@ -66,10 +66,10 @@ struct SweepRecord: AdviceText {
 
     /// Names the best candidates for Adam wherever the winner's codec does not suit Adam; empty if all suit it.
     private var remarkOnAdam: String {
-        let others = places.compactMap(\.place.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
-        let dropping = places.filter { $0.place.forAdam != nil }.map(\.place.winner.exchange).distinct
-        if others.isEmpty { return "" }
-        return " Where \(dropping.listed("or")) wins, the best \(AdamAdvice.lead) is \(others.listed("or"))."
+        let forAdam = places.compactMap(\.place.forAdam).map { "\($0.algorithm) \($0.exchange)" }.distinct
+        let unsuitableCodecs = places.filter { $0.place.forAdam != nil }.map(\.place.winner.exchange).distinct
+        if forAdam.isEmpty { return "" }
+        return " Where \(unsuitableCodecs.listed("or")) wins, the best \(AdamAdvice.lead) is \(forAdam.listed("or"))."
     }
 
     /// Adjacent networks with the same winner.
@@ -89,9 +89,9 @@ struct SweepRecord: AdviceText {
         var groups: [[Place]] = []
         for place in places {
             let previous = groups.last?.last
-            if previous.map(method) != method(place) || previous?.winner?.relaxation != place.winner?.relaxation {
-                groups.append([])
-            }
+            let hasSameWinner =
+                previous.map(method) == method(place) && previous?.winner?.relaxation == place.winner?.relaxation
+            if !hasSameWinner { groups.append([]) }
             groups[groups.count - 1].append(place)
         }
         return groups.map { group in

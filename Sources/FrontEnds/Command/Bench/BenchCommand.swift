@@ -35,16 +35,19 @@ extension VerbCommand {
         // A benchmark over MPI cannot stop early, so a signal still ends it at once.
         let stop = given.processes == nil ? console.stopRequest() : StopRequest()
         let running = output.running()
-        var line = ProgressLine(isQuiet: output.isQuiet)
+        var progressLine = ProgressLine(isQuiet: output.isQuiet)
         let result = try plan.run(
-            stop: stop, on: console.benchMachine, progress: { line.update(.init(label: $0, fraction: $1)) })
-        line.clear()
+            stop: stop, on: console.benchMachine, progress: { progressLine.update(.init(label: $0, fraction: $1)) })
+        progressLine.clear()
+        // Under MPI, only process 0 prints and writes.
         if Processes.isFollower { return }
 
+        // Codecs that a host program supplies also spend time on the call into that program.
         let calls = console.parts.sharesOfCalls.sorted { $0.key < $1.key }.map {
             "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
         }
         running?.show(result.findings + BenchmarkResult.text(of: calls + result.warnings))
+        // The result's notes begin with those of the plan, which are already printed.
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)
         if stop.isRequested && !result.isComplete { throw Interruption.exitCode }

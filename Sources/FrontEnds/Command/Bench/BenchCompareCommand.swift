@@ -23,7 +23,8 @@ struct BenchCompareCommand: VerbCommand {
 
     /// The number of rows in the default output.
     private static let mostRows = 20
-    private static let mostChanges = 4
+    /// The number of notes in the default output on changes other than times, such as errors and message sizes.
+    private static let mostOtherChanges = 4
 
     func run() throws {
         let output = try OutputPlan(given, inputs: [old, new])
@@ -51,7 +52,7 @@ struct BenchCompareCommand: VerbCommand {
         let unclear = comparison.count(.unclear)
         func ratio(_ value: Double) -> String { Quantity.number(value, digits: 3) }
         let limit = Quantity.plain(100 * threshold) + "%"
-        let isWhole = isDetailed || rows.count <= Self.mostRows
+        let showsAllRows = isDetailed || rows.count <= Self.mostRows
         var notes = [
             "median of all rows: new / old \(ratio(comparison.medianTimeRatio)); "
                 + "noise explains up to \(Self.factor(comparison.shiftNoiseRatio))"
@@ -68,14 +69,14 @@ struct BenchCompareCommand: VerbCommand {
                 "not compared: \(Quantity.plural(comparison.onlyOld, "row")) only in the old record, "
                     + "\(comparison.onlyNew) only in the new one")
         }
-        let changes = comparison.changes.prefix(isDetailed ? .max : Self.mostChanges)
+        let changes = comparison.changes.prefix(isDetailed ? .max : Self.mostOtherChanges)
         notes += changes.map(\.printable)
         if changes.count < comparison.changes.count {
             notes.append(
                 "\(Options.output.details) shows \(comparison.changes.count - changes.count) more such changes")
         }
-        if !isWhole { notes.append("these are the largest changes; \(Options.output.details) shows all rows") }
-        let table = Self.table(isWhole ? rows : Self.largestChanges(rows), isDetailed: isDetailed)
+        if !showsAllRows { notes.append("these are the largest changes; \(Options.output.details) shows all rows") }
+        let table = Self.table(showsAllRows ? rows : Self.largestChanges(rows), isDetailed: isDetailed)
         let head = [comparison.answer] + comparison.warnings.map { "warning: " + $0.printable }
         return head.map { $0.wrapped() + "\n" }.joined() + table.rendered(width: nil)
             + notes.joined(separator: "\n").wrapped()
@@ -105,14 +106,16 @@ struct BenchCompareCommand: VerbCommand {
             .number("noise") { factor($0.noiseRatio) },
             .text("verdict") { $0.verdict.rawValue },
         ]
-        if !isDetailed && rows.contains(where: { $0.subject.name.count > 24 }) { fields.removeSubrange(2...3) }
+        let hasLongName = rows.contains { $0.subject.name.count > 24 }
+        let oldAndNewColumns = 2...3
+        if !isDetailed && hasLongName { fields.removeSubrange(oldAndNewColumns) }
         return TextTable(rows, fields)
     }
 }
 
 extension String {
     /// Shortens the text to `width` by replacing its middle with dots. Both ends are kept, because row names differ
-    /// there.
+    /// there. The last 18 characters and the two dots take 20 columns.
     fileprivate func shortened(to width: Int) -> String {
         count <= width ? self : "\(prefix(width - 20))..\(suffix(18))"
     }

@@ -17,6 +17,7 @@ extension BenchmarkRequest {
         mailboxes = given.mailbox.map { Self.split($0) } ?? []
         maxError = given.maxError
 
+        // The options -b, -e, -f, -n, -w and -c are named as in nccl-tests.
         if let text = given.b { smallestBytes = try Self.bytes(text, option: "\(Options.sweep.b)") }
         if let text = given.e { largestBytes = try Self.bytes(text, option: "\(Options.sweep.e)") }
         sizeFactor = given.f
@@ -25,7 +26,7 @@ extension BenchmarkRequest {
         tensors = given.tensors
         seed = given.seed
 
-        // Only a single count may have a unit, as in 1k.
+        // Try --workers as one count first, because only that may have a unit, as in 1k. Collectives also take a list.
         do { workers = try given.workerCount() } catch {
             guard subject == .collectives else { throw error }
             workerCounts = try given.workerCounts() ?? []
@@ -64,9 +65,11 @@ extension BenchmarkRequest {
             units[letter + "b"] = decimal
         }
         let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == "." || $0 == "+") }
-        guard let unit = units[text.dropFirst(digits.count).drop { $0 == " " }.lowercased()],
-            let value = Double(digits),
-            value * unit <= 0x1p40, unit > 1 || value == value.rounded()
+        let unitName = text.dropFirst(digits.count).drop { $0 == " " }.lowercased()
+        let mostBytes = 0x1p40
+        // A fraction needs a unit that is larger than a byte.
+        guard let unit = units[unitName], let value = Double(digits), value * unit <= mostBytes,
+            unit > 1 || value == value.rounded()
         else {
             throw InputError(at: option, found: "\"\(text)\"", expected: "bytes, such as 4, 16K, 1.5MiB or 100MB")
         }

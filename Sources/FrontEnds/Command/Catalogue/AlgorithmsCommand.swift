@@ -19,7 +19,7 @@ struct AlgorithmsCommand: VerbCommand {
         let entries = Algorithm.builtIn.map { CatalogueEntry($0.facts) }
         let place = "relaxed algorithms"
         try CatalogueEntry.show(entries, named: name, at: place, given) { unknown in
-            // The parser's error knows the names that the book and other programs use.
+            // Let the parser throw, because its error knows the names that the book and other programs use.
             _ = try Algorithm.list(parsing: unknown, at: place)
         }
     }
@@ -93,10 +93,13 @@ struct CatalogueEntry: JSONRecord {
     /// One line per entry. Algorithms are in the order of the book, and each chapter gets a heading.
     private static func list(_ entries: [Self]) -> String {
         let width = entries.map(\.name.count).max() ?? 0
-        var headings = chapters
+        var unprintedHeadings = chapters
         var text = ""
         for entry in entries {
-            if entry.rule != nil, let chapter = entry.section.first, let title = headings.removeValue(forKey: chapter) {
+            let isAlgorithm = entry.rule != nil
+            if isAlgorithm, let chapter = entry.section.first,
+                let title = unprintedHeadings.removeValue(forKey: chapter)
+            {
                 text += (text.isEmpty ? "" : "\n") + "Chapter \(chapter): \(title)\n"
             }
             text += entry.name + String(repeating: " ", count: width + 2 - entry.name.count) + entry.summary + "\n"
@@ -105,7 +108,7 @@ struct CatalogueEntry: JSONRecord {
     }
 
     /// Each symbol of the update rules, and its explanation.
-    private static let symbols = [
+    private static let symbols: [(symbol: String, explanation: String)] = [
         ("x", "x: model"), ("x_n", "x_n: model of worker n"), ("x_read", "x_read: model that a worker read"),
         ("X", "X, G: all models and gradients, as columns"), ("g(", "g: gradient"),
         ("g_n", "g_n: gradient of worker n"),
@@ -115,7 +118,8 @@ struct CatalogueEntry: JSONRecord {
 
     /// Explains the symbols of an update rule, except those that the rule explains itself.
     private static func legend(of rule: String) -> String {
-        symbols.filter { rule.contains($0.0) && !rule.contains("where \($0.0) ") }.map(\.1).joined(separator: "; ")
+        let unexplained = symbols.filter { rule.contains($0.symbol) && !rule.contains("where \($0.symbol) ") }
+        return unexplained.map(\.explanation).joined(separator: "; ")
     }
 
     /// The source in words, such as `book: 4.1; Niu et al. 2011`.

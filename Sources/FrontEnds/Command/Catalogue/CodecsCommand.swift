@@ -21,7 +21,8 @@ struct CodecsCommand: VerbCommand {
             let output = try OutputPlan(given, inputs: [path])
             let file = try convert(path, to: out)
             output.show(file.text)
-            return try output.writeJSON(file, console.environment(seed: given.encodeFile.map { _ in given.seed ?? 1 }))
+            let encodingSeed: UInt64? = given.encodeFile == nil ? nil : given.seed ?? 1
+            return try output.writeJSON(file, console.environment(seed: encodingSeed))
         }
         if let option = [Options.output.out.facts, Options.sweep.tensors.facts].first(where: given.has) {
             throw InputError(at: "\(option)", "needs \(tools.encodeFile) or \(tools.decodeFile)")

@@ -1,5 +1,5 @@
 // Encodes the tensors of a file and decodes them again, for `relaxed codecs --encode-file` and `--decode-file`. Runs on
-// the main thread.
+// the main thread. A checkpoint is a model's file of tensors. A container is our file of their encoded messages.
 
 import Benchmarks
 import CommandOptions
@@ -24,10 +24,12 @@ struct EncodedFile: JSONRecord {
         try OutputTargets.requireDistinct(
             [("\(Options.output.out)", out), ("\(Options.output.json)", given.json)], from: checkpoint.paths)
         let floats = try checkpoint.floats(matching: given.tensors).tensors
+        // `floats(matching:)` throws unless it finds at least one tensor.
         let largest = floats.max { $0.count < $1.count }!
         let (tensors, nonNumeric) = try checkpoint.selection(matching: given.tensors)
         try Self.requireMemory(for: largest.shape, at: checkpoint.file(of: largest).place(of: largest.name))
         let buffer = try PageBuffer<Float>(count: largest.count, hugePages: true)
+        // The layout lets decoding restore the checkpoint's shards and metadata. An empty layout is not stored.
         let metadata = try checkpoint.layout == CheckpointLayout() ? nil : checkpoint.layout.bytes()
         var writer = try ContainerWriter(
             tensorCount: tensors.count, metadata: metadata, to: Self.create(out, from: checkpoint.paths))
@@ -51,8 +53,10 @@ struct EncodedFile: JSONRecord {
                 guard let refusal else { continue }
                 refusals.append((name, refusal))
             }
+            // The tensor has no floats, or its numbers were refused. Store its bytes unchanged.
             try file.withBytes(of: tensor) { try writer.append(unencoded: $0, name: name, type: type, shape: shape) }
         }
+        // The loop used the buffer through a raw pointer, so the buffer must live until here.
         _ = consume buffer
         progressLine.clear()
         if refusals.count == floats.count { throw refusals[0].error }
@@ -87,8 +91,9 @@ struct EncodedFile: JSONRecord {
         }
         entries = container.entries.filter { names?.contains($0.name) ?? true }
         // Put the tensors with the widest element type first, so that all tensors are aligned.
+        func elementBytes(_ part: Part) -> Int { part.tensor.type.byteCount ?? 1 }
         let parts: [Part] = try entries.map { ($0, try Self.decoded($0, of: container)) }
-            .sorted { $0.tensor.type.byteCount ?? 1 > $1.tensor.type.byteCount ?? 1 }
+            .sorted { elementBytes($0) > elementBytes($1) }
         let targets =
             hasShards
             ? Self.shards(of: parts, layout, stem: out.dropLast(suffix.count))
@@ -118,11 +123,13 @@ struct EncodedFile: JSONRecord {
                     guard entry.codec != nil else { return try output.write(bytes.extracting(entry.payload)) }
                     var values = unsafe MutableSpan(_unsafeStart: buffer.pointer, count: entry.count)
                     try container.decode(entry, from: bytes, into: &values)
-                    guard let byteFloat = tensor.type.byteFloat else {
-                        return try unsafe output.write(values.span.bytes)
+                    if let byteFloat = tensor.type.byteFloat {
+                        // Convert the values back to the tensor's 8-bit floats.
+                        let codes = byteFloat.codes(of: values.span)
+                        try unsafe output.write(codes.span.bytes)
+                    } else {
+                        try unsafe output.write(values.span.bytes)
                     }
-                    let codes = byteFloat.codes(of: values.span)
-                    try unsafe output.write(codes.span.bytes)
                 }
                 file.releasePages()
                 done += 1
@@ -156,6 +163,7 @@ struct EncodedFile: JSONRecord {
     /// never from text in the container.
     private static func shards(of parts: [Part], _ layout: CheckpointLayout, stem: Substring) -> [Target] {
         let groups = Dictionary(grouping: zip(parts, layout.shardNumbers(of: parts.map(\.entry.name))), by: \.1)
+        // Files are named as in `model-00001-of-00004.safetensors`.
         func padded(_ number: Int) -> String {
             String(repeating: "0", count: max(0, 5 - "\(number)".count)) + "\(number)"
         }
@@ -208,6 +216,7 @@ struct EncodedFile: JSONRecord {
     // MARK: Output
 
     private var count: Int { entries.reduce(0) { $0 + $1.count } }
+    /// The size of the tensors in their original types. An unknown type counts as float32.
     private var storedBytes: Int {
         entries.reduce(0) {
             $0 + ($1.codec == nil ? $1.payload.count : $1.count * (TensorType($1.type).byteCount ?? 4))

@@ -27,6 +27,7 @@ struct SchemaCommand: ParsableCommand {
         let properties, objects: [String: Node]?
         let items: Node?
 
+        /// The children, sorted by name: the properties of an object, or the definitions at the schema's root.
         var keys: [(key: String, value: Node)] { (properties ?? objects ?? [:]).sorted { $0.key < $1.key } }
     }
 
@@ -40,10 +41,11 @@ struct SchemaCommand: ParsableCommand {
             if seen.insert(line).inserted { console.show(line.wrapped() + "\n") }
         }
         if let record = schema.objects?[key] { return record.keys.forEach(show) }
+        // The key names no record. Show it wherever an object has it, with the keys of the object that it refers to.
         for node in schema.keys.compactMap({ $0.value.properties?[key] }) {
             show(key, node)
-            let inner = (node.items ?? node).reference.flatMap { schema.objects?[baseName($0)] }
-            for (name, node) in inner?.keys ?? [] { show("\(key).\(name)", node) }
+            let referenced = (node.items ?? node).reference.flatMap { schema.objects?[baseName($0)] }
+            for (name, child) in referenced?.keys ?? [] { show("\(key).\(name)", child) }
         }
         if seen.isEmpty {
             throw InputError(at: "the key", found: "\"\(key)\"", expected: "one that `relaxed schema` has")

@@ -44,6 +44,7 @@ struct DataInfoCommand: VerbCommand {
         if input.format == .ratings {
             info = try DataInfo(reader.ratings(input), name: input.path, workers: workers, top: top)
         } else if input.format.isDense {
+            // A table in a dense format, such as CSV, can also be read as sparse rows, for example with --sparse.
             switch try reader.table(input, for: .inspecting) {
             case .dense(let loaded):
                 if given.positive != nil {

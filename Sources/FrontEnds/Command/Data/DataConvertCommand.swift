@@ -26,12 +26,12 @@ struct DataConvertCommand: VerbCommand {
 
     @OptionGroup var arguments: VerbArguments<Self>
 
-    private enum Target: String { case libsvm, csv }
+    private enum OutputFormat: String { case libsvm, csv }
     /// The numbers that the table or model of `--like` gives to columns and classes, and how it was read.
     private typealias Numbering = (columns: ColumnMap, labels: LabelMap?, reading: ReadingRules?)
 
     func run() throws {
-        let target = given.to.flatMap(Target.init) ?? (out.lowercased().hasSuffix(".csv") ? .csv : .libsvm)
+        let outputFormat = given.to.flatMap(OutputFormat.init) ?? (out.lowercased().hasSuffix(".csv") ? .csv : .libsvm)
         try OutputTargets.requireDistinct([("DATA", data == "-" ? nil : data), ("FILE", out)])
         let plan = try DataPlan(given, path: data)
         let sources = [data] + DenseReader.labelFiles(named: [given.label], images: [data])
@@ -42,56 +42,56 @@ struct DataConvertCommand: VerbCommand {
         }
         let team = try WorkerTeam(placement: given.place(workers: plan.readers(on: .ignoringLoad())).placement)
         var file = try RowWriter(AtomicFile(replacing: console.file(out), copying: sources))
-        let rows = try read(input, plan, target, team)
+        let rows = try read(input, plan, outputFormat, team)
         given.noteIfNamedAsCompressed(out)
         if !rows.hasLabels {
             given.note(
                 "\(data): the rows have no labels, so all get the label 0; "
                     + "\(Options.data.label) says where the labels are")
         }
-        if target == .csv { try rows.writeCSV(to: &file) } else { try rows.writeLIBSVM(to: &file) }
+        if outputFormat == .csv { try rows.writeCSV(to: &file) } else { try rows.writeLIBSVM(to: &file) }
         try file.commit()
     }
 
     /// Reads the rows, numbered and scaled as `--like` and `--scaled` ask.
-    private func read(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
+    private func read(_ input: DataInput, _ plan: DataPlan, _ outputFormat: OutputFormat, _ team: WorkerTeam) throws
         -> ConvertedRows
     {
         var plan = plan
-        // Check for a model only in a regular file. Peeking into a pipe would consume its bytes.
+        // --like names a model or a table. Look for a model only in a regular file: peeking would consume a pipe.
         let model = try given.like.flatMap {
             OutputPlan.isReplaceable($0) && SavedModel.isModel($0) ? try SavedModel(contentsOf: $0) : nil
         }
-        let saved = model.flatMap(DataPreparation.init(of:))
-        if given.scaled != nil && saved == nil {
+        let preparation = model.flatMap(DataPreparation.init(of:))
+        if given.scaled != nil && preparation == nil {
             throw InputError(at: "\(Options.tools.scaled)", "needs \(Options.tools.like) with a model")
         }
-        let known: Numbering? =
-            if let saved {
-                (saved.columns, saved.labels.areTexts ? saved.labels : nil, saved.reading)
+        let givenNumbering: Numbering? =
+            if let preparation {
+                (preparation.columns, preparation.labels.areTexts ? preparation.labels : nil, preparation.reading)
             } else {
                 try given.like.map { try numbering(of: $0, for: input, &plan, team) }
             }
-        let reader = DataReader(plan, team: team, after: known?.reading)
-        var file = try reader.read(input, like: known?.columns, for: .inspecting)
+        let reader = DataReader(plan, team: team, after: givenNumbering?.reading)
+        var file = try reader.read(input, like: givenNumbering?.columns, for: .inspecting)
         for note in reader.notes { given.note(note) }
-        // The weights of a linear model on sparse rows already include its scales.
-        if case .dense = model, let saved, given.scaled != nil || !input.format.isDense {
-            file.rows = try saved.scalingFeatures(of: file.rows)
+        // Only a dense model needs scaled rows: the weights of a sparse linear model already include its scales.
+        if case .dense = model, let preparation, given.scaled != nil || !input.format.isDense {
+            file.rows = try preparation.scalingFeatures(of: file.rows)
         }
         switch file.rows {
         case .dense(var rows):
-            if known == nil { sayNumbers(of: rows, target) }
-            if file.hasLabels { rows = try known?.labels?.applied(to: file.rows).dense ?? rows }
-            if target == .libsvm { try requireValues(rows) }
+            if givenNumbering == nil { noteNumbering(of: rows, outputFormat) }
+            if file.hasLabels { rows = try givenNumbering?.labels?.applied(to: file.rows).dense ?? rows }
+            if outputFormat == .libsvm { try requireValues(rows) }
             return ConvertedRows(rows)
         case .sparse(let rows):
-            if known == nil, let encoding = file.columns.encoding {
-                sayNumbers(ofClasses: encoding.classNames ?? [])
+            if givenNumbering == nil, let encoding = file.columns.encoding {
+                noteNumbering(ofClasses: encoding.classNames ?? [])
                 given.note(howToRepeat)
             }
             let features = model?.featureCount ?? rows.featureCount
-            if target == .csv, features > 100_000 {
+            if outputFormat == .csv, features > 100_000 {
                 throw InputError(at: data, found: "\(features) features", expected: "at most 100000 for CSV")
             }
             return ConvertedRows(rows, hasLabels: file.hasLabels, features: features)
@@ -116,28 +116,29 @@ struct DataConvertCommand: VerbCommand {
         let file = try DataReader(plan, team: team).read(other, like: nil, for: .inspecting)
         // Forget the label option, because the column map already names the label column, and new rows may lack it.
         if file.rows.sparse != nil || plan.label == file.rows.dense?.labelName { plan.label = nil }
-        let hasTexts = file.rows.dense?.classNames != nil
-        return (file.columns, hasTexts ? try LabelMap(fitting: file, loss: .softmax, positive: nil) : nil, nil)
+        let hasClassNames = file.rows.dense?.classNames != nil
+        let labels = hasClassNames ? try LabelMap(fitting: file, loss: .softmax, positive: nil) : nil
+        return (columns: file.columns, labels: labels, reading: nil)
     }
 
     private var howToRepeat: String {
         "\(data): to number another file the same way, give this one as \(Options.tools.like)"
     }
 
-    private func sayNumbers(ofClasses names: [String]) {
+    private func noteNumbering(ofClasses names: [String]) {
         let shown = names.prefix(10).enumerated().map { "\($0) = \($1)" } + (names.count > 10 ? ["..."] : [])
         if !names.isEmpty { given.note("\(data): labels are numbered \(shown.joined(separator: ", "))") }
     }
 
     /// Prints which number each class and category was given, and how to number another file in the same way. The
     /// classes are not listed for CSV output, which keeps their names.
-    private func sayNumbers(of rows: DenseDataset, _ target: Target) {
-        let names = target == .csv ? [] : rows.classNames ?? []
-        sayNumbers(ofClasses: names)
+    private func noteNumbering(of rows: DenseDataset, _ outputFormat: OutputFormat) {
+        let names = outputFormat == .csv ? [] : rows.classNames ?? []
+        noteNumbering(ofClasses: names)
         let categories = rows.columns.enumerated().compactMap { k, column -> String? in
             if case .indicator = column.kind { "\(k + 1) for \(column.name)" } else { nil }
         }
-        if target == .libsvm && !categories.isEmpty {
+        if outputFormat == .libsvm && !categories.isEmpty {
             let more = categories.count > 20 ? ", ...; the header of \(Options.tools.to) csv lists all" : ""
             given.note("\(data): features are numbered \(categories.prefix(20).joined(separator: ", "))\(more)")
         }

@@ -18,6 +18,7 @@ extension VerbCommand {
     fileprivate func rowWriter() throws -> RowWriter {
         _ = try OutputPlan(given)
         let out = given.out ?? "-"
+        // A pipe is the only output, so the command may end when its reader does, as with `| head`.
         if !OutputPlan.isReplaceable(out) { console.endWithReader() }
         return try RowWriter(AtomicFile(replacing: console.file(out), option: "\(Options.output.out)"))
     }
@@ -75,6 +76,7 @@ struct GenerateRatingsCommand: VerbCommand {
         let noise = given.noise ?? 0.3
         let tools = Options.tools
         var estimate = MemoryEstimate()
+        // Each user and each item has its factors and one bias, at 8 bytes each.
         estimate.add(8 * (users + items), times: factors + 1)
         try estimate.requireFit(
             at: "\(tools.users), \(tools.items) and \(Options.model.factors)",

@@ -37,7 +37,8 @@ enum ArgumentFile {
                 next = try read(String(word.dropFirst()))
             } else {
                 let takesValue = word.hasPrefix("--") && Options.named(String(word.dropFirst(2)))?.isFlag == false
-                let argumentWords = [word] + (takesValue ? [rest.popFirst()].compactMap(\.self) : [])
+                var argumentWords = [word]
+                if takesValue, let value = rest.popFirst() { argumentWords.append(value) }
                 next = [Argument(subject: subject(of: argumentWords), words: argumentWords)]
             }
             let subjects = Set(next.map(\.subject))
@@ -77,7 +78,7 @@ enum ArgumentFile {
             InputError(at: place, found: TextLines.shown(line), expected: expected)
         }
         var rest = line.drop(while: \.isWhitespace)
-        if rest.isEmpty || rest.hasPrefix("#") { return [] }
+        if isBlankOrComment(rest) { return [] }
         if rest.hasPrefix("@") { throw refusal("an option: a file of arguments cannot name another one") }
         var words: [String] = []
         if rest.hasPrefix("--") {
@@ -89,12 +90,13 @@ enum ArgumentFile {
         if let quote = rest.first, quote == "'" || quote == "\"" {
             let parts = rest.dropFirst().split(separator: quote, maxSplits: 1, omittingEmptySubsequences: false)
             // Only a comment may follow the closing quote.
-            guard parts.count == 2, parts[1].first(where: { !$0.isWhitespace }).map({ $0 == "#" }) ?? true else {
+            guard parts.count == 2, isBlankOrComment(parts[1]) else {
                 throw refusal("one value between two quotation marks")
             }
             words.append(String(parts[0]))
         } else {
-            var value = rest.hasPrefix("#") ? "" : rest[..<(rest.firstRange(of: /\s#/)?.lowerBound ?? rest.endIndex)]
+            let commentStart = rest.firstRange(of: /\s#/)?.lowerBound ?? rest.endIndex
+            var value = rest.hasPrefix("#") ? "" : rest[..<commentStart]
             while value.last?.isWhitespace == true { value.removeLast() }
             if value.contains(/\s--[a-z]/) { throw refusal("one option on each line") }
             if !value.isEmpty { words.append(String(value)) }
@@ -107,7 +109,13 @@ enum ArgumentFile {
         return words
     }
 
-    /// The `Argument.subject` of an argument. A leading hyphen marks a name that is not an option.
+    private static func isBlankOrComment(_ text: Substring) -> Bool {
+        guard let first = text.first(where: { !$0.isWhitespace }) else { return true }
+        return first == "#"
+    }
+
+    /// The `Argument.subject` of an argument: "epochs" for `--epochs 3` and for `--sweep epochs=1,2`. A name that is
+    /// not an option gets a leading hyphen, such as "-period" for `--sweep period=4,16`.
     private static func subject(of words: [String]) -> String {
         guard words[0].hasPrefix("-"), words[0] != "-" else { return "" }
         let parts = words.joined(separator: "=").split(separator: "=").map { String($0.drop { $0 == "-" }) }

@@ -5,6 +5,7 @@ import Platform
 import Reporting
 
 /// The distances between cores that a command compares, and the number of workers that runs at each of them.
+/// A distance says what two CPUs share, such as a core, a cache or a memory node.
 struct ComparedDistances {
     /// The value of `--placement` that asks for the comparison.
     static let name = "distances"
@@ -25,8 +26,8 @@ struct ComparedDistances {
         guard let largestCapacity = present.map({ $0.capacity(on: machine) }).max(), asked != 1 else {
             throw InputError(at: Self.place, "needs at least two workers, and two usable CPUs")
         }
-        let fitting = present.map { PlacementRule.distance($0).defaultWorkerCount(on: machine) }.min() ?? 2
-        let workers = asked ?? Self.defaultWorkers(for: verb, fitting: fitting)
+        let fittingEverywhere = present.map { PlacementRule.distance($0).defaultWorkerCount(on: machine) }.min() ?? 2
+        let workers = asked ?? Self.defaultWorkers(for: verb, fittingEverywhere: fittingEverywhere)
         guard workers <= largestCapacity else {
             throw InputError(
                 at: "\(Options.run.workers)", found: "\(workers)",
@@ -42,13 +43,13 @@ struct ComparedDistances {
         }
     }
 
-    private static func defaultWorkers(for verb: Verb, fitting: Int) -> Int {
+    private static func defaultWorkers(for verb: Verb, fittingEverywhere: Int) -> Int {
         switch verb {
         case .benchMailboxes: 2
-        // Take the largest power of two below `fitting`. This leaves a core free for a parameter server, and some
-        // collectives take extra steps unless N is a power of two.
-        case .benchCollectives: Array(sequence(first: 2) { 2 * $0 }.prefix { $0 < fitting }).last ?? 2
-        default: fitting
+        // Take the largest power of two below `fittingEverywhere`. This leaves a core free for a parameter server, and
+        // some collectives take extra steps unless N is a power of two.
+        case .benchCollectives: Array(sequence(first: 2) { 2 * $0 }.prefix { $0 < fittingEverywhere }).last ?? 2
+        default: fittingEverywhere
         }
     }
 
@@ -66,11 +67,12 @@ struct ComparedDistances {
         if axes.contains(where: { $0.option?.name == placement.name }) {
             throw InputError(at: place, "cannot be combined with \(Options.run.sweep) \(placement.name)")
         }
-        var lists = texts.filter { $0.key == workers.name }
+        // The worker counts come from a sweep over --workers, or else from that option itself.
+        var workersOption = texts.filter { $0.key == workers.name }
         if let axis = axes.first(where: { $0.option?.name == workers.name }) {
-            lists = [workers.name: axis.values.joined(separator: ",")]
+            workersOption = [workers.name: axis.values.joined(separator: ",")]
         }
-        let asked = try GivenOptions(lists, for: verb).workerCounts()?.max()
+        let asked = try GivenOptions(workersOption, for: verb).workerCounts()?.max()
         let compared = try ComparedDistances(workers: asked, for: verb, on: .ofThisMachine())
         texts[placement.name] = nil
         if asked == nil && workers.verbs.contains(verb) { texts[workers.name] = "\(compared.workers)" }

@@ -15,6 +15,7 @@ import Training
 /// One execution of an `Experiment` by the command, from planning to the files and the exit code.
 final class ExperimentRun {
     let experiment: Experiment
+    /// One series for each configuration. Its runs differ only in their seeds.
     private let series: [ExperimentPlan.Series]
     /// The notes that were printed.
     private var notes: Set<Note> = []
@@ -24,7 +25,7 @@ final class ExperimentRun {
     private let host = console.host
     private let environment: RunEnvironment
     /// Arranges the records, grouped by series, for the file of --json.
-    private let file: ([[RunRecord]]) -> RunRecords
+    private let arrangeForFile: ([[RunRecord]]) -> RunRecords
     private var progressLine: ProgressLine
     /// The number of runs that this command has executed.
     private var executedCount = 0
@@ -75,9 +76,10 @@ final class ExperimentRun {
         // Only one command at a time may write a record that is being resumed, or one would drop the other's runs.
         claim = try output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
         stop = console.stopRequest()
-        let overrun = try planned.study.flatMap { [stop] in try experiment.begin($0, stop: stop) }
+        let budgetWarning = try planned.study.flatMap { [stop] in try experiment.begin($0, stop: stop) }
         let runs = experiment.runs
-        var resumedCount = try host?.plan(experiment, seeds: seeds, overrun: overrun) ?? 0
+        // Finished runs can come from a host program (one that embeds the command), or from the record of --resume.
+        var resumedCount = try host?.plan(experiment, seeds: seeds, overrun: budgetWarning) ?? 0
         if let path = try output.resumedRecord() {
             resumedCount = try experiment.resume(RunRecords.runs(in: path), of: path)
         }
@@ -95,13 +97,15 @@ final class ExperimentRun {
         self.grid = grid
         self.output = output
         self.environment = environment
-        self.file = file
+        arrangeForFile = file
         self.resumedCount = resumedCount
         // Print the notices on placement only for runs that will execute here. A resumed run may have run on another
         // machine.
         let missing = runs.indices.filter { experiment.records[$0] == nil }
-        let unused = Set(runs.flatMap(\.placement.notices)).subtracting(missing.flatMap { runs[$0].placement.notices })
-        say((grid.compared?.notes ?? []).map { Note($0) } + experiment.notes.filter { !unused.contains($0.text) })
+        let currentNotices = missing.flatMap { runs[$0].placement.notices }
+        let obsoleteNotices = Set(runs.flatMap(\.placement.notices)).subtracting(currentNotices)
+        let currentNotes = experiment.notes.filter { !obsoleteNotices.contains($0.text) }
+        say((grid.compared?.notes ?? []).map { Note($0) } + currentNotes)
     }
 
     /// Prints each note once. Warnings are skipped, because they are printed with the tables.
@@ -110,33 +114,35 @@ final class ExperimentRun {
     var records: [RunRecord] { experiment.records.compactMap(\.self) }
 
     /// Executes the runs that have no record yet. `show` gets all records in the order of the runs, each as early as
-    /// possible. `preview` is shown below the progress line meanwhile.
+    /// possible. `preview` is shown below the progress line meanwhile. `evaluated` gets each evaluation of a run.
+    /// `trained` gets each new model, and returns the errors from writing its files.
     func run(
         preview: String? = nil, evaluated: ((TrainingPoint) -> Void)? = nil,
         trained: @escaping (TrainedModel) -> [any Error] = { _ in [] },
         show: @escaping (RunRecord) -> Void
     ) throws {
         if let preview { progressLine.setPreview(preview) }
-        var shown = 0
-        func saving(_ index: Int) -> any TrainingRows {
+        var shownCount = 0
+        func rowsForSaving(_ index: Int) -> any TrainingRows {
             let ownSeries = series[index / series[0].runs.count]
             return ownSeries.loaded.rows(saving: ownSeries.runs[0])
         }
-        func showNext(skipsMissing: Bool) {
+        // Shows the records that follow those already shown. It stops at an unfinished run, unless `skipsMissing`.
+        func showFinishedRecords(skipsMissing: Bool) {
             progressLine.clear()
-            while shown < experiment.runs.count, skipsMissing || experiment.records[shown] != nil {
-                if let record = experiment.records[shown] {
-                    // A study changes the notes of finished runs until it ends.
+            while shownCount < experiment.runs.count, skipsMissing || experiment.records[shownCount] != nil {
+                if let record = experiment.records[shownCount] {
+                    // A study changes the notes of finished runs until it ends. Only a study has a budget.
                     if experiment.shareOfBudget == nil { say(record.notes) }
                     show(record)
                 }
-                shown += 1
+                shownCount += 1
             }
         }
         var observer = ExperimentObserver()
-        var running: Int?
+        var runningIndex: Int?
         observer.progress = { [self] current in
-            running = current?.index
+            runningIndex = current?.index
             if let (index, progress) = current, let point = progress.point {
                 host?.show(point, of: experiment.runs[index], index)
             }
@@ -149,16 +155,16 @@ final class ExperimentRun {
             host?.show(state)
         }
         observer.finished = { [self] index, result, team in
-            let rows = saving(index)
+            let rows = rowsForSaving(index)
             host?.keep(index, result.parameters)
             host?.write(index, result, of: rows)
             host?.show(finished: result, index)
             executedCount += 1
-            showNext(skipsMissing: false)
+            showFinishedRecords(skipsMissing: false)
             if let team { failures += trained(TrainedModel(result, rows: rows, team: team)) }
         }
         if resumedCount == 1, let evaluated { records.first?.points.forEach(evaluated) }
-        let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
+        let saved = output.recordFile.map { RecordFile($0, environment, arrange: arrangeForFile) }
         saved?.onFailure = { [self] error in
             progressLine.clear()
             console.note(
@@ -166,9 +172,12 @@ final class ExperimentRun {
         }
         do { try experiment.run(savingTo: saved, stop: stop, observer) } catch {
             progressLine.clear()
-            if let result = (error as? AbandonedRun)?.result, let running, host?.keepsAbandonedRun == true {
+            // Give a host program the finished runs anyway, and the cancelled one if the host expects it.
+            if let result = (error as? AbandonedRun)?.result, let running = runningIndex,
+                host?.keepsAbandonedRun == true
+            {
                 host?.keep(running, result.parameters)
-                host?.write(running, result, of: saving(running))
+                host?.write(running, result, of: rowsForSaving(running))
                 try? handOver(self.records, abandoned: (running, experiment.runs[running].labelled(result.record)))
             } else {
                 try? handOver(self.records)
@@ -179,7 +188,7 @@ final class ExperimentRun {
         let isStudy = series[0].loaded.request.purpose == .staleness
         let hasUnfinishedRun = experiment.records.contains { $0 == nil || $0?.status == .interrupted }
         wasCutShort = stop.isRequested && (isStudy || hasUnfinishedRun)
-        showNext(skipsMissing: true)
+        showFinishedRecords(skipsMissing: true)
         say(records.flatMap(\.notes))
     }
 
@@ -189,18 +198,20 @@ final class ExperimentRun {
         let done = count > 1 ? "\(resumedCount + executedCount) of \(count) runs done" : nil
         let trials = experiment.trialCount > 0 ? Quantity.plural(experiment.trialCount, "trial") : nil
         var label = [trials.map { "tuning: " + $0 }, done].compactMap(\.self).joined(separator: ", ")
-        var share = 0.0
+        var shareOfCurrentRun = 0.0
         if let (index, progress) = current {
             let run = experiment.runs[index]
             label = (done.map { $0 + ", " } ?? "") + run.label
-            share = max(
+            // The run ends at its last epoch or at its time limit, so the nearer end counts.
+            shareOfCurrentRun = max(
                 progress.epoch / Double(max(1, progress.epochs)),
                 run.options.maxSeconds.map { progress.seconds / $0 } ?? 0)
         }
         let progress = current?.progress
-        let ofRuns = count > resumedCount ? (Double(executedCount) + share) / Double(count - resumedCount) : 1
+        let shareOfAllRuns =
+            count > resumedCount ? (Double(executedCount) + shareOfCurrentRun) / Double(count - resumedCount) : 1
         return ProgressLine.State(
-            label: label, fraction: min(ofRuns, experiment.shareOfBudget ?? 1), loss: progress?.loss,
+            label: label, fraction: min(shareOfAllRuns, experiment.shareOfBudget ?? 1), loss: progress?.loss,
             updatesPerSecond: progress.flatMap { $0.seconds > 0 ? Double($0.updates) / $0.seconds : nil })
     }
 
@@ -215,7 +226,7 @@ final class ExperimentRun {
             runs.append((abandoned.index, abandoned.record))
             groups.append([abandoned.record])
         }
-        try host.finish(runs, file: file(groups), environment)
+        try host.finish(runs, file: arrangeForFile(groups), environment)
     }
 
     /// Calls `write`, and keeps its error for `end`. So a full disk loses neither the other files nor the tables.
@@ -224,7 +235,7 @@ final class ExperimentRun {
     /// Writes the record to --json.
     func save() {
         guard let json = grid.given.json else { return }
-        attempt { try file(experiment.series.map(\.records)).write(environment, to: console.file(json)) }
+        attempt { try arrangeForFile(experiment.series.map(\.records)).write(environment, to: console.file(json)) }
     }
 
     /// Throws if a file could not be written, or else the exit code if the command has failed. A sweep fails only if

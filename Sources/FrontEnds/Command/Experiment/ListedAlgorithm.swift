@@ -36,6 +36,7 @@ struct ListedAlgorithm {
         }
     }
 
+    /// The key of the setting that names an algorithm's outer optimizer, as in DiLoCo.
     static let outerKey = "outer"
 
     /// Makes a setting from a key and a value that were typed separately from the algorithm, as in a sweep.
@@ -57,13 +58,14 @@ struct ListedAlgorithm {
     /// axis.
     func target(of axis: SweepAxis, in verb: Verb) -> Target? {
         if hasSetting(axis.key) { return algorithm.tree[axis.key] != nil ? nil : .setting(axis.key) }
-        guard let option = axis.option, option.canVary(in: verb),
-            !options.contains(where: { $0.option.name == option.name }),
-            option.setting != .workers || !facts.isSerial
-        else { return nil }
+        guard let option = axis.option, option.canVary(in: verb) else { return nil }
+        let hasOwnValue = options.contains { $0.option.name == option.name }
+        let sweepsWorkersOfSerialAlgorithm = option.setting == .workers && facts.isSerial
+        if hasOwnValue || sweepsWorkersOfSerialAlgorithm { return nil }
         // Some options must be supported by all compared algorithms. Return such an option even if this algorithm
         // cannot use it, so that the plan reports the error later.
         let use = SettingUse.all.first { $0.setting == option.setting }
+        // Every algorithm can use an option that has no `SettingUse`.
         let applies = use.map { $0.isForAll || $0.suits(facts) } ?? true
         return applies ? .option(option) : nil
     }

@@ -70,17 +70,22 @@ struct OptionGrid {
             return
         }
 
-        // For each algorithm and axis, what the axis changes.
+        // For each algorithm and axis, what the axis changes; nil if nothing. Without --algorithm there is one row.
         let targets: [[ListedAlgorithm.Target?]] =
             listed.isEmpty
             ? [axes.map { $0.option.flatMap { $0.canVary(in: verb) ? .option($0) : nil } }]
             : listed.map { algorithm in axes.map { algorithm.target(of: $0, in: verb) } }
         for (index, axis) in axes.enumerated() { try check(axis, targets.compactMap { $0[index] }, listed, texts) }
-        let axesByAlgorithm = targets.map { zip(axes, $0).compactMap { axis, target in target.map { (axis, $0) } } }
-        let points = axesByAlgorithm.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1.0.values.count) } }
-        try Self.check(runs: points * Double(repeats(texts)))
-        for (index, axes) in axesByAlgorithm.enumerated() {
-            try expand(axes, of: listed.isEmpty ? nil : index, among: listed, texts)
+        var axesByAlgorithm: [[(SweepAxis, ListedAlgorithm.Target)]] = []
+        for row in targets {
+            axesByAlgorithm.append(zip(axes, row).compactMap { axis, target in target.map { (axis, $0) } })
+        }
+        // Count in `Double`, because the product of many axes can overflow an `Int`.
+        var variantCount = 0.0
+        for ownAxes in axesByAlgorithm { variantCount += ownAxes.reduce(1.0) { $0 * Double($1.0.values.count) } }
+        try Self.check(runs: variantCount * Double(repeats(texts)))
+        for (index, ownAxes) in axesByAlgorithm.enumerated() {
+            try expand(ownAxes, of: listed.isEmpty ? nil : index, among: listed, texts)
         }
         if Set(variants.map { $0.given.clockKind == .mpi }).count > 1 {
             throw InputError(
@@ -120,6 +125,7 @@ struct OptionGrid {
             throw InputError(at: place, "cannot be combined with \(option)")
         }
         guard targets.isEmpty else { return }
+        // The axis changes nothing. Find the reason for the error message.
         if let option = axis.option, option.verbs.contains(verb), !option.canVary(in: verb) {
             let list = option.setting == .seed ? Options.run.seeds.facts : option
             let takesList = [.algorithm, .seeds].contains(list.setting)
@@ -139,18 +145,19 @@ struct OptionGrid {
                 + (names.nearest(to: axis.key).map { "; did you mean \($0)?" } ?? ""))
     }
 
-    /// Adds a variant for each combination of the values of `axes`. `index` is the algorithm's place in `listed`.
+    /// Adds a variant for each combination of the values of `axes`. `index` is the algorithm's place in `listed`,
+    /// or nil without --algorithm. `shared` has the options of the command line.
     private mutating func expand(
         _ axes: [(SweepAxis, ListedAlgorithm.Target)], of index: Int?, among listed: [ListedAlgorithm],
         _ shared: [String: String]
     ) throws(InputError) {
-        let typed = index.map { listed[$0].options } ?? []
-        let points = axes.reduce([[String]()]) { points, axis in
-            points.flatMap { point in axis.0.values.map { point + [$0] } }
-        }
+        let ownOptions = index.map { listed[$0].options } ?? []
+        // A point has one value for each axis.
+        var points: [[String]] = [[]]
+        for (axis, _) in axes { points = points.flatMap { point in axis.values.map { point + [$0] } } }
         for point in points {
             var texts = shared
-            var options = typed
+            var options = ownOptions
             var algorithms = listed.map(\.algorithm)
             texts[Options.run.outerOptimizer.facts.name] = nil
             for ((_, target), value) in zip(axes, point) {
@@ -161,11 +168,13 @@ struct OptionGrid {
             }
             for (option, value) in options { try Self.set(option, to: value, in: &texts) }
             // An algorithm with a step size of its own is not tuned.
-            if typed.contains(where: { $0.option.setting == .stepSize }) { texts[Options.run.tune.facts.name] = nil }
+            if ownOptions.contains(where: { $0.option.setting == .stepSize }) {
+                texts[Options.run.tune.facts.name] = nil
+            }
             // If the algorithm has its own run length, it replaces the common one, whether in epochs, rounds or steps.
             let lengths = [Options.run.epochs, Options.run.rounds, Options.run.steps].map(\.facts.name)
-            let typedLengths = lengths.filter { name in typed.contains { $0.option.name == name } }
-            for name in lengths where typedLengths.count == 1 && name != typedLengths[0] { texts[name] = nil }
+            let ownLengths = lengths.filter { name in ownOptions.contains { $0.option.name == name } }
+            for name in lengths where ownLengths.count == 1 && name != ownLengths[0] { texts[name] = nil }
             variants.append(
                 Variant(
                     given: try GivenOptions(texts, for: verb), algorithms: listed.isEmpty ? nil : algorithms,
@@ -174,7 +183,7 @@ struct OptionGrid {
                     swept: Dictionary(
                         uniqueKeysWithValues: zip(
                             axes.map { Self.name(of: $0.0) }, point.map { SettingValue(parsing: $0).text })),
-                    own: Dictionary(uniqueKeysWithValues: typed.map { ($0.option.name, $0.value) })))
+                    own: Dictionary(uniqueKeysWithValues: ownOptions.map { ($0.option.name, $0.value) })))
         }
     }
 

@@ -9,6 +9,7 @@ extension [String: String] {
     var completedForReplay: Self {
         guard let path = self[Setting.replay.name], let order = try? RecordedOrder(reading: path) else { return self }
         var texts = self
+        // A step size that asks for a search counts as open, so the replay takes the recorded one.
         let searches = ["auto", "pilot"]
         if let step = texts[Setting.stepSize.name], searches.contains(where: step.hasPrefix) {
             texts[Setting.stepSize.name] = nil

@@ -10,7 +10,7 @@ struct SweepAxis {
     let values: [String]
 
     /// Options that take a list as a short form of `--sweep`.
-    private static let listed: [OptionFacts] = [
+    private static let optionsWithLists: [OptionFacts] = [
         Options.run.workers.facts, Options.run.batchSize.facts, Options.run.stepSize.facts,
         Options.clock.bandwidth.facts, Options.clock.latency.facts,
     ]
@@ -51,24 +51,24 @@ struct SweepAxis {
     static func take(from texts: inout [String: String], for verb: Verb) throws(InputError) -> [SweepAxis] {
         let workers = Options.run.workers.facts
         var axes: [SweepAxis] = []
-        for text in texts.removeValue(forKey: Options.run.sweep.facts.name)?.split(
-            separator: "\n", omittingEmptySubsequences: false) ?? []
-        {
+        // If --sweep is given several times, its text has one line for each.
+        let sweeps = texts.removeValue(forKey: Options.run.sweep.facts.name)
+        for text in sweeps?.split(separator: "\n", omittingEmptySubsequences: false) ?? [] {
             let axis = try SweepAxis(parsing: String(text))
             if axis.option?.name == workers.name && texts[workers.name] == nil {
+                // Treat `--sweep workers=A,B` like `--workers A,B`, which the next loop handles.
                 texts[workers.name] = axis.values.joined(separator: ",")
             } else {
                 axes.append(axis)
             }
         }
-        for option in listed {
+        for option in optionsWithLists {
             guard var list = texts[option.name] else { continue }
             if option.name == workers.name {
                 // A list of worker counts is a sweep only for `train`. `staleness` iterates over the counts itself,
                 // because the defaults of its runs depend on the largest count.
-                guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else {
-                    continue
-                }
+                let isListOrRange = list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil
+                guard verb == .train, isListOrRange else { continue }
                 let counts = try GivenOptions([option.name: list], for: verb).workerCounts() ?? []
                 list = counts.map { "\($0)" }.joined(separator: ",")
             } else if !list.contains(",") {

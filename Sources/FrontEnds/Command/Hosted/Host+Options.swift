@@ -14,24 +14,24 @@ extension Host {
 
     /// The options that a host's own problem cannot use. They describe data or a built-in model, or they run several
     /// runs at once.
-    private static let forBuiltInModels: Set<String> = Set(
+    private static let builtInModelOptions: Set<String> = Set(
         (Options.data.options + Options.model.options).map(\.facts.name)
             + [Options.files.modelIn.facts, Options.files.modelOut.facts, Options.run.jobs.facts].map(\.name))
 
     /// The options that no host program can use. Instead of `--resume`, a host uses the call RELAXED_PLAN, because the
     /// host stores the parameters of finished runs itself.
-    private static let forCommand = [Options.output.resume.facts, Options.clock.ranksPerProcess.facts]
+    private static let commandOnlyOptions = [Options.output.resume.facts, Options.clock.ranksPerProcess.facts]
 
     /// The version and the options as JSON; `relaxed.h` explains the keys.
     package static func description() throws -> String {
         let options = Options.sections.flatMap { section in
             section.options.map(\.facts).compactMap { option -> JSONObject? in
                 let help = verbs.filter(option.verbs.contains).map { ($0.rawValue, option.help(for: $0)) }
-                if help.isEmpty || forCommand.contains(where: { $0.name == option.name }) { return nil }
+                if help.isEmpty || commandOnlyOptions.contains(where: { $0.name == option.name }) { return nil }
                 return [
                     "name": option.name, "soughtAs": option.soughtAs, "section": section.title,
                     "value": .some(option.valueName), "choices": option.choices, "repeats": option.separator != nil,
-                    "forOwnProblem": !forBuiltInModels.contains(option.name),
+                    "forOwnProblem": !builtInModelOptions.contains(option.name),
                     "help": Dictionary(uniqueKeysWithValues: help),
                 ]
             }
@@ -47,9 +47,10 @@ extension Host {
 
     /// Throws unless a host can run this verb. A host with its own problem can run only those that train.
     func checkVerb(_ word: String?) throws(InputError) {
-        let names =
-            (problem == nil ? Self.verbs : Self.verbs.filter(OptionGrid.verbs.contains)).map(\.rawValue)
-            + (problem == nil ? ["predict", "bench"] : [])
+        let names: [String] =
+            problem == nil
+            ? Self.verbs.map(\.rawValue) + ["predict", "bench"]
+            : Self.verbs.filter(OptionGrid.verbs.contains).map(\.rawValue)
         guard names.contains(word ?? "") else { throw InputError(at: "the verb", unknown: word ?? "", expected: names) }
     }
 
@@ -90,7 +91,9 @@ extension Host {
         if given.clockKind == .mpi && Processes.group == nil {
             throw InputError(at: "\(Options.clock.clock) mpi", "is only for jobs after relaxed_mpi_start")
         }
-        if let option = Self.forCommand.first(where: given.has) { throw InputError(at: "\(option)", isForCommand) }
+        if let option = Self.commandOnlyOptions.first(where: given.has) {
+            throw InputError(at: "\(option)", isForCommand)
+        }
         for (option, text) in given.all where option.valueName == "file" && text == "-" {
             throw Self.streamRefusal(at: "\(option)")
         }
@@ -102,12 +105,13 @@ extension Host {
 
     private static func check(_ given: GivenOptions, for problem: HostedProblem) throws(InputError) {
         let isForBuiltIn = "is for the built-in models, not for your own problem"
-        if let option = given.all.first(where: { forBuiltInModels.contains($0.option.name) })?.option {
+        if let option = given.all.first(where: { builtInModelOptions.contains($0.option.name) })?.option {
             throw InputError(at: "\(option)", isForBuiltIn)
         }
         if given.stepSize == "theory" { throw InputError(at: "\(Options.run.stepSize) theory", isForBuiltIn) }
         // Refuse a huge minibatch, because a run cannot be cancelled while it draws the rows.
-        if let rows = given.batchSize, rows > max(problem.rowCount, 1 << 20) {
+        let alwaysAllowedRows = 1 << 20
+        if let rows = given.batchSize, rows > max(problem.rowCount, alwaysAllowedRows) {
             throw InputError(
                 at: "\(Options.run.batchSize)", found: "\(rows)", expected: "at most \(problem.rowCount), all rows")
         }

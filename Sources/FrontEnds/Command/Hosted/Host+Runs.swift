@@ -9,13 +9,13 @@ import Training
 
 extension Host {
     /// Sends the host the call RELAXED_PLAN (see relaxed.h). Returns the number of runs that the host has supplied or
-    /// skipped.
+    /// skipped. Each series has `seeds` consecutive runs. `overrun` is the warning that a study will exceed its budget.
     func plan(_ experiment: Experiment, seeds: Int, overrun: String?) throws -> Int {
         struct Answer: Decodable {
             let records: [RunRecord?]
             let skipped: Set<Int>
         }
-        guard let follower else { return 0 }
+        guard let callQueue else { return 0 }
         let planned = experiment.runs.enumerated().map { index, run -> JSONObject in
             let clock = run.options.clock
             return [
@@ -24,7 +24,7 @@ extension Host {
                 "overrun": index == 0 ? overrun : nil,
             ]
         }
-        guard let text = follower.ask(.plan(json: try JSONOutput.text(of: planned)), serial: 0)?.text else { return 0 }
+        guard let text = callQueue.ask(.plan(json: try JSONOutput.text(of: planned)), serial: 0)?.text else { return 0 }
         let answer: Answer = try RunRecords.decode(text) { $0.records.compactMap(\.self) }
         guard answer.records.count == planned.count else {
             throw InputError(
@@ -36,9 +36,10 @@ extension Host {
 
     /// Tells the host that a run has finished, with the call RELAXED_FINISHED (see relaxed.h).
     func show(finished result: TrainingResult, _ index: Int) {
-        guard let follower, let json = try? JSONOutput.text(of: result.record) else { return }
+        guard let callQueue, let json = try? JSONOutput.text(of: result.record) else { return }
         let call = HostCall.finished(run: index, json: json, parameters: result.parameters)
-        if follower.ask(call, serial: problem?.serial ?? 0)?.isYes == true { keep(index, []) }
+        let asksToFreeParameters = callQueue.ask(call, serial: problem?.serial ?? 0)?.isYes == true
+        if asksToFreeParameters { keep(index, []) }
     }
 
     /// Groups the runs of a record file into series. The argument and the result are JSON.

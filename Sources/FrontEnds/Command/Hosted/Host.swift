@@ -18,7 +18,9 @@ package final class Host: Console {
     package enum Outcome: Sendable, Equatable {
         /// The command has finished. Some runs may have diverged, which their records show.
         case done
+        /// The arguments or the input cannot be used. The string is the error message, as in `failed`.
         case invalid(String)
+        /// The command has started and then failed for another reason.
         case failed(String)
     }
 
@@ -52,7 +54,7 @@ package final class Host: Console {
     let problem: HostedProblem?
     fileprivate let ownParts: HostedParts?
     /// The queue for calls that tell the host program about its runs. Nil unless the host has asked for these calls.
-    let follower: RequestQueue?
+    let callQueue: RequestQueue?
     /// The folder that gets the model of each run; nil unless the host has named one.
     private let modelFolder: String?
     package let stop = StopRequest()
@@ -66,7 +68,7 @@ package final class Host: Console {
         modelFolder: String? = nil
     ) {
         self.modelFolder = modelFolder
-        self.follower = follower
+        callQueue = follower
         commandLine = ["relaxed"] + words
         self.problem = problem
         ownParts = parts
@@ -82,6 +84,7 @@ package final class Host: Console {
 
     /// Runs the command on the calling thread.
     package func run() -> Outcome {
+        // Files are read instead of mapped, because mapping needs a signal handler. `InputFiles` caches small inputs.
         MappingGuard.allowsMapping.withValue(false) { boundConsole.withValue(self) { InputFiles().serve(runCommand) } }
     }
 
@@ -99,11 +102,13 @@ package final class Host: Console {
         } catch is ExitCode {
             // The runs have diverged or were stopped.
         } catch  where Relaxed.exitCode(for: error) == .success {
+            // ArgumentParser throws to print the help or the version.
             show(Relaxed.fullMessage(for: error) + "\n")
         } catch {
             let line = Relaxed.line(of: error, in: words).printable
             reported.withLock { $0.errorPlace = error is FabricError ? "ranks" : (error as? InputError)?.place ?? "" }
-            return hasStarted && Relaxed.code(of: error) == 1 ? .failed(line) : .invalid(line)
+            let isInputError = Relaxed.code(of: error) != 1
+            return hasStarted && !isInputError ? .failed(line) : .invalid(line)
         }
         // The other MPI processes outlive the job, so tell them that no more runs follow.
         if let group = Processes.group, group.isLeader {
@@ -123,7 +128,7 @@ package final class Host: Console {
 
     // MARK: Runs
 
-    /// Reports how many threads the planned runs need.
+    /// Reports how many threads the planned runs need. Runs in virtual time and runs over MPI do not count.
     func begin(_ runs: [PreparedRun]) {
         let threads = runs.filter { !$0.options.clock.kind.isVirtual && $0.options.clock.processes == nil }.map {
             $0.options.algorithm.facts.isSerial ? 1 : $0.workers

@@ -18,12 +18,13 @@ package struct HostedModel: Sendable {
 
     private let predictor: Predictor
 
-    /// Parses the bytes of a model's file.
+    /// Parses the bytes of a model's file. The parser needs a zero byte after them.
     package init(_ bytes: some Collection<UInt8>) throws {
         predictor = Predictor(try SavedModel(parsing: Array(bytes) + [0], path: "the model"), name: "the model")
     }
 
-    /// Predicts the rows of a file or of lent arrays. `words` are options of `relaxed predict`.
+    /// Predicts the rows at `path`, which names a file, or arrays that the host program has lent from its memory.
+    /// `words` are options of `relaxed predict`.
     package func predict(_ path: String, as form: PredictionForm, words: [String]) throws(Refusal)
         -> (predictions: Predictions, notes: [String])
     {

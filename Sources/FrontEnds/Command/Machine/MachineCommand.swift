@@ -26,6 +26,7 @@ struct MachineCommand: VerbCommand {
         if given.maxSeconds != nil && given.measureLatency == nil {
             throw InputError(at: .maxSeconds, "needs \(Options.tools.measureLatency)")
         }
+        // --machine-root describes another machine by its files. No workers can start there to verify the placement.
         let machineRoot = given.machineRoot
         let topology = try machineRoot.map { try Topology(machineRoot: $0) } ?? Topology.ofThisMachine()
         let placement = try Placement(policy, workers: given.workerCount(), on: topology)

@@ -18,8 +18,9 @@ extension Topology {
 
     private func summary(isDescribed: Bool) -> String {
         let packages = Set(cores.map(\.package))
+        let unknownPackage = -1
         let parts = [
-            packages == [-1] ? "unknown packages" : Quantity.plural(packages.count, "package"),
+            packages == [unknownPackage] ? "unknown packages" : Quantity.plural(packages.count, "package"),
             Quantity.plural(nodes.count, "memory node"), Quantity.plural(cores.count, "core"),
             Quantity.plural(onlineCPUs.count, "CPU"),
         ]
@@ -56,16 +57,17 @@ extension Topology {
 
     /// One paragraph per node and package. A plus sign joins the CPUs of one core.
     private var coreLines: String {
+        let lineWidth = 100
         var text = ""
         var remainingCores = cores[...]
         while let first = remainingCores.first {
-            let cores = remainingCores.prefix { $0.node == first.node && $0.package == first.package }
-            remainingCores = remainingCores[cores.endIndex...]
+            let group = remainingCores.prefix { $0.node == first.node && $0.package == first.package }
+            remainingCores = remainingCores[group.endIndex...]
             let package = first.package >= 0 ? ", package \(first.package)" : ""
             var line = "cores of node \(first.node)\(package):"
-            for core in cores {
+            for core in group {
                 let cpus = core.cpus.map { "\($0)" }.joined(separator: "+")
-                if line.count + cpus.count >= 100 {
+                if line.count + cpus.count >= lineWidth {
                     text += line + "\n"
                     line = "   "
                 }
@@ -81,9 +83,9 @@ extension Topology {
         func order(_ cache: Cache) -> (Int, String, Int, Int) {
             (cache.level, cache.type, cache.bytes, cache.cpus.count)
         }
-        let alike = Dictionary(grouping: caches) { "\(order($0))" }.values.sorted { order($0[0]) < order($1[0]) }
+        let equalCaches = Dictionary(grouping: caches) { "\(order($0))" }.values.sorted { order($0[0]) < order($1[0]) }
         return TextTable(
-            alike,
+            equalCaches,
             [
                 .text("cache") { "L\($0[0].level)" }, .text("type") { $0[0].type },
                 .number("size") { $0[0].bytes > 0 ? Quantity.bytes($0[0].bytes) : "-" },

@@ -46,9 +46,11 @@ extension GivenOptions {
         return try transferTimes().map { seconds throws(InputError) in try networkCost(secondsPerMegabyte: seconds) }
     }
 
+    /// Whether --bandwidth is a list or a range. A leading hyphen does not make it a range.
     var hasSeveralBandwidths: Bool { (self.bandwidth ?? "").dropFirst().contains { ",-".contains($0) } }
 
-    /// The seconds per megabyte of each bandwidth, the longest first. A range has at least three for each factor of 10.
+    /// The seconds per megabyte of each bandwidth, the longest first. A range becomes a geometric sequence with at
+    /// least three steps for each factor of 10.
     private func transferTimes() throws(InputError) -> [Double] {
         guard hasSeveralBandwidths, let text = self.bandwidth else { return [try secondsPerMegabyte(self.bandwidth)] }
         let isRange = !text.contains(",")
@@ -61,7 +63,9 @@ extension GivenOptions {
                 at: "\(Options.clock.bandwidth)", found: text, expected: "the smaller rate first, as in 100Mbps-100Gbps"
             )
         }
-        let steps = max(1, (3 * (log10(times[0]) - log10(times[1])) - 1e-9).rounded(.up))
+        let decades = log10(times[0]) - log10(times[1])
+        // Subtracting 1e-9 keeps a rounding error in `decades` from adding a step.
+        let steps = max(1, (3 * decades - 1e-9).rounded(.up))
         return (0...Int(steps)).map { times[0] * pow(times[1] / times[0], Double($0) / steps) }
     }
 
@@ -113,10 +117,11 @@ extension GivenOptions {
                 at: "\(Options.clock.transferPerMb)", found: "\(transferPerMb) seconds",
                 expected: "at most \(Quantity.number(0.99 * longestAllowed, digits: 3)) seconds\(size)")
         }
+        let bitsPerMegabyte = 8e6
         throw InputError(
             at: self.network ?? "\(Options.clock.bandwidth)",
             found: links.map { Quantity.bitRate($0.slowest.bitsPerSecond) } ?? "\"\(self.bandwidth ?? "")\"",
-            expected: "at least \(Quantity.bitRate(1.01 * 8e6 / longestAllowed))\(size)")
+            expected: "at least \(Quantity.bitRate(1.01 * bitsPerMegabyte / longestAllowed))\(size)")
     }
 
     /// The clock options of a run with N `workers`. `computing` is the number of workers that compute gradients: 1 for

@@ -59,6 +59,7 @@ extension DataPlan {
                 at: "\(Options.data.separator)", found: "\"\(text)\"", expected: "one character, tab or space")
         }
         processes = given.processes?.group
+        // Under MPI, %d in the path gives each process a data file of its own.
         hasOwnFile = given.clockKind == .mpi && path?.contains("%d") == true
         try check()
         if let partition, partition.hasUnequalSizes, given.stepSize == "theory" {

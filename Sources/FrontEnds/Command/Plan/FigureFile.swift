@@ -10,6 +10,7 @@ struct FigureFile {
     private let path: String
     /// The drawing's format; nil for CSV.
     let format: Gnuplot.Format?
+    /// The option that named the file, for error messages.
     private var option = "\(Options.output.out)"
 
     /// Returns nil if the name has no known extension.

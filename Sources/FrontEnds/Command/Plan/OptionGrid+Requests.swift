@@ -19,11 +19,11 @@ extension OptionGrid {
                 swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
         let hasSparseOptimizer = variants.contains { $0.given.builtInOptimizer?.skipsZeros == true }
-        let changed = Set(variants.flatMap { $0.given.settings.subtracting($0.given.namedDefaults) })
+        let changed = Set(variants.flatMap { $0.given.settings.subtracting($0.given.settingsGivenAsDefault) })
         let checked = try variants.enumerated().map { index, variant throws(InputError) in
             try variant.request(
                 data: path, purpose: purpose, hasOtherVariants: !isSingleVariant, isFirst: index == 0,
-                isBesideSparseOptimizer: hasSparseOptimizer, changedByAny: changed)
+                isComparedWithSparseOptimizer: hasSparseOptimizer, changedByAny: changed)
         }
         var requests = checked.map(\.request)
         if given.withTrain != nil {
@@ -47,23 +47,26 @@ extension VariantRequest {
 }
 
 extension OptionGrid.Variant {
-    /// All variants write the same files, so only the first one checks that they are writable. `changedByAny` has the
-    /// settings that differ from their defaults in some variant.
+    /// Checks this variant's options, and makes its request. All variants write the same files, so only the first one
+    /// checks that they are writable. `changedByAny` has the settings that differ from their defaults in some variant.
     fileprivate func request(
         data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool,
-        isBesideSparseOptimizer: Bool = false, changedByAny: Set<Setting> = []
+        isComparedWithSparseOptimizer: Bool = false, changedByAny: Set<Setting> = []
     ) throws(InputError) -> (request: VariantRequest, output: OutputPlan) {
         let data = try DataPlan(given, path: path)
         let named = try given.algorithm.map { text throws(InputError) in
             if let listed = algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
         let seeds = try given.seedList()
+        // Without --algorithm, the given settings decide which algorithm runs. A setting that only repeats its default
+        // is ignored, unless a sweep also gives it other values: all points of a sweep must get the same algorithm.
+        var ignored: Set<Setting> = named == nil ? given.settingsGivenAsDefault.subtracting(changedByAny) : []
         // If plain SGD is compared with an optimizer that skips zeros, both get the same default algorithms.
-        let isBaseline = isBesideSparseOptimizer && named == nil && given.builtInOptimizer == .sgd
-        // A default that is swept against other values still counts, so that all points get the same algorithm.
-        let ignored = named == nil ? given.namedDefaults.subtracting(changedByAny) : []
+        if isComparedWithSparseOptimizer && named == nil && given.builtInOptimizer == .sgd {
+            ignored.insert(.optimizer)
+        }
         let choice = try AlgorithmChoice(
-            named, focus: focus, given: given.settings.subtracting(ignored.union(isBaseline ? [.optimizer] : [])),
+            named, focus: focus, given: given.settings.subtracting(ignored),
             clock: given.clockKind, purpose: purpose, isHosted: console.host?.problem != nil,
             optimizer: given.builtInOptimizer ?? .sgd)
         var request = VariantRequest(data, choice, seeds: seeds, purpose: purpose)
@@ -78,6 +81,7 @@ extension OptionGrid.Variant {
         {
             throw InputError(at: "\(drawing)", "cannot be combined with \(Options.files.replay), which has no times")
         }
+        // Parse these options now, only to report their errors before any data is read.
         _ = try given.networkCost()
         _ = try given.codingTime()
         let output = try OutputPlan(
@@ -149,12 +153,12 @@ extension GivenOptions {
     }
 
     /// The settings that only some algorithms can use, and whose given value is the default.
-    fileprivate var namedDefaults: Set<Setting> {
-        let isUsualCollective = self.collective == "direct" && clockKind == .native && self.codec == nil
+    fileprivate var settingsGivenAsDefault: Set<Setting> {
+        let isDefaultCollective = self.collective == "direct" && clockKind == .native && self.codec == nil
         let isDefault: [Setting: Bool] = [
             .optimizer: builtInOptimizer == .sgd, .momentum: self.momentum == 0, .weightDecay: self.weightDecay == 0,
             .warmUp: self.warmUp == 0, Options.run.warmUpSteps.facts.setting: self.warmUpSteps == 0,
-            .collective: isUsualCollective, .aggregate: self.aggregate == "mean", .start: self.start == "equal",
+            .collective: isDefaultCollective, .aggregate: self.aggregate == "mean", .start: self.start == "equal",
             .straggler: self.straggler == "none", .codecTime: self.codecTime == "none",
             .fetchTime: self.fetchTime == 0, .updateTime: self.updateTime == 0,
         ]

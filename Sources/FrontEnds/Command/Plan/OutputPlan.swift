@@ -33,6 +33,7 @@ struct OutputPlan {
         self.given = given
         // Only process 0 writes. The folders need not exist on other machines.
         if Processes.isFollower { return }
+        // Show on the terminal which stage the command is in, such as reading.
         if given.quiet == nil, console.host == nil, let clock = StageClock.current { StageLine.follow(clock) }
         var named = Self.outputs.map { (option: $0.description, path: given.text(of: $0.facts)) }
         if given.out == nil { named.append((Options.tools.figure.description, given.figure.map { $0 + ".svg" })) }
@@ -46,12 +47,13 @@ struct OutputPlan {
         // The record of --defaults-of is read before anything is written, so the new record may replace it.
         let files = given.inputFiles.filter { $0 != given.defaultsOf }
         try OutputTargets.requireDistinct(named, from: inputs + labels + files)
+        // Without --out, a figure goes to its default path. It may replace only an earlier figure there.
         if given.out == nil, let figure = given.figure {
             try OutputTargets.requireOwn(figure + ".svg", mark: "Produced by GNUPLOT", option: "\(Options.output.out)")
         }
-        let others = named.filter { $0.option != Options.files.modelOut.description }
+        let outputsExceptModel = named.filter { $0.option != Options.files.modelOut.description }
         if given.modelIn != "-" {
-            try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + others)
+            try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + outputsExceptModel)
         }
         if !skipsWriteCheck { named.compactMap(\.path).forEach(given.noteIfNamedAsCompressed) }
     }
@@ -97,8 +99,8 @@ struct OutputPlan {
         }
     }
 
-    /// The number of a run's events to keep, so a trace holds about 100,000. It is the same for --svg and --trace, so
-    /// that asking for one file does not change the other.
+    /// The number of a run's events to keep for a timeline; 0 if none is written. It is the same for --svg and --trace,
+    /// so that asking for one file does not change the other.
     var keptEvents: Int { given.svg != nil || given.trace != nil ? 100_000 : 0 }
     /// The maximum number of events in a drawing. More would be unreadable.
     private static let drawnEvents = 300
@@ -176,8 +178,9 @@ extension GivenOptions {
     /// All files that the options read, including argument files. --model-in is left out, because --model-out may
     /// replace it.
     var inputFiles: [String?] {
-        let others = (OutputPlan.outputs + [Options.files.modelIn]).map(\.facts.name)
-        let named: [String] = all.filter { !others.contains($0.option.name) }.flatMap { option, text in
+        let excluded = (OutputPlan.outputs + [Options.files.modelIn]).map(\.facts.name)
+        // The value of an option is a path itself, or may have paths among its settings.
+        let named: [String] = all.filter { !excluded.contains($0.option.name) }.flatMap { option, text in
             option.valueName == "file" ? [text] : SettingValue(parsing: text).paths + SettingTree(parsing: text).paths
         }
         let arguments = console.commandLine.filter { $0.hasPrefix("@") }.map { String($0.dropFirst()) }

@@ -41,18 +41,24 @@ extension VariantRequest {
         replay = given.replay
         try fillWorkers(from: given)
         needsDataChecksum = given.json != nil || console.host != nil || hasOtherVariants
-        // The keys tell which variants can share their rows, and which also their problem.
-        let texts = given.texts(without: [])
-        var rows = texts.filter { Self.dataOptions.contains($0.key) }
-        // The reader groups the rows by this column.
-        rows[Setting.partition.name] = data.partition?.groupColumn
-        // A network may get dense rows, and has standardised targets.
-        rows[Setting.hidden.name] = data.hidden == nil ? nil : ""
-        keys = (
-            AnyHashable(rows), AnyHashable(rows.merging(texts.filter { Self.modelOptions.contains($0.key) }) { $1 })
-        )
+        fillSharingKeys(from: given)
     }
 
+    /// Sets `keys`. Variants with equal options for rows share their data. If their options for the model are equal
+    /// too, they also share their problem.
+    private mutating func fillSharingKeys(from given: GivenOptions) {
+        let texts = given.texts(without: [])
+        var rowTexts = texts.filter { Self.dataOptions.contains($0.key) }
+        // The reader groups the rows by this column.
+        rowTexts[Setting.partition.name] = data.partition?.groupColumn
+        // A neural network may get dense rows, and has standardised targets. Its widths do not affect the rows.
+        rowTexts[Setting.hidden.name] = data.hidden == nil ? nil : ""
+        let modelTexts = texts.filter { Self.modelOptions.contains($0.key) }
+        let problemTexts = rowTexts.merging(modelTexts) { _, modelText in modelText }
+        keys = (rows: AnyHashable(rowTexts), model: AnyHashable(problemTexts))
+    }
+
+    /// Sets the worker counts and all that concerns workers: the recording of staleness, the placement and the clock.
     private mutating func fillWorkers(from given: GivenOptions) throws(InputError) {
         workers = try purpose == .staleness ? given.workerCounts() : given.workerCount().map { [$0] }
         if purpose == .staleness && given.staleness == "off" {

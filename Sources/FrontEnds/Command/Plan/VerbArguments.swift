@@ -67,8 +67,9 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
                 if try container.decode(Flag<Bool>.self, forKey: key).wrappedValue { texts[name] = "" }
             } else {
                 let values = try container.decode(Option<[String]>.self, forKey: key).wrappedValue
+                // If an option is repeated, its values are joined if it has a separator. Otherwise the last one counts.
                 texts[name] = facts.separator.map { values.isEmpty ? nil : values.joined(separator: $0) } ?? values.last
-                for mark in facts.listMarks { texts[name] = texts[name]?.withoutBlanks(around: mark) }
+                for separator in facts.listSeparators { texts[name] = texts[name]?.withoutBlanks(around: separator) }
             }
         }
         result = Result { () throws(InputError) in try OptionGrid(texts.completedForReplay, for: Command.verb) }
@@ -94,8 +95,9 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
 
     /// The options that are shown to ArgumentParser. The first attempt of `parsed` shows only the typed ones.
     private static var options: [OptionFacts] {
-        let typed = typedNames.get()
-        return Options.all.map(\.facts).filter { $0.verbs.contains(Command.verb) && typed?.contains($0.name) != false }
+        let ofVerb = Options.all.map(\.facts).filter { $0.verbs.contains(Command.verb) }
+        guard let typed = typedNames.get() else { return ofVerb }
+        return ofVerb.filter { typed.contains($0.name) }
     }
 
     private static func argument(_ facts: OptionFacts) -> Any {
@@ -160,9 +162,11 @@ extension String {
         var heading = "OPTIONS"
         for line in split(separator: "\n", omittingEmptySubsequences: false) {
             if line == "OPTIONS:" { continue }
+            // ArgumentParser begins the line of an option with two spaces and its name.
             if let name = line.prefixMatch(of: /\ \ -+([\w-]+)/)?.output.1 {
                 let title = Options.sections.first { $0.options.contains { $0.facts.name == name } }?.title ?? "Options"
-                if title.uppercased() != heading || !lines.contains("\(heading):") {
+                let isBelowOwnHeading = title.uppercased() == heading && lines.contains("\(heading):")
+                if !isBelowOwnHeading {
                     if lines.last?.isEmpty == false { lines.append("") }
                     heading = title.uppercased()
                     lines.append("\(heading):")
@@ -175,23 +179,24 @@ extension String {
 }
 
 extension OptionFacts {
-    /// The marks between the items, if the value may be a list. The titles of a legend are free text.
-    fileprivate var listMarks: [String] {
+    /// The characters between the items of a list; empty for other values. The titles of a legend are free text.
+    fileprivate var listSeparators: [String] {
         if name == "codec" { return [",", ";"] }
-        let lists: Set = ["columns", "labels", "list", "names", "tokens", "widths"]
-        let others: Set = ["bandwidth", "collective", "seeds", "tensors", "workers"]
-        return name != "legend" && (valueName.map(lists.contains) == true || others.contains(name)) ? [","] : []
+        let valueNamesOfLists: Set = ["columns", "labels", "list", "names", "tokens", "widths"]
+        let otherOptionsWithLists: Set = ["bandwidth", "collective", "seeds", "tensors", "workers"]
+        let takesList = valueName.map(valueNamesOfLists.contains) == true || otherOptionsWithLists.contains(name)
+        return takesList && name != "legend" ? [","] : []
     }
 }
 
 extension String {
-    /// `a,b` for `a, b`. Blanks between quotes stay.
-    fileprivate func withoutBlanks(around mark: String) -> String {
+    /// Removes the spaces around `separator`, so `a, b` becomes `a,b`. Spaces between quotes stay.
+    fileprivate func withoutBlanks(around separator: String) -> String {
         let pieces = split(separator: "\"", omittingEmptySubsequences: false).enumerated().map { index, piece in
             var text = String(piece)
             // Pieces with an even index are outside quotes.
-            while index.isMultiple(of: 2), text.contains(mark + " ") || text.contains(" " + mark) {
-                text = text.replacing(mark + " ", with: mark).replacing(" " + mark, with: mark)
+            while index.isMultiple(of: 2), text.contains(separator + " ") || text.contains(" " + separator) {
+                text = text.replacing(separator + " ", with: separator).replacing(" " + separator, with: separator)
             }
             return text
         }

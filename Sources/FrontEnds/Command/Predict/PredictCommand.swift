@@ -54,7 +54,7 @@ struct PredictCommand: VerbCommand {
         let input = try predictor.open(plan)
         let reader = DataReader(plan, team: try WorkerTeam(placement: placement), after: predictor.reading)
         if let ratings, let top = given.top {
-            try Stage.predicting.time { try list(top, of: input, by: ratings, reader, output) }
+            try Stage.predicting.time { try recommend(top, of: input, by: ratings, reader, output) }
             return output.showStages()
         }
         let scored = try Stage.predicting.time {
@@ -78,7 +78,7 @@ struct PredictCommand: VerbCommand {
 
     /// Lists the `count` items with the highest predicted ratings for each user, without those that the user has rated
     /// in `input`. Prints a table, or with `--out` writes lines with user, item and rating, separated by tabs.
-    private func list(
+    private func recommend(
         _ count: Int, of input: DataInput, by model: RatingsModel, _ reader: DataReader, _ output: OutputPlan
     ) throws {
         guard count >= 1 else {
@@ -101,7 +101,7 @@ struct PredictCommand: VerbCommand {
         try output.writeJSON(best)
     }
 
-    /// The header line of the output. In a CSV file it names the class of each score or probability.
+    /// The header line of a CSV file, which names the class of each score or probability. Empty for other output.
     private func head(of scored: ScoredRows) -> String {
         guard writesCSV, form != .labels, let names = scored.classes ?? scored.positiveClass.map({ [$0] }) else {
             return ""
@@ -112,6 +112,7 @@ struct PredictCommand: VerbCommand {
     private func table(_ scored: ScoredRows) -> TextTable {
         let evaluation = scored.evaluation
         func fixed(_ value: Double?) -> String? { value.map { Quantity.fixed($0, decimals: 5) } }
+        // A model of ratings predicts from its biases alone if it does not know the user or the item.
         let unknown = scored.unknown.flatMap { $0.ratings > 0 ? $0 : nil }
         let lines = [
             ("rows with labels", scored.labelledRows.map { Quantity.grouped($0) }),

@@ -40,6 +40,7 @@ struct ReportCommand: VerbCommand {
         let figureFile = try figure.map { _ throws(InputError) in try FigureFile(out) }
         // Without --figure, a .csv file gets the table of runs, and .svg, .pdf and .png are refused.
         let fileByExtension = figure == nil && out != "-" ? FigureFile(named: out) : nil
+        // A `FigureFile` has a `format` if it is a drawing, and none if it is CSV.
         if fileByExtension?.format != nil {
             throw InputError(
                 at: place, found: "the file name of a figure, but the page is HTML",
@@ -56,14 +57,16 @@ struct ReportCommand: VerbCommand {
         if size != nil, !drawsCurves {
             throw InputError(at: "\(Options.tools.size)", "cannot be combined with a CSV file or a timeline")
         }
-        if given.targetLoss != nil, let figure,
-            figureFile?.format == nil || !figure.hasPrefix("loss-") || figure.contains("-by-")
-        {
-            throw InputError(
-                at: "\(Options.run.targetLoss)", "needs a page, a table, or a drawn loss curve such as loss-epochs")
+        if given.targetLoss != nil, let figure {
+            let drawsLossCurve = figureFile?.format != nil && figure.hasPrefix("loss-") && !figure.contains("-by-")
+            guard drawsLossCurve else {
+                throw InputError(
+                    at: "\(Options.run.targetLoss)", "needs a page, a table, or a drawn loss curve such as loss-epochs")
+            }
         }
         try OutputTargets.requireDistinct([("\(Options.output.out)", out)], from: records + given.inputFiles)
         if given.out == nil {
+            // The default file may replace only an earlier page, which always has this heading.
             try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
         let isLaTeX = out.lowercased().hasSuffix(".tex")
@@ -74,22 +77,13 @@ struct ReportCommand: VerbCommand {
         let stored = try records.map { path throws(InputError) in try StoredRecord(opening: path) }
         var figures = try ReportFigures(selection?.apply(to: stored) ?? stored)
         figures.targetLoss = given.targetLoss
+        // Write one of five outputs: a timeline, another figure, tables for a paper, the runs as CSV, or the page.
         if let figureFile, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
             if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }
             try figureFile.write(timeline, title: given.pageTitle ?? path, isRing: isRing) { "\($0)" }
         } else if let figure, let figureFile {
-            var drawn = try figures.figure(named: figure, at: "\(Options.tools.figure)")
-            if size != nil { drawn = drawn.withSharedLabels }
-            if let names = given.legend?.split(separator: ";", omittingEmptySubsequences: false) {
-                drawn = try drawn.renamed(names.map(String.init), at: "\(Options.tools.legend)")
-            }
-            let headings = [given.pageTitle, drawn.heading].compactMap(\.self)
-            drawn.heading = headings.isEmpty ? nil : headings.joined(separator: ": ")
-            if let size {
-                try figureFile.write(drawn, theme: theme ?? .light, size: size)
-            } else {
-                try figureFile.write(drawn, theme: theme ?? .light)
-            }
+            let drawn = try figures.figure(named: figure, at: "\(Options.tools.figure)")
+            try write(drawn, to: figureFile, theme: theme ?? .light, size: size)
         } else if isLaTeX || isMarkdown {
             let tables = figures.paperTables.map { $0.titled(given.pageTitle) }
             if tables.isEmpty {
@@ -111,5 +105,17 @@ struct ReportCommand: VerbCommand {
                 option: "\(Options.output.out)")
             if given.out == nil { console.show("the page is \(out)\n") }
         }
+    }
+
+    /// Writes one figure, with the names of --legend and the title that the user has given.
+    private func write(_ figure: Figure, to file: FigureFile, theme: FigureTheme, size: FigureSize?) throws {
+        var drawn = figure
+        if size != nil { drawn = drawn.withSharedLabels }
+        if let names = given.legend?.split(separator: ";", omittingEmptySubsequences: false) {
+            drawn = try drawn.renamed(names.map(String.init), at: "\(Options.tools.legend)")
+        }
+        let headings = [given.pageTitle, drawn.heading].compactMap(\.self)
+        drawn.heading = headings.isEmpty ? nil : headings.joined(separator: ": ")
+        if let size { try file.write(drawn, theme: theme, size: size) } else { try file.write(drawn, theme: theme) }
     }
 }

@@ -16,6 +16,7 @@ struct CompoundExchange {
     let messageCount: Int
     /// Makes the ranks' programs. This can be slow, so check the number of messages first.
     let programs: () -> any RankPrograms
+    /// The time as a formula; nil if there is none for this network or number of workers.
     let closed: ClosedForm?
     /// The size of the exchanged data as text, for the title.
     let size: String
@@ -33,10 +34,10 @@ struct CompoundExchange {
             throw InputError(at: "\(clock.gradientMegabytes)", "needs \(tools.pattern) \(names)")
         }
         guard given.layers != nil || names.contains(SettingTree(parsing: name).name) else { return nil }
-        let unused =
+        let inapplicable =
             [tools.updates.facts, tools.servers.facts, tools.pipelined.facts]
             + [given.layers == nil ? clock.compute.facts : tools.compression.facts]
-        if let option = unused.first(where: given.has) {
+        if let option = inapplicable.first(where: given.has) {
             let other = given.layers == nil ? "\(tools.pattern) \(name)" : "\(clock.layers)"
             throw InputError(at: option.description, "cannot be combined with \(other)")
         }
@@ -81,42 +82,47 @@ struct CompoundExchange {
     }
 
     /// One iteration, in which the workers compute a gradient and sum it, either as a whole or layer by layer.
-    private static func layered(_ layers: LayerSizes, _ sum: AllReduce, _ given: GivenOptions) throws(InputError)
+    private static func layered(_ layers: LayerSizes, _ allReduce: AllReduce, _ given: GivenOptions) throws(InputError)
         -> Self
     {
         guard let compute = given.compute else {
             throw InputError(at: "\(Options.clock.layers)", "needs \(Options.clock.compute), the time for a gradient")
         }
         let overlaps = given.overlap != nil
-        let isWhole = !overlaps && given.layerwise == nil
-        let parts = isWhole ? [layers.parameterCount] : layers.ranges.map(\.count)
-        let megabytes = Double(4 * layers.parameterCount) / 1e6
-        let whole = sum.seconds(megabytes).map { ClosedForm(seconds: compute + $0, formula: "t_compute + t_exchange") }
-        let closed = whole.map {
-            isWhole ? $0 : layers.closedForm(computeSeconds: compute, overlaps: overlaps) { sum.seconds($0) ?? .nan }
+        let isOneExchange = !overlaps && given.layerwise == nil
+        let floatsPerExchange = isOneExchange ? [layers.parameterCount] : layers.ranges.map(\.count)
+        let megabytes = Double(MemoryLayout<Float>.size * layers.parameterCount) / 1e6
+        let withOneExchange = allReduce.seconds(megabytes).map {
+            ClosedForm(seconds: compute + $0, formula: "t_compute + t_exchange")
+        }
+        // `seconds` is nil for all sizes or for none, so the NaN is never used.
+        let closed = withOneExchange.map {
+            isOneExchange
+                ? $0 : layers.closedForm(computeSeconds: compute, overlaps: overlaps) { allReduce.seconds($0) ?? .nan }
         }
         var saved = Double?.none
         var text = ""
-        if let whole, let closed, !isWhole {
-            let seconds = whole.seconds - closed.seconds
+        if let withOneExchange, let closed, !isOneExchange {
+            let seconds = withOneExchange.seconds - closed.seconds
             saved = seconds
             text =
                 "\(seconds < 0 ? "loses" : "saves") \(Quantity.seconds(abs(seconds))) against "
-                + "\(Quantity.seconds(whole.seconds)) with one exchange after the computation\n"
+                + "\(Quantity.seconds(withOneExchange.seconds)) with one exchange after the computation\n"
         }
         let json: JSONObject = [
             "megabytes": megabytes, "computeSeconds": compute, "layers": layers.parameters, "overlap": overlaps,
             "savedSeconds": saved,
         ]
         return Self(
-            workers: sum.workers, messageCount: parts.count * sum.messageCount,
+            workers: allReduce.workers, messageCount: floatsPerExchange.count * allReduce.messageCount,
             programs: {
+                // A share is the part of the computation that precedes an exchange.
                 IterationPrograms(
-                    parts.map(sum.programs), workers: sum.workers,
-                    shares: isWhole ? [1] : layers.shares(overlaps: overlaps)
+                    floatsPerExchange.map(allReduce.programs), workers: allReduce.workers,
+                    shares: isOneExchange ? [1] : layers.shares(overlaps: overlaps)
                 ) { _, _ in compute }
             }, closed: closed,
-            size: "\(Quantity.plain(megabytes)) MB in \(Quantity.plural(parts.count, "exchange"))",
+            size: "\(Quantity.plain(megabytes)) MB in \(Quantity.plural(floatsPerExchange.count, "exchange"))",
             findings: { (json, text) })
     }
 

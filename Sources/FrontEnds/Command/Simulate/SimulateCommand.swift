@@ -47,17 +47,8 @@ struct SimulateCommand: VerbCommand {
             throw InputError(at: "\(tools.pattern)", "needs \(Options.run.workers) and \(tools.megabytes)")
         }
         let cost = cost.placingServers(after: workers)
-        let computingPatterns: [Pattern] = [.asgd, .parameterServer]
-        let computes = computingPatterns.contains(pattern)
-        for (option, users) in [
-            (Options.clock.compute.facts, computingPatterns), (tools.updates.facts, computingPatterns),
-            (tools.servers.facts, [.asgd]),
-            (tools.pipelined.facts, [.asgd]),
-        ] where given.has(option) && !users.contains(pattern) {
-            throw InputError(
-                at: option.description,
-                "cannot be combined with \(tools.pattern) \(name); it is for \(users.map(\.rawValue).listed("and"))")
-        }
+        try refuseOptions(notFor: pattern)
+        let computes = Self.computingPatterns.contains(pattern)
         let computeSeconds = given.compute ?? 0
         let updates = given.updates ?? workers
 
@@ -69,13 +60,13 @@ struct SimulateCommand: VerbCommand {
 
         let sentMegabytes = megabytes / compression
         let loads = pattern == .asgd ? try serverLoads(megabytes: sentMegabytes) : nil
-        output.note(cost.notes(workers: workers, servers: loads?.megabytes.count ?? (computes ? 1 : 0)))
-        let count =
-            (loads?.megabytes.count ?? 1)
-            * (computes ? 2 * updates : pattern.messageCount(workers: workers, updates: updates))
-        let isKept = try keeps(messages: count)
+        let servers = loads?.megabytes.count ?? (computes ? 1 : 0)
+        output.note(cost.notes(workers: workers, servers: servers))
+        // An update takes one message to each server, and one back.
+        let count = computes ? servers * (2 * updates) : pattern.messageCount(workers: workers, updates: updates)
+        let storesMessages = try checkAndChooseStoring(messages: count)
         func timeline(_ programs: some RankPrograms) -> Timeline {
-            run(programs, messages: count, over: cost, isKept: isKept, output)
+            run(programs, messages: count, over: cost, storesMessages: storesMessages, output)
         }
         let simulated =
             if let loads {
@@ -93,6 +84,7 @@ struct SimulateCommand: VerbCommand {
             ?? pattern.closedForm(
                 workers: workers, megabytes: sentMegabytes, over: cost, updates: updates, computeSeconds: computeSeconds
             )
+        // The closed forms hold only if all links are equal.
         let closed = cost.links == nil ? uniform : nil
         let record: JSONObject = [
             "pattern": pattern, "workers": workers, "megabytes": megabytes, "predicted": closed?.seconds,
@@ -101,17 +93,36 @@ struct SimulateCommand: VerbCommand {
         ]
         let title = "\(name), \(Quantity.plural(workers, "worker")), \(Quantity.plain(megabytes)) MB"
         try drawMachines(of: simulated, title: title, workers: workers)
-        try write(simulated, record, closed, output, title: title, isKept: isKept) {
+        try write(simulated, record, closed, output, title: title, storesMessages: storesMessages) {
             $0 >= workers ? "server \($0)" : "rank \($0)"
+        }
+    }
+
+    /// The patterns in which workers compute gradients for parameter servers.
+    private static let computingPatterns: [Pattern] = [.asgd, .parameterServer]
+
+    /// Throws if an option is given that only other patterns use.
+    private func refuseOptions(notFor pattern: Pattern) throws(InputError) {
+        let tools = Options.tools
+        let patternsByOption: [(OptionFacts, [Pattern])] = [
+            (Options.clock.compute.facts, Self.computingPatterns), (tools.updates.facts, Self.computingPatterns),
+            (tools.servers.facts, [.asgd]), (tools.pipelined.facts, [.asgd]),
+        ]
+        for (option, patterns) in patternsByOption where given.has(option) && !patterns.contains(pattern) {
+            let names = patterns.map(\.rawValue).listed("and")
+            throw InputError(
+                at: option.description,
+                "cannot be combined with \(tools.pattern) \(pattern.rawValue); it is for \(names)")
         }
     }
 
     private func simulate(_ exchange: CompoundExchange, name: String, over cost: NetworkCost, _ output: OutputPlan)
         throws
     {
-        let isKept = try keeps(messages: exchange.messageCount)
+        let storesMessages = try checkAndChooseStoring(messages: exchange.messageCount)
         let programs = exchange.programs()
-        let simulated = run(programs, messages: exchange.messageCount, over: cost, isKept: isKept, output)
+        let simulated = run(
+            programs, messages: exchange.messageCount, over: cost, storesMessages: storesMessages, output)
         let (json, remarks) = exchange.findings()
         let record = json.merging([
             "pattern": name, "workers": exchange.workers, "predicted": exchange.closed?.seconds,
@@ -119,26 +130,28 @@ struct SimulateCommand: VerbCommand {
         ])
         let title = "\(name), \(exchange.workers) workers, \(exchange.size)"
         try drawMachines(of: simulated, title: title, workers: exchange.workers)
-        try write(simulated, record, exchange.closed, output, title: title, remarks: remarks, isKept: isKept) {
+        let closed = exchange.closed
+        try write(simulated, record, closed, output, title: title, remarks: remarks, storesMessages: storesMessages) {
             $0 >= exchange.workers ? "server \($0)" : "rank \($0)"
         }
     }
 
     /// Whether the individual messages are stored. Throws if there are too many to simulate or to store.
-    private func keeps(messages count: Int) throws(InputError) -> Bool {
+    private func checkAndChooseStoring(messages count: Int) throws(InputError) -> Bool {
         try require(
             count <= Self.mostMessages, "simulate", "\(count) messages",
             "at most \(Quantity.grouped(Self.mostMessages))")
-        let isKept = given.summary == nil && (isDrawn || count <= Self.mostInText)
-        if isKept { try requireMemory(messages: count) }
-        return isKept
+        let storesMessages = given.summary == nil && (writesMessages || count <= Self.mostInText)
+        if storesMessages { try requireMemory(messages: count) }
+        return storesMessages
     }
 
     private func run(
-        _ programs: some RankPrograms, messages count: Int, over cost: NetworkCost, isKept: Bool, _ output: OutputPlan
+        _ programs: some RankPrograms, messages count: Int, over cost: NetworkCost, storesMessages: Bool,
+        _ output: OutputPlan
     ) -> Timeline {
         var progress = ProgressLine(isQuiet: output.isQuiet)
-        return Timeline(running: programs, cost: cost, keepingPassages: isKept) { messages in
+        return Timeline(running: programs, cost: cost, keepingPassages: storesMessages) { messages in
             progress.update(.init(label: "messages", fraction: Double(messages) / Double(count)))
         }
     }
@@ -148,9 +161,13 @@ struct SimulateCommand: VerbCommand {
         let pipelined = given.pipelined ?? 1
         guard let servers = given.servers else { return ServerLoads(megabytes: [megabytes], pipelined: pipelined) }
         let numbers = servers.split(separator: ":", omittingEmptySubsequences: false).map { Int($0) }
+        // One number is a count of equal servers. Several numbers are the relative sizes of their chunks.
         let isCount = numbers.count == 1
-        guard numbers.allSatisfy({ (1...(isCount ? 1_024 : 1_000_000)).contains($0 ?? 0) }), numbers.count <= 1_024
-        else {
+        let mostServers = 1_024
+        let allowed = 1...(isCount ? mostServers : 1_000_000)
+        // A part that is not a number counts as 0, which is not allowed.
+        let areValid = numbers.allSatisfy { allowed.contains($0 ?? 0) }
+        guard areValid, numbers.count <= mostServers else {
             throw InputError(
                 at: "\(Options.tools.servers)", found: "\"\(servers)\"", expected: "1 to 1024, or sizes such as 4:2:1:1"
             )
@@ -162,6 +179,7 @@ struct SimulateCommand: VerbCommand {
 
     private func simulate(events path: String, over cost: NetworkCost, _ output: OutputPlan) throws {
         var postings = try EventFile.read(path).compressed(by: compression)
+        // If the file has large times, such as Unix times, count from its first message to keep their precision.
         let origin = postings.origin
         if origin > 0 { postings = postings.counted(from: origin) }
         try requireMemory(messages: postings.count)
@@ -170,7 +188,7 @@ struct SimulateCommand: VerbCommand {
         timeline.origin = origin
         let title = Quantity.plural(postings.count, "event") + (origin > 0 ? ", times since \(origin) s" : "")
         try drawMachines(of: timeline, title: title, workers: ranks)
-        try write(timeline, [:], nil, output, title: title, isKept: true) { "rank \($0)" }
+        try write(timeline, [:], nil, output, title: title, storesMessages: true) { "rank \($0)" }
     }
 
     /// Writes the figure of --figure, if there is one.
@@ -194,8 +212,9 @@ struct SimulateCommand: VerbCommand {
     /// Throws if the messages do not fit into memory. Otherwise the process would crash or be killed by the kernel.
     private func requireMemory(messages: Int) throws(InputError) {
         // Growing and sorting the array takes up to three times the size of the messages. A drawing has up to four
-        // segments per message.
-        let bytes = 3 * MemoryLayout<Passage>.stride + (given.svg != nil || given.trace != nil ? 3 * 4 * 40 : 0)
+        // segments per message, of about 40 bytes each.
+        let drawingBytes = given.svg != nil || given.trace != nil ? 3 * 4 * 40 : 0
+        let bytes = 3 * MemoryLayout<Passage>.stride + drawingBytes
         guard let available = availableMemoryBytes(), messages > available / bytes else { return }
         throw InputError(
             at: "simulate", found: "\(messages) messages, which take about \((messages * bytes) >> 20) MiB of memory",
@@ -204,29 +223,29 @@ struct SimulateCommand: VerbCommand {
     }
 
     /// Whether a file needs the individual messages.
-    private var isDrawn: Bool { given.json != nil || given.svg != nil || given.trace != nil || given.figure != nil }
+    private var writesMessages: Bool { [given.json, given.svg, given.trace, given.figure].contains { $0 != nil } }
 
     /// Prints the results and writes the files. `record` has the JSON keys that only patterns have, and `closed` is the
     /// closed form of the makespan.
     private func write(
         _ timeline: Timeline, _ record: JSONObject, _ closed: ClosedForm?, _ output: OutputPlan, title: String,
-        remarks: String = "", isKept: Bool, rank name: (Int) -> String
+        remarks: String = "", storesMessages: Bool, rank name: (Int) -> String
     ) throws {
         guard timeline.makespan.isFinite else {
             throw InputError(at: "simulate", found: "times beyond 1e308 seconds", expected: "smaller messages or times")
         }
         let text = lines(on: timeline, closed, title: title)
         output.show((output.isDetailed ? text : text.wrapped()) + remarks)
-        if isKept, given.summary == nil, timeline.messageCount <= Self.mostInText {
+        if storesMessages, given.summary == nil, timeline.messageCount <= Self.mostInText {
+            // Leave room on the screen for the remarks.
             let maximumRanks = remarks.isEmpty ? Self.shownRanks : Self.shownRanks / 2
             let lanes =
                 output.isDetailed
                 ? timeline.lanes(rank: name)
                 : timeline.lanes(width: Terminal.shortWidth, maximumRanks: maximumRanks, rank: name)
             output.show("\n" + lanes)
-            if (1...(output.isDetailed ? 40 : 8)).contains(timeline.messageCount) {
-                output.show("\n" + timeline.table())
-            }
+            let mostMessagesInTable = output.isDetailed ? 40 : 8
+            if (1...mostMessagesInTable).contains(timeline.messageCount) { output.show("\n" + timeline.table()) }
         }
         let head = title + ": makespan " + Quantity.plain(timeline.makespan) + " s"
         try output.write(timeline, title: head, rank: name)

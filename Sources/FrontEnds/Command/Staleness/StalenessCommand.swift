@@ -32,12 +32,14 @@ struct StalenessCommand: VerbCommand {
         let (requests, output) = try grid.requests(data: data, purpose: .staleness)
         let environment = console.environment(seed: requests[0].seeds[0])
         guard let plan = try ExperimentRun.plan(requests, output) else { return }
-        var runs: [PreparedRun] = []
         let stop = console.stopRequest()
         let preview = ExperimentRun.showsProgress(output) ? plan.preview(stop: stop) : nil
+        // The closure arranges the record file at each save. It reads `runs` and `wasCutShort`, which are set below.
+        // While the runs are in progress, `wasCutShort` is nil.
+        var runs: [PreparedRun] = []
         var wasCutShort: Bool?
-        let execution = try ExperimentRun(grid, plan, output, environment: environment) {
-            StalenessResult($0, of: runs, wasStopped: wasCutShort ?? stop.isRequested).file
+        let execution = try ExperimentRun(grid, plan, output, environment: environment) { recordsBySeries in
+            StalenessResult(recordsBySeries, of: runs, wasStopped: wasCutShort ?? stop.isRequested).file
         }
         runs = execution.experiment.runs
         let display = StalenessDisplay(output)
@@ -57,9 +59,10 @@ struct StalenessCommand: VerbCommand {
 
     /// Shows the staleness of another program's run, from its log of updates.
     private func show(log: String) throws {
-        let others = given.all.map(\.option).filter { !Options.output.options.map(\.facts.name).contains($0.name) }
-        let allowed = [Options.data.log.facts.name, Options.data.encoding.facts.name]
-        if let other = data ?? others.first(where: { !allowed.contains($0.name) })?.description {
+        let allowed =
+            Options.output.options.map(\.facts.name) + [Options.data.log.facts.name, Options.data.encoding.facts.name]
+        let refusedOption = given.all.map(\.option).first { !allowed.contains($0.name) }
+        if let other = data ?? refusedOption?.description {
             throw InputError(at: "\(Options.data.log)", "cannot be combined with \(other)")
         }
         let output = try OutputPlan(given, inputs: [log])

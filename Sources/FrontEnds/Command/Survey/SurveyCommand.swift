@@ -25,29 +25,30 @@ struct SurveyCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let (page, file) = try files()
+        let (page, recordPath) = try files()
         let output = try OutputPlan(given, inputs: [data, given.test])
         let request = try request()
         let environment = request.environment
         let stop = console.stopRequest()
-        var line = ProgressLine(isQuiet: output.isQuiet)
+        var progressLine = ProgressLine(isQuiet: output.isQuiet)
         let measured = try request.measure(stop: stop) { note in
-            line.clear()
+            progressLine.clear()
             output.note([note])
         } progress: { name, share in
-            line.update(.init(label: name, fraction: share))
+            progressLine.update(.init(label: name, fraction: share))
         } save: { soFar in
-            guard OutputPlan.isReplaceable(file) else { return }
+            guard OutputPlan.isReplaceable(recordPath) else { return }
             // Ignore a failure here. The final write would fail in the same way, and it reports the error.
-            try? AtomicFile.write(JSONOutput.text(of: HeadedRecord(environment: environment, body: soFar)), to: file)
+            try? AtomicFile.write(
+                JSONOutput.text(of: HeadedRecord(environment: environment, body: soFar)), to: recordPath)
         }
-        line.clear()
+        progressLine.clear()
         let wasCutShort = stop.isRequested
         if measured.isEmpty && !wasCutShort {
             for reason in measured.warnings { Relaxed.say("error: \(reason)") }
             throw ExitCode(1)
         }
-        let result = try SurveyResult(measured, environment, name: file)
+        let result = try SurveyResult(measured, environment, name: recordPath)
         // A file that cannot be written must lose neither the other file nor the findings.
         var failures: [any Error] = []
         var saved: [String] = []
@@ -57,7 +58,7 @@ struct SurveyCommand: VerbCommand {
                 saved.insert("the \(name) is \(path)", at: 0)
             } catch { failures.append(error) }
         }
-        write(result.record, to: file, as: "record", Options.output.json)
+        write(result.record, to: recordPath, as: "record", Options.output.json)
         // After an early Ctrl-C there may be nothing to show.
         if !measured.isEmpty {
             var drawn: (html: String, hint: String?)?
@@ -90,12 +91,13 @@ struct SurveyCommand: VerbCommand {
         if page != "-", FigureFile(named: page) != nil || [".json", ".tex"].contains(where: page.hasSuffix) {
             throw InputError(at: out, found: page, expected: "the name of a page, such as survey.html")
         }
-        let stem =
-            if page == "-" { "survey" } else if page.hasSuffix(".html") { String(page.dropLast(5)) } else { page }
+        let pageStem = page.hasSuffix(".html") ? String(page.dropLast(".html".count)) : page
+        let stem = page == "-" ? "survey" : pageStem
         let record = given.json ?? stem + ".json"
         try FigureFile.refuseOtherFormats(page)
         try OutputTargets.requireDistinct([(out, page), (json, record)], from: [data] + given.inputFiles)
         for (option, path) in [(out, page), (json, record)] { try AtomicFile.check(path, option: option) }
+        // A default path may replace only an earlier survey. The marks are texts that its page and its record contain.
         if given.out == nil { try OutputTargets.requireOwn(page, mark: "class=\"findings\"", option: out) }
         if given.json == nil { try OutputTargets.requireOwn(record, mark: "\"loadOfOthers\"", option: json) }
         return (page, record)
