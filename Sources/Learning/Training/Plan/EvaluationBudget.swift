@@ -38,19 +38,19 @@ struct EvaluationBudget {
         let epochRows = Double(rows)
         let budgetRows = 2 * Double(epochs) * epochRows / 5
         let initialEvaluations = startsAtZero ? 0.0 : 1
-        let samples = heldOutRows == nil && epochs < Self.fewEpochs && rows >= Self.fewRows
-        let rowsPerEvaluation =
-            heldOutRows.map(Double.init) ?? (samples ? epochRows / Double(SampledRows.of) : epochRows)
+        let usesSample = heldOutRows == nil && epochs < Self.fewEpochs && rows >= Self.fewRows
+        let evaluatedTrainingRows = usesSample ? epochRows / Double(SampledRows.of) : epochRows
+        let rowsPerEvaluation = heldOutRows.map(Double.init) ?? evaluatedTrainingRows
         // The last evaluation is always made.
         let affordableEvaluations = max(
             1, min(Double(epochs), budgetRows / rowsPerEvaluation - initialEvaluations).rounded(.down))
         let period = (Double(epochs) / affordableEvaluations).rounded(.up)
-        let spareRows = budgetRows - rowsPerEvaluation * ((Double(epochs) / period).rounded(.up) + initialEvaluations)
+        let evaluations = (Double(epochs) / period).rounded(.up) + initialEvaluations
+        let spareRows = budgetRows - rowsPerEvaluation * evaluations
         epochsPerEvaluation = Int(period)
-        samplesTrainingRows = samples
+        samplesTrainingRows = usesSample
         // Spend the spare rows on the training loss: of the initial and the final model, or only of the final one.
-        trainLoss =
-            if spareRows >= epochRows * (1 + initialEvaluations) { .ends } else if spareRows >= epochRows { .end } else
-            { .never }
+        let affordsBothEnds = spareRows >= epochRows * (1 + initialEvaluations)
+        trainLoss = if affordsBothEnds { .ends } else if spareRows >= epochRows { .end } else { .never }
     }
 }

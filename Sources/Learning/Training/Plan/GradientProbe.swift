@@ -38,8 +38,9 @@ extension GradientComparing {
     private let dense: (any MinibatchGradients)?
     /// The two gradients of a sample. Both are all zeros between samples.
     private let (atRead, atWrite): (SharedParameters, SharedParameters)
+    /// Scratch space for sparse rows: the ranges of parameters that one row touches, and the floats for its gradient.
     private let runs: PageBuffer<ParameterRun>
-    private let outputs: PageBuffer<Float>
+    private let scratch: PageBuffer<Float>
     private let isBusy = Atomic(false)
     private var samples = 0
     /// The thread of the latest sample, and how often a sample came from another thread than the one before it.
@@ -62,25 +63,31 @@ extension GradientComparing {
         atRead = try SharedParameters(count: d)
         atWrite = try SharedParameters(count: d)
         runs = try PageBuffer(count: sparse?.largestRow.runs ?? 0)
-        outputs = try PageBuffer(count: sparse?.gradientScratchCount ?? 0)
+        scratch = try PageBuffer(count: sparse?.gradientScratchCount ?? 0)
     }
 
     /// The sampling period. Only one worker can take a sample at a time, so N workers sample at most one update in 2 N.
     /// Short epochs are sampled more often, to get enough samples.
     private static func period(updates: Int, workers: Int, mostSamples: Int) -> Int {
-        let affordable = (updates - 1) / max(fewestSamples, mostSamples) + 1
-        if workers == 1 { return max(1, affordable) }
+        let periodForMostSamples = (updates - 1) / max(fewestSamples, mostSamples) + 1
+        if workers == 1 { return max(1, periodForMostSamples) }
+        let periodAgainstCollisions = min(2 * workers, updates / fewestSamples)
         let leastPeriod = max(1, min(4, updates / workers))
-        return max(leastPeriod, affordable, min(2 * workers, updates / fewestSamples))
+        return max(leastPeriod, periodForMostSamples, periodAgainstCollisions)
     }
 
     /// Whether update `t` is sampled. Multiples of the golden ratio spread the samples evenly, and do not always hit
     /// the same worker if workers take turns.
-    func isSampled(_ t: UInt64) -> Bool { t &* 0x9E37_79B9_7F4A_7C15 <= .max / UInt64(period) }
+    func isSampled(_ t: UInt64) -> Bool {
+        // The fractional part of t times the golden ratio, in units of 2^-64.
+        let fraction = t &* 0x9E37_79B9_7F4A_7C15
+        return fraction <= .max / UInt64(period)
+    }
 
     /// The number of updates until the next sample, for a worker that knows only its own count of `updates`.
     func updatesUntilSample(after updates: UInt64, rank: Int) -> Int {
-        period - 1 - (Int(updates) + rank * period / workers) % period
+        let stagger = rank * period / workers
+        return period - 1 - (Int(updates) + stagger) % period
     }
 
     /// The relative gradient error. Nil if no update was sampled, if all gradients were 0, or if one was not finite.
@@ -92,9 +99,11 @@ extension GradientComparing {
         return RunRecord.GradientError(value: value, samples: samples, standardError: samples > 1 ? error : nil)
     }
 
-    /// The gradient error of the first `pass` whose threads ran at the same time, if `needsOverlap`. In a short pass,
-    /// one thread can finish before the next wakes up, and then no gradient is stale. After three such passes, an error
-    /// of 0 counts as not measured.
+    /// Runs `pass`, which trains with a probe, and returns its gradient error.
+    ///
+    /// In a short pass, one thread can finish before the next wakes up, and then no gradient is stale. So with
+    /// `needsOverlap`, up to three passes are tried, until the thread changes for a quarter of the samples. If none
+    /// does, the pass with the most changes counts, and an error of 0 counts as not measured.
     static func error(needsOverlap: Bool, of pass: () throws -> GradientProbe?) rethrows -> RunRecord.GradientError? {
         // Keep only the result of a probe, because the probe holds two vectors as large as the model.
         var best: (changesOfThread: Int, error: RunRecord.GradientError?) = (0, nil)
@@ -158,7 +167,7 @@ extension GradientComparing {
 
     /// Adds the mean gradient of `rows` at `x` to a vector of zeros. Only the closure `fill` may call it.
     func addGradient(of rows: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: SharedParameters) {
-        _ = unsafe sparse?.addGradient(of: rows, at: x, to: gradient.floats, outputs.pointer)
+        _ = unsafe sparse?.addGradient(of: rows, at: x, to: gradient.floats, scratch.pointer)
         var target = unsafe MutableSpan(_unsafeStart: gradient.floats, count: gradient.count)
         _ = unsafe dense?.gradient(
             at: Span(_unsafeStart: x, count: gradient.count), chosen: Span(_unsafeElements: rows), into: &target)

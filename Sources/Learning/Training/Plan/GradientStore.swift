@@ -21,7 +21,7 @@ protocol StoresGradients {
 }
 
 extension RunPlan {
-    /// Whether sparse gradients may have a `RowPenalty`.
+    /// Whether each row's sparse gradient may include that row's share of the L2 penalty (`RowPenalty`).
     var spreadsPenaltyOverGradients: Bool {
         options.stepRule.hasSparseOptimizer && options.stepRule.optimizer.facts.isAdaptive
     }

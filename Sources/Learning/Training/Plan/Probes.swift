@@ -11,7 +11,7 @@ package enum Probing: Sendable {
     case forTrial
     /// To compute speed-ups, which compare the times to a loss that is only chosen after all runs.
     case forSpeedUp
-    /// Like `forTarget`, but the regular evaluations are those of `forSpeedUp`.
+    /// Like `forTarget`, but with the regular evaluations of `forSpeedUp`, whose probes would cost too much.
     case besideSpeedUp
 
     var comparesTimesToLoss: Bool { self == .forSpeedUp || self == .besideSpeedUp }
@@ -20,21 +20,22 @@ package enum Probing: Sendable {
 /// The probes of a run whose ranks exchange messages. A segment is the steps between two pauses of the run. Each probe
 /// adds a pause, and so splits a regular segment in two.
 struct Probes: Sendable {
+    /// In ascending order: the segment that each probe ends, counted after all splits, and the probe's step.
     private var all: [(segment: Int, step: Int)] = []
 
     init() {}
 
-    /// Inserts probes at the increasing `steps` into `count` regular segments. `end` returns the step at which a
+    /// Inserts probes at the increasing `steps` into `regularCount` regular segments. `end` returns the step at which a
     /// regular segment ends.
-    init(at steps: [Int], among count: Int, end: (_ segment: Int) -> Int) {
-        func segment(of step: Int) -> Int { Self.first(below: count) { end($0) >= step } }
+    init(at steps: [Int], among regularCount: Int, end: (_ segment: Int) -> Int) {
+        func regularSegment(of step: Int) -> Int { Self.firstIndex(below: regularCount) { end($0) >= step } }
         for wanted in steps {
             // A regular segment may end without an evaluation. So a probe that falls on its end is moved one step
             // earlier.
-            guard let step = [wanted, wanted - 1].first(where: { end(segment(of: $0)) != $0 }),
-                step > (all.last?.step ?? 0)
-            else { continue }
-            all.append((segment(of: step) + all.count, step))
+            guard let step = [wanted, wanted - 1].first(where: { end(regularSegment(of: $0)) != $0 }) else { continue }
+            let previousStep = all.last?.step ?? 0
+            // Each earlier probe has added one segment.
+            if step > previousStep { all.append((regularSegment(of: step) + all.count, step)) }
         }
     }
 
@@ -43,12 +44,13 @@ struct Probes: Sendable {
     /// Returns the regular segment that contains `segment`. Probes split the regular segments, and `segment` is an
     /// index after that split. If `segment` ends with a probe, the result also has the probe's step.
     func place(of segment: Int) -> (usual: Int, probe: Int?) {
-        let before = Self.first(below: count) { all[$0].segment >= segment }
-        return (segment - before, before < count && all[before].segment == segment ? all[before].step : nil)
+        let earlierProbes = Self.firstIndex(below: count) { all[$0].segment >= segment }
+        let endsWithProbe = earlierProbes < count && all[earlierProbes].segment == segment
+        return (segment - earlierProbes, endsWithProbe ? all[earlierProbes].step : nil)
     }
 
     /// The first index at which `holds` is true, or `count` if there is none. It must be true for all later indices.
-    private static func first(below count: Int, where holds: (Int) -> Bool) -> Int {
+    private static func firstIndex(below count: Int, where holds: (Int) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = low + (high - low) / 2
@@ -64,11 +66,12 @@ extension RunPlan {
 
     private var probing: Probing {
         // Probes would change the segments that a recorded order stores, and the points that early stopping counts.
-        let isFixed = options.recordsOrder || options.replay != nil || (showsProbes && options.patience != nil)
-        if isFixed || options.evaluationsPerEpoch == 0 { return .off }
-        if options.attached.probing == .off || options.attached.probing == .forTrial { return options.attached.probing }
+        let forbidsProbes = options.recordsOrder || options.replay != nil || (showsProbes && options.patience != nil)
+        if forbidsProbes || options.evaluationsPerEpoch == 0 { return .off }
+        let requested = options.attached.probing
+        if requested == .off || requested == .forTrial { return requested }
         if options.hasTarget { return .forTarget }
-        return options.attached.probing == .forSpeedUp ? .forSpeedUp : .off
+        return requested == .forSpeedUp ? .forSpeedUp : .off
     }
 
     /// The number of probes in the first segment on a real clock. They fall at 1/2, 1/4, ... of the segment. Only a run
@@ -95,6 +98,7 @@ extension RunPlan {
         let steps = sequence(first: 1) { $0 + max(1, $0 / gapDivisor) }.prefix { $0 < total }
         // The target loss of a speed-up is reached late, so early probes are skipped, unless a time limit can shorten
         // the runs.
-        return steps.filter { probing != .forSpeedUp || options.maxSeconds != nil || $0 >= total / 32 }
+        let skipsEarlyProbes = probing == .forSpeedUp && options.maxSeconds == nil
+        return steps.filter { !skipsEarlyProbes || $0 >= total / 32 }
     }
 }

@@ -3,7 +3,7 @@
 internal import Messaging
 
 extension RunPlan {
-    /// Whether windows are vectors behind locks in shared memory. Otherwise each server is a rank of its own.
+    /// Whether the servers' vectors (windows) lie behind locks in shared memory. Otherwise each server is a rank.
     var hasLockedWindows: Bool { !options.clock.sendsMessages }
 
     /// Whether mailboxes hold copies of the messages in flight.
@@ -12,7 +12,7 @@ extension RunPlan {
     /// Whether only one rank runs at a time.
     var ranksTakeTurns: Bool { options.clock.kind.isVirtual }
 
-    /// Whether messages wait for the ports of the switch model.
+    /// Whether messages wait for the ports of a modelled network switch.
     var hasPorts: Bool { options.clock.kind.isModel }
 }
 

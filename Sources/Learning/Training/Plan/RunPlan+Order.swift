@@ -8,10 +8,11 @@ extension RunPlan {
     func varyingOrder() throws(InputError) -> RunPlan {
         guard let variant = options.orderVariant else { return self }
         let isImportance = variant == .importance
-        for (isGiven, other) in [
+        let conflicts = [
             (options.recordsOrder, "\(Setting.recordOrder)"), (options.replay != nil, "\(Setting.replay)"),
             (isImportance && options.partitioning != nil, "\(Setting.partition)"),
-        ] where isGiven {
+        ]
+        for (isGiven, other) in conflicts where isGiven {
             throw InputError(at: "\(Setting.order) \(variant.rawValue)", "cannot be combined with \(other)")
         }
         var options = options

@@ -6,14 +6,16 @@ internal import Messaging
 extension RunPlan {
     /// The sizes of the files of the processes that run workers; nil if all processes read the same file.
     private var usedFiles: ArraySlice<ProblemSummary.Rows>? {
-        options.clock.processes.flatMap { options.attached.files?.prefix($0.process(of: workers - 1) + 1) }
+        guard let layout = options.clock.processes, let files = options.attached.files else { return nil }
+        return files.prefix(layout.process(of: workers - 1) + 1)
     }
 
     /// The training rows of all processes together.
     var trainingRows: ProblemSummary.Rows {
         var all = problem.summary.train
         guard let usedFiles else { return all }
-        (all.rows, all.nonzeros) = usedFiles.reduce((0, 0)) { ($0.0 + $1.rows, $0.1 + $1.nonzeros) }
+        all.rows = usedFiles.reduce(0) { $0 + $1.rows }
+        all.nonzeros = usedFiles.reduce(0) { $0 + $1.nonzeros }
         return all
     }
 

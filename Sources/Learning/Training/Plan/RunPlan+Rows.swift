@@ -7,6 +7,7 @@ extension RunPlan {
     /// Creates one worker's buffers for gradients of up to `batchSize` rows. The memory count grows by at least the
     /// bytes that the problem declares for these buffers.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+        // The limit keeps the conversion to `Int` from overflowing.
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
         var gradients = try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
             try problem.makeGradients(batchSize: batchSize)

@@ -19,7 +19,10 @@ extension RunPlan {
     /// `Bench/Programs/sparse-steps --bits` compares lists with dense messages for models of any size.
     func listingCost(of rows: any ListsGradients) -> Double {
         let shape = rows.listShape
-        return Double(options.batchSize) * (shape.entriesPerRow + 1) * (8 + Double(shape.width) / 2)
+        let entries = Double(options.batchSize) * (shape.entriesPerRow + 1)
+        // An entry costs as much as 8 dense parameters, plus half of one for each of its floats.
+        let costPerEntry = 8 + Double(shape.width) / 2
+        return entries * costPerEntry
     }
 
     /// The option that makes every step of a rank dense; nil if there is none.
@@ -34,8 +37,15 @@ extension RunPlan {
         if rule.momentum != 0 { return .momentum }
         if rule.optimizer != .sgd { return .optimizer }
         guard let shape = capabilities.listedRows?.listShape else { return nil }
+        return obstacleToSparseShrinking(shape)
+    }
+
+    /// For plain SGD: the option that keeps the penalty or weight decay from being sparse. Sparse steps apply both by
+    /// shrinking one scale factor of the whole model: see `SparseDescent`.
+    private func obstacleToSparseShrinking(_ shape: GradientListShape) -> Setting? {
+        let rule = options.stepRule
         if rule.weightDecay != 0 && !shape.isScalable { return .weightDecay }
-        // All models must shrink by the same factor: see `SparseDescent`.
+        // All models must shrink by the same factor.
         if (shape.penalty > 0 || rule.weightDecay != 0) && !options.faults.isNone { return .faults }
         guard shape.penalty > 0 else { return nil }
         // The penalty is part of the gradient, so clipping would scale it, too.
@@ -47,9 +57,10 @@ extension RunPlan {
     /// Whether the weights of the workers' steps, and so of their penalties, differ by at most 1%. Sparse steps give
     /// all workers the mean penalty.
     private var weighsStepsAlike: Bool {
-        // These algorithms weight the models instead, if the shares differ by more: see `ModelWeights`.
+        // If the workers' row counts differ by more, these algorithms weight the models instead: see `ModelWeights`.
         let weighsModels = options.algorithm.facts.averaged != nil
-        let dividesEvenly = options.partition == nil && sharesOfFiles == nil || options.partition == PartitionRule(.iid)
+        let hasDefaultPartition = options.partition == nil && sharesOfFiles == nil
+        let dividesEvenly = hasDefaultPartition || options.partition == PartitionRule(.iid)
         let isOneRowNegligible = rowCount / workers >= 100
         if dividesEvenly { return rowCount.isMultiple(of: workers) || isOneRowNegligible }
         return weighsModels && isOneRowNegligible

@@ -18,6 +18,7 @@ extension RunPlan {
     /// The slowdown for the thread of `rank`; nil if it has its full speed, or if a modelled clock charges the extra
     /// time instead.
     func slowdown(of rank: Int, _ log: ThreadLog) -> Slowdown? {
+        // A real thread cannot be sped up, so a straggler model that may shorten a computation is ignored.
         let straggler = options.clock.straggler.mayShorten ? .none : options.clock.straggler
         let isSlowed = paddedSeconds != nil || straggler.affects(rank)
         guard !options.clock.sendsMessages, rank < workers, isSlowed else { return nil }

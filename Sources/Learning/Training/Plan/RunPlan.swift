@@ -82,7 +82,7 @@ public struct RunPlan: Sendable {
         let usesOrder = options.algorithm.kind.usesRowOrder
         let keepsOrder = options.order == .shuffleOnce && !options.attached.reshufflesRows
         guard keepsOrder, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes else { return 0 }
-        // Querying the free memory takes longer than moving a few rows.
+        // Querying the free memory takes longer than moving less than 64 MiB.
         if bytes < 1 << 26 { return bytes }
         guard let available = availableMemoryBytes() else { return bytes }
         return bytes < available / 2 ? bytes : 0
@@ -93,6 +93,7 @@ public struct RunPlan: Sendable {
     func movingRows(team: WorkerTeam) throws(InputError) -> RunPlan {
         guard movedBytes > 0 else { return self }
         var options = options
+        // The copy is already shuffled, so workers read it in blocks of consecutive rows.
         options.order = .blocks
         let needsChecksum = options.recordsOrder || options.replay != nil
         return RunPlan(

@@ -11,7 +11,8 @@ extension MinibatchProblem {
     package func epochsForStaleness(workers: Int, batchSize: Int, usual: Int) -> Int {
         let valuesPerRow =
             capabilities.isHosted ? Double(parameterCount) : max(1, Double(summary.train.nonzeros) / Double(rowCount))
-        let rows = Double(workers) * max(200_000 / valuesPerRow, 1_000 * Double(batchSize))
-        return max(usual, Int(min(40, (rows / Double(rowCount)).rounded(.up))))
+        let rowsPerWorker = max(200_000 / valuesPerRow, 1_000 * Double(batchSize))
+        let neededEpochs = (Double(workers) * rowsPerWorker / Double(rowCount)).rounded(.up)
+        return max(usual, Int(min(40, neededEpochs)))
     }
 }

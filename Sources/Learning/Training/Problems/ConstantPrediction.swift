@@ -29,9 +29,13 @@ extension RowLabels {
         let trainShares = shares(of: classes)
         let testShares = test?.shares(of: classes) ?? trainShares
         // The best constant predicts the majority class, so each row of the other class has a hinge loss of 2.
-        if loss == .hinge { return 2 * testShares[trainShares[0] < trainShares[1] ? 0 : 1] }
-        // The cross-entropy.
-        return zip(trainShares, testShares).reduce(0) { $1.1 > 0 ? $0 - $1.1 * log($1.0) : $0 }
+        var minorityClass: Int { trainShares[0] < trainShares[1] ? 0 : 1 }
+        if loss == .hinge { return 2 * testShares[minorityClass] }
+        var crossEntropy = 0.0
+        for (predicted, actual) in zip(trainShares, testShares) where actual > 0 {
+            crossEntropy -= actual * log(predicted)
+        }
+        return crossEntropy
     }
 
     /// The share of the rows that are not of the most frequent class.
@@ -44,7 +48,7 @@ extension RowLabels {
 
     /// The share of the rows in each class. The label -1 is class 0.
     private func shares(of classes: Int) -> [Double] {
-        let blocks = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
+        let countsByBlock = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
             var counts = [Int](repeating: 0, count: classes)
             let lastClass = Float(classes - 1)
             for row in rows {
@@ -55,6 +59,6 @@ extension RowLabels {
             }
             return counts
         }
-        return (0..<classes).map { k in Double(blocks.reduce(0) { $0 + $1[k] }) / Double(rowCount) }
+        return (0..<classes).map { k in Double(countsByBlock.reduce(0) { $0 + $1[k] }) / Double(rowCount) }
     }
 }

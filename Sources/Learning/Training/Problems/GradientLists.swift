@@ -5,7 +5,7 @@ internal import Kernels
 internal import Losses
 internal import Platform
 
-/// A problem that can list the nonzeros of a gradient without a dense vector. Summing them in one would double the
+/// A problem that can list the nonzeros of a gradient directly. Summing them in a dense vector first would double the
 /// cache misses of a step.
 protocol ListsGradients: Sendable {
     var listShape: GradientListShape { get }
@@ -34,7 +34,7 @@ protocol ListsGradients: Sendable {
     /// How many rows ahead the prefetching begins.
     static var lookahead: Int { 12 }
 
-    /// Row i of this minibatch and the next; nil if it is not known.
+    /// Row i of `chosen` followed by `upcoming`; nil beyond their end.
     @inline(__always) subscript(i: Int) -> Int? {
         if unsafe i < chosen.count { return unsafe chosen[i] }
         return unsafe i &- chosen.count < upcoming.count ? upcoming[i &- chosen.count] : nil
@@ -50,7 +50,8 @@ struct GradientListShape {
     /// The mean number of entries for a row.
     let entriesPerRow: Double
     let scratchCount: Int
-    /// The weight of an L2 penalty on all parameters. A list makes up for the parameters that have none.
+    /// The weight of an L2 penalty that the caller applies to all parameters. For those that have no penalty, such as
+    /// the intercept, the list includes a term that cancels it.
     let penalty: Double
     /// Whether `listGradient` accepts a scale other than 1.
     var isScalable = true
@@ -65,9 +66,9 @@ extension LinearProblem: ListsGradients {
     ) -> Bool {
         let step = unsafe step(on: parameterPointer(x))
         let intercept = objective.intercept ? train.featureCount : nil
-        let isLarge = CoreCache.isExceeded(byParameters: parameterCount)
+        let exceedsCache = CoreCache.isExceeded(byParameters: parameterCount)
         return unsafe LinearScores(
-            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, isLarge: isLarge
+            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, exceedsCache: exceedsCache
         )
         .listGradient(of: minibatch, into: list, scratch)
     }
@@ -82,9 +83,9 @@ extension SoftmaxProblem: ListsGradients {
     ) -> Bool {
         let step = unsafe SoftmaxStep(train, objective, on: parameterPointer(x))
         let intercept = objective.intercept ? train.featureCount * objective.classes : nil
-        let isLarge = CoreCache.isExceeded(byParameters: parameterCount)
+        let exceedsCache = CoreCache.isExceeded(byParameters: parameterCount)
         return unsafe LinearScores(
-            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, isLarge: isLarge
+            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, exceedsCache: exceedsCache
         )
         .listGradient(of: minibatch, into: list, scratch)
     }
@@ -107,8 +108,7 @@ extension SparseDataset {
     let scale: Float
     /// The index of the first intercept; nil if there is none.
     let intercept: Int?
-    /// Whether the weights exceed the cache.
-    let isLarge: Bool
+    let exceedsCache: Bool
 
     @inline(__always) func listGradient(
         of minibatch: WeightedRows, into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
@@ -117,7 +117,7 @@ extension SparseDataset {
         let width = unsafe step.outputCount
         let outputs = unsafe scratch
         let interceptGradient = unsafe scratch + width
-        // The caller shrinks all parameters by the penalty, but the intercept has none.
+        // The caller shrinks all parameters by the penalty, but the intercept has none. This term undoes that.
         for k in 0..<width { unsafe interceptGradient[k] = intercept.map { unsafe -step.l2 * scale * x[$0 &+ k] } ?? 0 }
         let sharePerRow = unsafe minibatch.sharePerRow
         var isFinite = true
@@ -145,7 +145,7 @@ extension SparseDataset {
     @inline(__always) private func prefetch(after i: Int, of rows: WeightedRows) {
         if let row = unsafe rows[i &+ WeightedRows.lookahead] { unsafe step.prefetchRowOffset(of: row) }
         if let row = unsafe rows[i &+ 8] { unsafe step.prefetch(row..<row &+ 1) }
-        if unsafe isLarge, let row = unsafe rows[i &+ 4] { unsafe step.prefetchWeights(of: row) }
+        if unsafe exceedsCache, let row = unsafe rows[i &+ 4] { unsafe step.prefetchWeights(of: row) }
     }
 }
 
@@ -172,6 +172,7 @@ extension RatingsProblem: ListsGradients {
             let row = unsafe chosen[i]
             let error = unsafe share * (step.prediction(row) - step.target(row))
             isFinite = isFinite && error.isFinite
+            /// Appends the gradient of the factors at `own`, which the prediction multiplies by those at `partner`.
             func appendFactors(_ own: Int, partner: Int) {
                 for k in 0..<factors { unsafe scratch[k] = error * x[partner &+ k] + decay * x[own &+ k] }
                 unsafe list.append(scratch, count: factors, at: own)

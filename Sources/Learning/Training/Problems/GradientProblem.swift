@@ -13,6 +13,7 @@ struct GradientProblem: InPlaceProblem {
     var canStepInPlace: Bool { false }
     var hasSparseSteps: Bool { false }
     var outputCount: Int { 0 }
+    /// The work per row. Eight adjacent parameters count as one, because they are processed together.
     var parametersPerRow: Double { Double(parameterCount) / 8 }
 
     func mergePeriod(replicas: Int, rows: Int) -> MergePeriod { preconditionFailure("replicas step along rows") }

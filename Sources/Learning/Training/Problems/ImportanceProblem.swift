@@ -25,16 +25,17 @@ final class ImportanceProblem: InPlaceProblem {
         guard let inPlace = problem.capabilities.inPlace else { preconditionFailure("\(problem) is not ours") }
         var norms: [Double] = []
         try rows.forEachRow { _, row in norms.append(row.normSquared.squareRoot()) }
-        let mean = norms.reduce(0, +) / Double(norms.count)
-        guard mean > 0 else {
+        let meanNorm = norms.reduce(0, +) / Double(norms.count)
+        guard meanNorm > 0 else {
             throw InputError(
                 at: .order, found: "importance on rows that are all zero", expected: "another order")
         }
         self.problem = inPlace
         self.rows = rows
         distribution = try AliasTable(proportionalTo: norms)
-        weights = norms.map { $0 > 0 ? Float(mean / $0) : 0 }
-        share = mean * mean * Double(norms.count) / norms.reduce(0) { $0 + $1 * $1 }
+        weights = norms.map { $0 > 0 ? Float(meanNorm / $0) : 0 }
+        let sumOfSquaredNorms: Double = norms.reduce(0) { $0 + $1 * $1 }
+        share = meanNorm * meanNorm * Double(norms.count) / sumOfSquaredNorms
     }
 
     var capabilities: ProblemCapabilities {

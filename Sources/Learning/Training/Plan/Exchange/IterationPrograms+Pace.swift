@@ -27,10 +27,9 @@ extension IterationPrograms {
     package func steady(over cost: NetworkCost, iterations: Int, areAlike: Bool) -> (seconds: Double, megabytes: Double)
     {
         if areAlike {
-            let one = timeline(1, cost)
-            if one.programsEnd - one.firstProgramEnd <= 1e-6 * one.programsEnd {
-                return (one.programsEnd, one.megabytes)
-            }
+            let first = timeline(1, cost)
+            let finishTogether = first.programsEnd - first.firstProgramEnd <= 1e-6 * first.programsEnd
+            if finishTogether { return (first.programsEnd, first.megabytes) }
         }
         var megabytes = 0.0
         let pace = SteadyPace(of: simulatedCount(iterations)) { count in
@@ -52,12 +51,14 @@ extension IterationPrograms {
         if simulatedCount(iterations) == iterations {
             return steady(over: cost, iterations: iterations, areAlike: false)
         }
-        func mean(_ count: Int) -> Double {
+        /// The mean over the second half of `count` iterations, the half that `steady` measures.
+        func meanSlowest(_ count: Int) -> Double {
             (count / 2..<count).reduce(0) { $0 + slowest($1) } / Double(count - count / 2)
         }
         let few = max(2, simulatedCount(iterations) / 8)
-        let short = steady(over: cost, iterations: few, areAlike: false)
-        return (short.seconds - mean(few) + mean(iterations), short.megabytes)
+        let simulated = steady(over: cost, iterations: few, areAlike: false)
+        let exchangeSeconds = simulated.seconds - meanSlowest(few)
+        return (exchangeSeconds + meanSlowest(iterations), simulated.megabytes)
     }
 
     /// The number of iterations to simulate. This is `iterations`, reduced if they would have more than 4 million

@@ -13,17 +13,16 @@ package struct PlainExchange {
     let sum: SumCollective
 
     /// Times within this factor differ only by rounding.
-    private static let rounding = 1 + 1e-6
+    private static let roundingTolerance = 1 + 1e-6
 
     /// All exchanges that suit N `workers` on the network. Of equally fast ones, the first is preferred.
     package static func all(workers: Int, over cost: NetworkCost) -> [PlainExchange] {
-        let usual: [AllReduceAlgorithm] = [.ring, .halvingDoubling, .recursiveDoubling]
-        let flat = (usual + AllReduceAlgorithm.allCases.filter { !usual.contains($0) }).filter { $0 != .direct }.map {
-            PlainExchange(name: $0.rawValue, workers: workers, sum: .flat($0))
-        }
-        // On equal links, about sqrt(N) groups need the fewest steps.
-        let root = (1...workers).prefix { $0 * $0 <= workers }.last(where: workers.isMultiple) ?? 1
-        let grouped = [Hierarchy.name, "\(Hierarchy.name):groups=\(root)"].compactMap { name -> PlainExchange? in
+        let preferred: [AllReduceAlgorithm] = [.ring, .halvingDoubling, .recursiveDoubling]
+        let others = AllReduceAlgorithm.allCases.filter { !preferred.contains($0) && $0 != .direct }
+        let flat = (preferred + others).map { PlainExchange(name: $0.rawValue, workers: workers, sum: .flat($0)) }
+        // On equal links, about sqrt(N) groups need the fewest steps. Take the largest divisor of N up to that.
+        let groupCount = (1...workers).prefix { $0 * $0 <= workers }.last(where: workers.isMultiple) ?? 1
+        let grouped = [Hierarchy.name, "\(Hierarchy.name):groups=\(groupCount)"].compactMap { name -> PlainExchange? in
             guard let hierarchy = try? Hierarchy(parsing: name, workers: workers, links: cost.links, at: name),
                 hierarchy.groups.count > 1, hierarchy.groups.count < workers
             else { return nil }
@@ -43,7 +42,7 @@ package struct PlainExchange {
         }
     }
 
-    /// The same among `all`, whose times `seconds` returns.
+    /// The fastest of `all`. `seconds` predicts the time of an exchange; with a nil `computing`, that of a single one.
     static func fastest(
         among all: [PlainExchange], computing: Double?, seconds: (PlainExchange, _ computing: Double?) -> Double
     ) -> PlainExchange {
@@ -58,23 +57,26 @@ package struct PlainExchange {
     package static func fastestRoute(
         for codec: CodecConfiguration, workers: Int, floats: Int, over cost: NetworkCost, computing: Double
     ) throws(InputError) -> ExchangeRoute {
-        var sent = (floats + 1) / 2
+        // Two half floats take the room of one float. Other summable codecs count with their mean floats per round.
+        var sentFloats = (floats + 1) / 2
         if !codec.hasHalfFloats, case .sums(let linear) = try codec.makeCodec(count: min(floats, 1 << 30)).aggregation {
-            sent = linear.roundFloats / linear.roundCounts.count
+            sentFloats = linear.roundFloats / linear.roundCounts.count
         }
-        let best = fastest(workers: workers, floats: sent, over: cost, computing: computing)
+        let best = fastest(workers: workers, floats: sentFloats, over: cost, computing: computing)
         return if case .flat(let algorithm) = best.sum { .summed(algorithm) } else { .hierarchical(name: best.name) }
     }
 
     /// The first of the shortest times, apart from rounding.
     package static func indexOfFastest(_ seconds: [Double]) -> Int {
         let least = seconds.min() ?? 0
-        return seconds.firstIndex { $0 <= rounding * least } ?? 0
+        return seconds.firstIndex { $0 <= roundingTolerance * least } ?? 0
     }
 
     /// The predicted time of one exchange. With `computing`, it is the time that the exchange adds to a training step.
     func seconds(floats: Int, over cost: NetworkCost, computing: Double?) -> Double {
         let megabytes = Double(floats) * 4e-6
+        // A pattern's formula needs equal links and a common start. In training, ranks only start each exchange
+        // together if they also end it together (`isEven`).
         if let pattern = sum.pattern, cost.links == nil, computing == nil || pattern.isEven(workers: workers) {
             return pattern.closedForm(workers: workers, megabytes: megabytes, over: cost).seconds
         }

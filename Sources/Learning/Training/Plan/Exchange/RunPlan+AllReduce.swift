@@ -26,21 +26,24 @@ extension RunPlan {
         }
         let elements = max(1, problem.parameterCount / parts)
         let clock = options.clock
-        // Steps overlap only on unequal links.
-        let computing = cost.links == nil ? nil : clock.givenComputeSeconds ?? 0
+        // Steps overlap only on unequal links. On equal ones, nil compares the times of single exchanges.
+        let computing = cost.links == nil ? nil : (clock.givenComputeSeconds ?? 0)
         let sample = nonzeroSample
         // The lists of a user-defined problem have unknown lengths, and may be far shorter than any dense message.
         if sendsPlainLists && sample == nil { return .flat(.ring) }
+        // Lists come either from the codec `nonzeros`, which only some collectives support, or from sparse steps.
         let sumsLists = listedRows(listing: workers) != nil
         return PlainExchange.fastest(among: candidates, computing: computing) { exchange, computing in
-            // The codec `nonzeros` encodes or decodes each float about three times in an exchange.
             let isCoded = sendsPlainLists && CompressedCollective(rawValue: exchange.name) != nil
-            let coding = isCoded ? clock.codecTime.seconds(floats: 3 * elements) ?? 0 : 0
-            let listed = isCoded || sumsLists ? sample?.equivalentFloats(in: exchange.sum) : nil
-            return coding + exchange.seconds(floats: listed ?? elements, over: cost, computing: computing)
+            // The codec `nonzeros` encodes or decodes each float about three times in an exchange.
+            let codingSeconds = isCoded ? (clock.codecTime.seconds(floats: 3 * elements) ?? 0) : 0
+            let sendsLists = isCoded || sumsLists
+            let floatsOfLists = sendsLists ? sample?.equivalentFloats(in: exchange.sum) : nil
+            return codingSeconds + exchange.seconds(floats: floatsOfLists ?? elements, over: cost, computing: computing)
         }.sum
     }
 
+    /// Whether messages may be lists of nonzeros, and no setting asks for anything but their exact sum.
     private var sendsPlainLists: Bool { omitsZeros && reducerSettings.isEmpty }
 
     /// A new sample of the rows; nil unless the choice of the AllReduce depends on the lengths of lists.

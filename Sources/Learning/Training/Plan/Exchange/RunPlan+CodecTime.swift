@@ -25,13 +25,13 @@ extension RunPlan {
 }
 
 extension TrainingOptions {
-    /// Whether the clock should charge the declared time of a codec that declares none.
+    /// Whether the virtual clock is set to charge the codec's declared time, but the codec declares none.
     package var lacksCodecTime: Bool {
         guard clock.kind.isVirtual, clock.codecTime == .declared, let codec = exchange.codec else { return false }
         return codec.declaredSecondsPerMegabyte == nil
     }
 
-    /// Makes coding free, as it is for an alternative's codec that declares no time. A time that the user gave stays.
+    /// Makes coding free, for a fair comparison with a codec that declares no time. A time that the user gave stays.
     package mutating func waiveDeclaredCodecTime() {
         if clock.codecTime == .declared && !lacksCodecTime { clock.codecTime = .none }
     }

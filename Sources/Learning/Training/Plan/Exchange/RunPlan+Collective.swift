@@ -37,22 +37,26 @@ extension RunPlan {
         let links = options.clock.kind.cost?.links
         let place = "\(Setting.collective)"
         let networkHasGroups = links?.groups.isEmpty == false
-        guard text == Hierarchy.name, !networkHasGroups else {
+        let followsCores = text == Hierarchy.name && !networkHasGroups
+        guard followsCores else {
             return try Hierarchy(parsing: text, workers: workers, links: links, at: place)
         }
         let places = options.attached.places ?? Placement.unpinned(workers: workers).workers
         return try Hierarchy(following: places, at: place)
     }
 
-    /// The value of `--collective`, if it is given. Throws unless it is one of `names`.
-    func collectiveName(among names: [String], or: String = "") throws(InputError) -> String? {
-        guard let name = options.exchange.collective, !names.contains(name) else { return options.exchange.collective }
-        if let sum = AllReduceAlgorithm(rawValue: name).map({ ExchangeRoute.summed($0).name }), names.contains(sum) {
-            throw InputError(at: .collective, found: "\(name) for \(options.algorithm.name)", expected: sum + or)
+    /// The value of `--collective`, if it is given. Throws unless it is one of `names`. `hint` ends the error message.
+    func collectiveName(among names: [String], or hint: String = "") throws(InputError) -> String? {
+        guard let name = options.exchange.collective else { return nil }
+        if names.contains(name) { return name }
+        // An AllReduce has another name if it sums the output of a codec. Suggest that name if it is supported.
+        let sumName = AllReduceAlgorithm(rawValue: name).map { ExchangeRoute.summed($0).name }
+        if let sumName, names.contains(sumName) {
+            throw InputError(at: .collective, found: "\(name) for \(options.algorithm.name)", expected: sumName + hint)
         }
         let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names)
         throw InputError(
-            at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
+            at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + hint)
     }
 
     /// The choice that `--collective` names. Default: `standard`. Throws if it names anything else.
@@ -68,10 +72,10 @@ extension RunPlan {
     /// if the name is unknown, or if `direct` is requested on a modelled clock.
     public func allReduce() throws(InputError) -> AllReduceAlgorithm {
         if let cost = networkOfChoice, case .flat(let fastest) = fastestSum(over: cost, isFlat: true) { return fastest }
-        let isModel = options.clock.kind.isModel
-        let sharesMemory = !isModel && options.clock.processes == nil
+        let isModelled = options.clock.kind.isModel
+        let sharesMemory = !isModelled && options.clock.processes == nil
         let algorithm = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
-        if algorithm == .direct && isModel {
+        if algorithm == .direct && isModelled {
             throw InputError(
                 at: .collective, found: "direct, which sends no messages, on a modelled clock",
                 expected: "another collective, such as ring-allreduce")

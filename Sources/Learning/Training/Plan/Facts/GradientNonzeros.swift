@@ -20,7 +20,8 @@ struct GradientNonzeros {
         parameters = problem.parameterCount
         let batch = run.options.batchSize
         func count(ofRows count: Int) -> Int {
-            guard run.options.attached.files != nil else {
+            let hasFilePerProcess = run.options.attached.files != nil
+            guard hasFilePerProcess else {
                 return rows.parameters(inRows: min(count, problem.rowCount), of: problem.rowCount)
             }
             // Processes with different files must get the same result, so they can only use the files' sizes. The
@@ -40,13 +41,13 @@ struct GradientNonzeros {
     var density: Double { Double(max(1, ofAll)) / Double(parameters) }
 
     /// The length of a chunk, if the vector is divided among the workers.
-    private var chunk: Int { (parameters + workers - 1) / workers }
+    private var chunkLength: Int { (parameters + workers - 1) / workers }
 
     private func inChunk(_ nonzeros: Int) -> Int { (nonzeros + workers - 1) / workers }
 
     /// The bytes of one chunk's list, if the whole vector has this many nonzeros.
     private func listBytes(_ nonzeros: Int) -> Int {
-        NonzerosCodec.encodedBytes(count: chunk, nonzeros: inChunk(nonzeros))
+        NonzerosCodec.encodedBytes(count: chunkLength, nonzeros: inChunk(nonzeros))
     }
 
     /// The bytes in one iteration of a ring that sends lists.
@@ -61,14 +62,14 @@ struct GradientNonzeros {
     /// The measure is a chunk's way to its server and back, because no AllReduce sends less.
     func codec(insteadOf usual: CodecConfiguration, hasFeedback: Bool) throws(InputError) -> CodecConfiguration? {
         let bytesOfLists = listBytes(ofOne) + listBytes(ofAll)
-        guard listBytes(ofAll) < listBytes(parameters),
-            try 2 * usual.makeCodec(count: chunk).maximumEncodedBytes > bytesOfLists
-        else { return nil }
+        guard listBytes(ofAll) < listBytes(parameters) else { return nil }
+        let bytesOfUsual = try 2 * usual.makeCodec(count: chunkLength).maximumEncodedBytes
+        guard bytesOfUsual > bytesOfLists else { return nil }
         // With fewer elements in a message, the headers would outweigh what a codec saves.
         guard inChunk(ofOne) + inChunk(ofAll) >= 24 else { return try CodecConfiguration(parsing: "nonzeros") }
         guard hasFeedback else { return try CodecConfiguration(parsing: "nonzeros+\(usual)") }
-        // A residual fills the lists, so their length must be fixed. With 3 bytes for an element instead of 6,
-        // this length takes a quarter of the lists' bytes each way.
+        // Error feedback adds a residual that would make the lists dense, so top-k fixes their length at the mean of
+        // both ways. With 3 bytes for an element instead of 6, that halves the bytes.
         let fraction = Double(ofOne + ofAll) / 2 / Double(parameters)
         return try CodecConfiguration(parsing: "top-k:fraction=\(Self.twoDigits(of: fraction))+quantize:bits=8")
     }
@@ -95,13 +96,13 @@ extension SparseRowProblem {
     fileprivate func parameters(inRows count: Int, of rowCount: Int) -> Int {
         let runs = UnsafeMutablePointer<ParameterRun>.allocate(capacity: largestRow.runs)
         defer { unsafe runs.deallocate() }
-        var firsts: Set<Int> = []
+        var seenStarts: Set<Int> = []
         var parameters = 0
         for k in 0..<count {
             let runCount = unsafe findParameters(of: k * rowCount / count, runs)
             for index in 0..<runCount {
                 let run = unsafe runs[index]
-                if firsts.insert(run.first).inserted { parameters += run.count }
+                if seenStarts.insert(run.first).inserted { parameters += run.count }
             }
         }
         return parameters

@@ -14,6 +14,7 @@ extension RunIdentity {
     /// difference.
     package static func number(_ value: Double) -> String {
         let scale = pow(10, 12 - floor(log10(abs(value))))
+        // The scale is not normal for 0, infinity, NaN and tiny numbers, which stay as they are.
         let rounded = scale.isNormal ? (value * scale).rounded() / scale : value
         return Int(exactly: rounded).map { "\($0)" } ?? "\(rounded)"
     }
@@ -36,6 +37,7 @@ extension Algorithm {
     /// The algorithm's value in an identity, with the checksums of the files that its settings name.
     func canonicalValue(among kinds: [OptimizerKind]) -> DeclaredSetting.Value {
         let paths = tree.entries.sorted { $0.key < $1.key }.flatMap { $0.value?.paths ?? [] }
+        // `serve` reads through the cache of input files, so that no file is read twice.
         let checksums = paths.compactMap { path in tree.files.serve { RunIdentity.checksum(ofFile: path) } }
         return DeclaredSetting.Value(text: identity(among: kinds).description, checksums: checksums)
     }
@@ -54,10 +56,12 @@ extension Algorithm {
 }
 
 extension SettingTree {
-    /// The canonical form of the tree: settings are sorted, defaults from `known` are dropped, numbers are normalised
-    /// and paths are replaced.
+    /// The canonical form of the tree: settings are sorted, numbers are normalised and paths are replaced. A setting is
+    /// dropped if it has the default that `known` lists for the tree's name.
     func identity(_ known: (_ name: String) -> [SettingFacts]) -> SettingTree {
-        let defaults = known(name).map { Entry($0.key, $0.standard.map { SettingValue(parsing: $0).identity }) }
+        let defaults = known(name).map { setting in
+            Entry(setting.key, setting.standard.map { SettingValue(parsing: $0).identity })
+        }
         var tree = self
         tree.entries = entries.map { Entry($0.key, $0.value?.identity) }.filter { !defaults.contains($0) }
             .sorted { $0.description < $1.description }
@@ -69,6 +73,7 @@ extension SettingTree {
 }
 
 extension SettingValue {
+    /// The canonical form of the value. An integer keeps all its digits.
     var identity: SettingValue {
         switch self {
         case .number(let value, let spelled):

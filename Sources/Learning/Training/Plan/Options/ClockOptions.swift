@@ -129,6 +129,7 @@ extension ClockOptions {
 
     /// The network's cost, unless a file gives its links.
     private var uniformCost: NetworkCost? { kind.cost?.links == nil ? kind.cost : nil }
+    /// The transfer time as the user gave it, before `scaleMessages`.
     private var givenSecondsPerMegabyte: Double? { uniformCost.map { $0.secondsPerMegabyte / messageScale } }
 
     private var canonicalNetwork: DeclaredSetting.Value? {
@@ -140,6 +141,7 @@ extension ClockOptions {
     private var canonicalStraggler: DeclaredSetting.Value? {
         if straggler == .none { return nil }
         guard case .trace(let trace) = straggler else { return DeclaredSetting.Value(list: straggler.text) }
+        // Each list of times is preceded by its length, so that the checksum also covers where the lists end.
         let checksum = RunIdentity.checksum(of: trace.seconds.flatMap { [Double($0.count)] + $0 })
         return DeclaredSetting.Value(text: "trace:" + RunIdentity.file, checksums: [checksum])
     }

@@ -13,7 +13,7 @@ package struct DeclaredSetting: Sendable {
     enum Effect {
         /// The arithmetic of an update. A replay must have the same value.
         case updates
-        /// The step sizes, the length, the evaluations or the times. A replay takes these from its recorded order.
+        /// The run's schedule: step sizes, length, evaluations or times. A replay takes these from its recorded order.
         case course
     }
 

@@ -20,16 +20,16 @@ struct HostedSchedule: Sendable, Equatable {
         /// The size of a step. Steps after the end of the run get the last size. All sizes are 0 once the job is
         /// cancelled.
         subscript(step: Int) -> Float {
-            let (block, place) = min(step, steps - 1).quotientAndRemainder(dividingBy: Self.blockLength)
+            let (block, offset) = min(step, steps - 1).quotientAndRemainder(dividingBy: Self.blockLength)
             return blocks.withLock { blocks in
-                if let known = blocks[block] { return known[place] }
+                if let known = blocks[block] { return known[offset] }
                 let first = block * Self.blockLength
                 var sizes = [Float](repeating: 0, count: min(Self.blockLength, steps - first))
                 unsafe sizes.withUnsafeMutableBufferPointer {
                     _ = unsafe host.ask(.stepSizes(first: first, sizes: .init($0)))
                 }
                 blocks[block] = sizes
-                return sizes[place]
+                return sizes[offset]
             }
         }
     }

@@ -48,12 +48,15 @@ public struct RecordedOrder: Sendable, Equatable {
 
     private static let magic = "relaxed order 2\n"
     private static let updateBytes = 20
+    /// The size of each of the numbers L, G and the checksum.
+    private static let wordBytes = 8
     private static let evaluationsKey = "evaluations"
     /// The size limit for reading a file, enough for about 200 million updates. The log of such a run takes ten times
     /// as much memory.
     private static let mostBytes = 1 << 32
     /// A sanity limit for files, far above the number of workers that a run can have.
     private static let mostWorkers = 1 << 24
+    private static let mostInFlight = 1_024
 
     init(facts: [Fact], updates: [Update], evaluations: [UInt64]) {
         self.facts = facts
@@ -69,12 +72,12 @@ public struct RecordedOrder: Sendable, Equatable {
         func add(_ word: some FixedWidthInteger) {
             unsafe withUnsafeBytes(of: word.littleEndian) { unsafe bytes.append(contentsOf: $0) }
         }
-        let ends = Fact(key: Self.evaluationsKey, value: evaluations.map { "\($0)" }.joined(separator: ","))
-        let text = (facts + [ends]).map { "\($0.key)=\($0.value)\n" }.joined()
+        let lastFact = Fact(key: Self.evaluationsKey, value: evaluations.map { "\($0)" }.joined(separator: ","))
+        let text = (facts + [lastFact]).map { "\($0.key)=\($0.value)\n" }.joined()
         add(UInt64(text.utf8.count))
         bytes.append(contentsOf: text.utf8)
         add(UInt64(updates.count))
-        bytes.reserveCapacity(bytes.count + Self.updateBytes * updates.count + 8)
+        bytes.reserveCapacity(bytes.count + Self.updateBytes * updates.count + Self.wordBytes)
         for update in updates {
             add(update.worker)
             add(update.minibatch)
@@ -103,98 +106,115 @@ public struct RecordedOrder: Sendable, Equatable {
     public init(reading path: String, option: String = "\(Setting.replay)") throws(InputError) {
         let expected = "an unchanged file from \(Setting.recordOrder)"
         let place = "\(option) \(path)"
-        let all = try InputFiles.contents(
+        let file = try InputFiles.contents(
             of: path, expected: expected, atMost: Self.mostBytes, beginning: Array(Self.magic.utf8)
         ).bytes[...]
         func refusal(_ found: String) -> InputError { InputError(at: place, found: found, expected: expected) }
-        var rest = all.dropFirst(Self.magic.utf8.count).dropLast(8)
-        func word(_ bytes: ArraySlice<UInt8>) -> UInt64 { bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) } }
-        guard all.count >= Self.magic.utf8.count + 24 else { throw refusal("\(all.count) bytes") }
-        guard word(all.suffix(8)) == Self.checksum(all.dropLast(8)) else {
+        guard file.count >= Self.magic.utf8.count + 3 * Self.wordBytes else { throw refusal("\(file.count) bytes") }
+        let checked = file.dropLast(Self.wordBytes)
+        guard Self.littleEndian(file.suffix(Self.wordBytes)) == Self.checksum(checked) else {
             throw refusal("a wrong checksum")
         }
+        var rest = checked.dropFirst(Self.magic.utf8.count)
         func take(_ count: UInt64) throws(InputError) -> ArraySlice<UInt8> {
             guard count <= UInt64(rest.count) else { throw refusal("\(rest.count) bytes where \(count) should follow") }
             defer { rest = rest.dropFirst(Int(count)) }
             return rest.prefix(Int(count))
         }
-        let length = word(try take(8))
-        let lines = String(decoding: try take(length), as: UTF8.self).split(separator: "\n")
-        var facts = lines.map { line in
-            let halves = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-            return Fact(key: halves[0], value: halves.count > 1 ? halves[1] : "")
-        }
+        let factBytes = Self.littleEndian(try take(UInt64(Self.wordBytes)))
+        var facts = Self.decodeFacts(try take(factBytes))
         guard let last = facts.popLast(), last.key == Self.evaluationsKey else { throw refusal("no evaluations") }
-        let count = word(try take(8))
+        let count = Self.littleEndian(try take(UInt64(Self.wordBytes)))
         guard UInt64(rest.count / Self.updateBytes) == count, rest.count.isMultiple(of: Self.updateBytes) else {
             throw refusal("\(rest.count) bytes for \(count) updates")
         }
-        var updates: [Update] = []
-        updates.reserveCapacity(Int(count))
-        while !rest.isEmpty {
-            func bytes(_ at: Int, _ count: Int) -> UInt64 {
-                let start = rest.startIndex + at
-                return word(rest[start..<start + count])
-            }
-            func four(_ at: Int) -> UInt32 { UInt32(truncatingIfNeeded: bytes(at, 4)) }
-            updates.append(
-                Update(
-                    worker: four(0), minibatch: bytes(4, 8), tau: four(12), stepSize: Float(bitPattern: four(16))))
-            rest = rest.dropFirst(Self.updateBytes)
-        }
-        // Accept numbers only in the form that `write` produces: no signs, leading zeros or extra commas.
-        let words = last.value.isEmpty ? [] : last.value.split(separator: ",", omittingEmptySubsequences: false)
-        let evaluations = words.compactMap { UInt64($0) }
-        guard !evaluations.isEmpty, evaluations.map({ "\($0)" }).joined(separator: ",") == last.value else {
+        let updates = Self.decodeUpdates(rest)
+        guard let evaluations = Self.decodeEvaluations(last.value) else {
             throw refusal("evaluations \(TextLines.shown(last.value))")
         }
         self.init(facts: facts, updates: updates, evaluations: evaluations)
         if let found = inconsistency { throw refusal(found) }
     }
 
+    private static func littleEndian(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+        bytes.reversed().reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    private static func decodeFacts(_ bytes: ArraySlice<UInt8>) -> [Fact] {
+        let lines = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+        return lines.map { line in
+            let halves = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+            return Fact(key: halves[0], value: halves.count > 1 ? halves[1] : "")
+        }
+    }
+
+    private static func decodeUpdates(_ bytes: ArraySlice<UInt8>) -> [Update] {
+        stride(from: bytes.startIndex, to: bytes.endIndex, by: updateBytes).map { (start: Int) -> Update in
+            func uint64(at offset: Int) -> UInt64 { littleEndian(bytes[(start + offset)...].prefix(8)) }
+            func uint32(at offset: Int) -> UInt32 { UInt32(littleEndian(bytes[(start + offset)...].prefix(4))) }
+            return Update(
+                worker: uint32(at: 0), minibatch: uint64(at: 4), tau: uint32(at: 12),
+                stepSize: Float(bitPattern: uint32(at: 16)))
+        }
+    }
+
+    /// Nil unless `text` has the form that `write` produces: numbers without signs, leading zeros or extra commas.
+    private static func decodeEvaluations(_ text: String) -> [UInt64]? {
+        let words = text.isEmpty ? [] : text.split(separator: ",", omittingEmptySubsequences: false)
+        let evaluations = words.compactMap { UInt64($0) }
+        let rewritten = evaluations.map { "\($0)" }.joined(separator: ",")
+        return !evaluations.isEmpty && rewritten == text ? evaluations : nil
+    }
+
     /// Describes the first entry that no real run could have produced; nil if all are consistent.
     private var inconsistency: String? {
         func number(_ key: String, _ range: ClosedRange<Int>) -> Int? {
-            facts.first { $0.key == key }.flatMap { Int($0.value) }.flatMap { range.contains($0) ? $0 : nil }
+            value(key).flatMap { Int($0) }.flatMap { range.contains($0) ? $0 : nil }
         }
         guard let workers = number("workers", 1...Self.mostWorkers) else { return "no valid worker count" }
         guard let group = number(Self.groupKey, 1...Self.mostWorkers) else { return "no valid gradient count" }
-        guard let underWay = number(Self.underWayKey, 1...1_024) else { return "no valid count in flight" }
+        guard let inFlight = number(Self.underWayKey, 1...Self.mostInFlight) else { return "no valid count in flight" }
         guard updates.count.isMultiple(of: group) else { return "\(updates.count) gradients with \(group) per update" }
         // Evaluations are in order, and none comes after the last update.
         guard evaluations == evaluations.sorted(), (evaluations.last ?? 0) <= UInt64(updates.count / group) else {
             return "evaluations out of order"
         }
-        var minibatches = [UInt64](repeating: 0, count: workers)
+        return firstImpossibleUpdate(workers: workers, gradientsPerUpdate: group, inFlight: inFlight)
+    }
+
+    /// Describes the first update that its worker cannot have made. Version t is the model after t updates.
+    private func firstImpossibleUpdate(workers: Int, gradientsPerUpdate: Int, inFlight: Int) -> String? {
+        var nextMinibatches = [UInt64](repeating: 0, count: workers)
         /// For each worker, the versions that its latest updates produced, one per gradient that can be in flight. The
         /// worker cannot have read a version older than the first entry.
         var producedVersions = [Int: [Int]]()
-        for (place, update) in updates.enumerated() {
+        for (position, update) in updates.enumerated() {
             let worker = Int(update.worker)
-            let t = place / group
+            let t = position / gradientsPerUpdate
             if worker >= workers { return "update \(t) by worker \(worker) of \(workers)" }
-            if update.minibatch < minibatches[worker] || update.minibatch == .max {
+            if update.minibatch < nextMinibatches[worker] || update.minibatch == .max {
                 return "update \(t) with a minibatch that worker \(worker) had used before"
             }
-            minibatches[worker] = update.minibatch + 1
-            let read = t - Int(update.tau)
+            nextMinibatches[worker] = update.minibatch + 1
+            let readVersion = t - Int(update.tau)
             var versions = producedVersions[worker] ?? []
-            let oldestReadable = versions.count == underWay ? versions.removeFirst() : 0
+            let oldestReadable = versions.count == inFlight ? versions.removeFirst() : 0
             // All gradients of an update are computed at the same version.
-            if read < oldestReadable || (group > 1 && update.tau != 0) {
+            if readVersion < oldestReadable || (gradientsPerUpdate > 1 && update.tau != 0) {
                 return "update \(t) with a version that worker \(worker) cannot have read"
             }
             if !update.stepSize.isFinite { return "update \(t) with step size \(update.stepSize)" }
-            versions.append(group > 1 ? t : t + 1)
+            versions.append(gradientsPerUpdate > 1 ? t : t + 1)
             producedVersions[worker] = versions
         }
         return nil
     }
 
     static let groupKey = "gradientsPerUpdate"
+    /// The key of the number of gradients that a worker may have in flight.
     static let underWayKey = "underWay"
     /// The number of gradients per update.
-    var group: Int { facts.first { $0.key == Self.groupKey }.flatMap { Int($0.value) } ?? 1 }
+    var group: Int { value(Self.groupKey).flatMap { Int($0) } ?? 1 }
 }
 
 extension RecordedOrder {

@@ -10,7 +10,7 @@ package struct RunAttachments: Sendable {
     /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
     /// passes over them.
     package var isTrial = false
-    /// See `RowSchedule.reshufflesRows`. The rows are then not moved in memory.
+    /// With `shuffleOnce`: whether each worker reshuffles its rows in each epoch. They are then not moved in memory.
     package var reshufflesRows = false
     /// Whether the run is only set up to check that it could start.
     var isCheck = false
@@ -19,7 +19,7 @@ package struct RunAttachments: Sendable {
     package var annealedShare = 1.0
     /// Why the run evaluates its model between the usual evaluations.
     package var probing = Probing.forTarget
-    /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
+    /// The layout of `hogwild`, if it was chosen together with the number of workers. If nil, an estimate chooses it.
     var chosenLayout: ChosenLayout?
     /// The penalty that keeps the model close to `startParameters`. It follows from the saved model and the rows.
     package var anchor: Anchor?
@@ -31,9 +31,9 @@ package struct RunAttachments: Sendable {
     package var returnsOptimizerState = false
     /// The optimizers whose state is restored or returned. `TrainingRun` sets this.
     var optimizers: RunOptimizers?
-    /// Whether features in very different units were to be scaled, which a recorded order remembers.
+    /// Whether features are scaled if their units differ widely. A recorded order stores this.
     package var scalesAsNeeded = false
-    /// Whether the step size is the one that a pilot has found. A recorded order remembers this, too.
+    /// Whether short trial runs (the pilot) have found the step size. A recorded order stores this, too.
     package var hasPilotedStep = false
     /// Whether `asgd` may use another lock than `fifo`, unless its settings name one.
     package var takesFastestLock = false
@@ -41,7 +41,7 @@ package struct RunAttachments: Sendable {
     var places: [Placement.Worker]?
     /// Receives the gradients of sampled updates, when `RunExplainer` measures the gradient error.
     var gradientProbe: GradientProbe?
-    /// Receives the order of the updates, so that a twin can follow it.
+    /// Receives the order of the updates, so that a twin can repeat them on one thread without delays.
     package var appliedOrder: AppliedOrder?
     /// Pairs of a tau and its count. `delayed-sgd` draws its delays from them, instead of following its setting `law`.
     package var delays: [[UInt64]]?

@@ -32,6 +32,7 @@ package struct RunDefaults: Sendable {
     /// Values that the user has given, which override the defaults.
     package var batchSize, epochs: Int?
     package var order: RowOrder?
+    /// Whether the step size is already set, so that `fit` leaves it alone.
     package var keepsStepSize = false
 
     package init(on kind: RowKind, comparing compared: [Algorithm]) {
@@ -51,8 +52,10 @@ package struct RunDefaults: Sendable {
     /// Returns `most`, or a smaller worker count if there are too few rows to give each worker a minibatch. A lack of
     /// rows never lowers the count below two, so that a parallel algorithm stays parallel.
     package func workers(of algorithms: [Algorithm], rows: Int, most: Int) -> Int {
-        let needed = algorithms.map { max(batchSize(of: $0), $0.facts.isDataParallel ? order(of: $0).rowsPerBlock : 1) }
-        return min(most, rows, max(2, rows / (needed.max() ?? 1)))
+        let rowsNeeded = algorithms.map { algorithm in
+            max(batchSize(of: algorithm), algorithm.facts.isDataParallel ? order(of: algorithm).rowsPerBlock : 1)
+        }
+        return min(most, rows, max(2, rows / (rowsNeeded.max() ?? 1)))
     }
 
     /// Sets the order, the batch size, the epochs and the step size. `wanted` can replace the usual number of epochs.
@@ -60,10 +63,10 @@ package struct RunDefaults: Sendable {
         _ options: inout TrainingOptions, rowsPerWorker: Int = .max,
         epochs wanted: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
     ) {
-        let usual = batchSize(of: options.algorithm)
+        let usualBatchSize = batchSize(of: options.algorithm)
         options.order = order(of: options.algorithm)
-        options.batchSize = batchSize ?? min(rowsPerWorker, usual)
-        options.derived.shareOfUsualBatch = Double(options.batchSize) / Double(usual)
+        options.batchSize = batchSize ?? min(rowsPerWorker, usualBatchSize)
+        options.derived.shareOfUsualBatch = Double(options.batchSize) / Double(usualBatchSize)
         options.epochs = epochs ?? wanted(usualEpochs(of: options.algorithm), options.batchSize)
         if keepsStepSize { return }
         let step =
@@ -86,37 +89,39 @@ package struct RunDefaults: Sendable {
     /// Sets the defaults that depend on the length of the run. Call this after steps or rounds have been converted to
     /// epochs.
     static func complete(_ options: inout TrainingOptions, for problem: any MinibatchProblem) {
-        if options.steps != nil, options.replay == nil, let usual = options.derived.epochsOfStepSize.take() {
-            options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs)
+        // `take` clears the value, so that the step size is stretched only once.
+        if options.steps != nil, options.replay == nil, let plannedEpochs = options.derived.epochsOfStepSize.take() {
+            options.stepSize = options.stepSize.stretched(from: plannedEpochs, to: options.epochs)
         }
-        if options.limitsEvaluation {
-            let summary = problem.summary
-            // The number of parameters per feature, which estimates the cost of one feature value. It is 1 for a linear
-            // model with one output.
-            let work = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
-            let budget = EvaluationBudget(
-                epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,
-                rowWork: problem.capabilities.isHosted
-                    ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
-                startsAtZero: options.startParameters == nil && problem.startsAtZero)
-            options.epochsPerEvaluation = budget.epochsPerEvaluation
-            if options.attached.probing.comparesTimesToLoss, options.attached.maxComparedWorkers > 1,
-                !problem.capabilities.isHosted
-            {
-                // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so
-                // this does not change tau.
-                options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))
-            }
-            options.trainLoss = budget.trainLoss
-            options.samplesTrainingRows =
-                budget.samplesTrainingRows
-                && !(options.attached.probing.comparesTimesToLoss && options.clock.kind.isVirtual)
-            if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
-        }
+        if options.limitsEvaluation { limitEvaluations(&options, for: problem) }
         if let parts = options.derived.epochParts {
             options.evaluationsPerEpoch = parts
             options.stepsPerEvaluation = nil
         }
+    }
+
+    /// Sets the evaluation schedule from an `EvaluationBudget`.
+    private static func limitEvaluations(_ options: inout TrainingOptions, for problem: any MinibatchProblem) {
+        let summary = problem.summary
+        let isHosted = problem.capabilities.isHosted
+        // This estimates the cost of one feature value. A host program states no features, so it is then a row's cost.
+        let parametersPerFeature = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
+        let valuesPerRow = isHosted ? 1 : Double(summary.train.nonzeros) / Double(problem.rowCount)
+        let budget = EvaluationBudget(
+            epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,
+            rowWork: valuesPerRow * parametersPerFeature,
+            startsAtZero: options.startParameters == nil && problem.startsAtZero)
+        options.epochsPerEvaluation = budget.epochsPerEvaluation
+        let comparesTimesToLoss = options.attached.probing.comparesTimesToLoss
+        if comparesTimesToLoss, options.attached.maxComparedWorkers > 1, !isHosted {
+            // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so this
+            // does not change tau.
+            options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))
+        }
+        options.trainLoss = budget.trainLoss
+        let needsExactLosses = comparesTimesToLoss && options.clock.kind.isVirtual
+        options.samplesTrainingRows = budget.samplesTrainingRows && !needsExactLosses
+        if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
     }
 }
 
@@ -134,14 +139,18 @@ extension TrainingOptions {
         defaults.batchSize = batchSize
         defaults.epochs = epochs
         limitsEvaluation = true
-        defaults.fit(&self, rowsPerWorker: max(1, problem.rowCount / (algorithm.facts.isSerial ? 1 : max(1, workers))))
+        let activeWorkers = algorithm.facts.isSerial ? 1 : max(1, workers)
+        defaults.fit(&self, rowsPerWorker: max(1, problem.rowCount / activeWorkers))
     }
 }
 
 extension AlgorithmFacts {
     /// Whether this is data-parallel SGD, which needs minibatches. In data-parallel SGD all workers contribute to each
     /// step, either on one model or on models that they average.
-    public var isDataParallel: Bool { options.contains(.clock) && !evaluates.countsUpdates && !isSerial }
+    public var isDataParallel: Bool { canRunAsRanks && !evaluates.countsUpdates && !isSerial }
+
+    /// Only algorithms whose workers can exchange messages support `--clock`.
+    private var canRunAsRanks: Bool { options.contains(.clock) }
 
     /// Whether each update uses a single row by default.
     var stepsAlongRows: Bool { automaticStep == .forRows && batchSize == 1 }
@@ -162,7 +171,8 @@ extension AlgorithmFacts {
         if stepSize.start != nil { return stepSize }
         if kind == .ratings { return StepSize(nil, decay: 0.9) }
         // Steps along minibatches of dense rows need no decay.
-        return kind == .dense && options.contains(.clock) && !stepsAlongRows ? StepSize(nil) : stepSize
+        let usesDenseMinibatches = kind == .dense && canRunAsRanks && !stepsAlongRows
+        return usesDenseMinibatches ? StepSize(nil) : stepSize
     }
 
     fileprivate func order(for kind: RowKind) -> RowOrder { kind == .dense ? .shuffled : order }

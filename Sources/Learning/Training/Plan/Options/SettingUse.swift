@@ -46,7 +46,7 @@ extension Setting {
     static let warmUpSteps = Setting("warm-up-steps")
 }
 
-/// The kind of vectors that an algorithm averages. This decides which reducers it can use.
+/// The kind of vectors that an algorithm averages. This decides which reducers (ways to average them) it can use.
 enum AveragedVectors {
     /// The workers' minibatch gradients, as `RankWorker.computeGradient` makes them.
     case gradients

@@ -38,7 +38,7 @@ public struct StepRule: Sendable {
     /// Whether there is an optimizer, and its steps cost only the nonzeros of their gradients.
     var hasSparseOptimizer: Bool { optimizer.skipsZeros && appliedWeightDecay == 0 }
 
-    /// The optimizer that would make sparse steps in place of this one; nil if there is none.
+    /// The variant of this optimizer that would make sparse steps, as `--optimizer` names it; nil if there is none.
     var lazyOptimizer: String? {
         guard !optimizer.skipsZeros, appliedWeightDecay == 0 else { return nil }
         if optimizer.facts.canBeLazy { return "\(optimizer.facts.name):lazy=yes" }
@@ -50,19 +50,20 @@ public struct StepRule: Sendable {
 
     /// The momentum that the optimizer applies, or 0.
     var appliedMomentum: (mu: Double, isNesterov: Bool) {
-        let text = (momentum != 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer).value(of: "momentum")
-        return (text.flatMap { Double($0) } ?? 0, isNesterov || optimizer.facts.isNesterov)
+        let configured = momentum != 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer
+        let mu = configured.value(of: "momentum").flatMap { Double($0) } ?? 0
+        return (mu, isNesterov || optimizer.facts.isNesterov)
     }
 
     /// Sets the optimizer and the momentum that a user has asked for. Nil stands for the default.
     package mutating func set(
-        optimizer text: String?, of kinds: [OptimizerKind] = OptimizerKind.builtIn, momentum: Double?
+        optimizer text: String?, of kinds: [OptimizerKind] = OptimizerKind.builtIn, momentum given: Double?
     ) throws(InputError) {
         optimizer = if let text { try OptimizerConfiguration(parsing: text, of: kinds) } else { .sgd }
-        self.momentum = momentum ?? 0
-        if self.momentum == 0 { optimizer = optimizer.normalised }
-        // Set an explicit 0 in the optimizer, because `self.momentum == 0` means that the optimizer's default applies.
-        if momentum == 0 && optimizer != .sgd { optimizer = optimizer.withDefault("momentum", "0") }
+        momentum = given ?? 0
+        if momentum == 0 { optimizer = optimizer.normalised }
+        // Set an explicit 0 in the optimizer, because `momentum == 0` means that the optimizer's default applies.
+        if given == 0 && optimizer != .sgd { optimizer = optimizer.withDefault("momentum", "0") }
     }
 
     /// The optimizer for these parameters of the model.
@@ -72,7 +73,8 @@ public struct StepRule: Sendable {
     {
         // Rounding to a float must not make the momentum 1 or -1.
         let mu = min(max(Float(momentum), Float(-1).nextUp), Float(1).nextDown)
-        return try (momentum != 0 ? optimizer.withDefault("momentum", "\(mu)") : optimizer).makeOptimizer(
+        let configured = momentum != 0 ? optimizer.withDefault("momentum", "\(mu)") : optimizer
+        return try configured.makeOptimizer(
             OptimizerSetup(
                 parameters: parameters, weightDecay: Float(weightDecay), isNesterov: isNesterov,
                 keepsRoundingErrors: keepsRoundingErrors, isInPlace: isInPlace))
@@ -99,6 +101,7 @@ public struct StepRule: Sendable {
 extension TrainingOptions {
     /// The optimizer whose state the steps depend on, as `--optimizer` names it; nil for plain SGD.
     package var optimizerWithState: String? {
+        // An algorithm that has all of Adam's settings runs Adam itself.
         let hasOwnAdam = AdamMoments.Settings.facts.allSatisfy { algorithm.facts.hasSetting($0.key) }
         if hasOwnAdam { return AdamMoments.adam.facts.name }
         if stepRule.optimizer != .sgd { return stepRule.optimizer.description }

@@ -36,7 +36,8 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
             /// The factor at `progress`, which runs from 0 at the end of the warm-up to 1 at the end of the run.
             @inline(__always) func factor(at progress: Double) -> Double {
                 let progress = min(1, max(0, progress))
-                return floor + (1 - floor) * (curve == .cosine ? (1 + cos(.pi * progress)) / 2 : 1 - progress)
+                let height = curve == .cosine ? (1 + cos(.pi * progress)) / 2 : 1 - progress
+                return floor + (1 - floor) * height
             }
         }
 
@@ -47,6 +48,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         private(set) var hosted: HostedSchedule?
 
         init(_ hosted: HostedSchedule) {
+            // With a floor of 1, the built-in curve is constant.
             self.init(.linear, 1)
             self.hosted = hosted
         }
@@ -151,9 +153,9 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
                     + "/(1+Kt), /sqrt(t) or /sqrt(1+Kt)")
         }
         let compact = text.filter { !$0.isWhitespace }
-        let cut = compact.firstIndex { $0 == "*" || $0 == "/" } ?? compact.endIndex
-        let head = compact[..<cut]
-        let tail = compact[cut...]
+        let firstOperator = compact.firstIndex { $0 == "*" || $0 == "/" } ?? compact.endIndex
+        let head = compact[..<firstOperator]
+        let tail = compact[firstOperator...]
         // gamma is a Float, so the number must still be positive and finite after conversion to Float.
         func positive(_ text: some StringProtocol) throws(InputError) -> Double {
             guard let number = Double(text), number > 0, Float(number).isFinite, Float(number) > 0 else {
@@ -174,6 +176,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
             guard decay <= 1 else { throw refuse() }
             return
         }
+        // The tail is a division. Unwrap `sqrt(...)` or `(...)`, which leaves `t` or `1+Kt`.
         var rest = tail.dropFirst()
         power = .inverse
         if rest.hasPrefix("sqrt(") && rest.hasSuffix(")") {
@@ -193,11 +196,11 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     package func description(calling word: String) -> String {
         if start == 1, let name = annealing?.hosted?.name { return name }
         let head = (start.map { "\($0)" } ?? word) + (annealing.map { "*\($0)" } ?? "")
-        let count = growth == 1 ? "t" : "1+\(growth)t"
+        let divisor = growth == 1 ? "t" : "1+\(growth)t"
         switch power {
         case .constant: return decay == 1 ? head : "\(head)*\(decay)^epoch"
-        case .inverse: return growth == 1 ? "\(head)/t" : "\(head)/(\(count))"
-        case .inverseSquareRoot: return "\(head)/sqrt(\(count))"
+        case .inverse: return growth == 1 ? "\(head)/t" : "\(head)/(\(divisor))"
+        case .inverseSquareRoot: return "\(head)/sqrt(\(divisor))"
         }
     }
 
@@ -217,6 +220,7 @@ package struct EpochStepSize: Sendable {
 
     let start: Float
     private var curve: Curve
+    /// The factor on t. For `linear`, it is 1 over the update at which the step size reaches 0.
     private var growth: Float
 
     fileprivate init(start: Float, power: StepSize.Power, growth: Float) {

@@ -129,12 +129,13 @@ public struct TrainingOptions: Sendable {
 
     package var hasTarget: Bool { targetLoss != nil || targetAccuracy != nil }
 
-    /// Whether a setting that asks for certain evaluations is on. The run then does not limit its evaluations.
+    /// Whether a setting needs particular evaluations. The run then does not limit its evaluations.
     package var asksForEvaluations: Bool {
         hasTarget || patience != nil || trainLoss != .ends || gradientNorm != .never || stepsPerEvaluation != nil
     }
 
-    /// Whether the model is evaluated after `count` segments, assuming that the run continues.
+    /// Whether the model is evaluated after `count` segments, assuming that the run continues. A segment is the
+    /// training between two possible evaluations, usually an epoch.
     func isEvaluated(afterSegments count: Int) -> Bool {
         switch evaluationsPerEpoch {
         case 0: false
@@ -185,6 +186,7 @@ public struct TrainingOptions: Sendable {
 // MARK: Declared settings
 
 extension TrainingOptions {
+    /// Settings marked `.updates` change the arithmetic of an update. Those marked `.course` change the run's schedule.
     static let declared: [DeclaredSetting] = declaredSteps + declaredEnds + declaredEvaluations
 
     private static let declaredSteps: [DeclaredSetting] = [
@@ -235,7 +237,7 @@ extension TrainingOptions {
     private var usedRounds: Int? { algorithm.facts.takesRounds ? rounds : nil }
     private var stretchesStepSize: Bool { steps != nil && derived.epochsOfStepSize != nil && stepSize.decay < 1 }
 
-    /// Nil if it is 1 and other settings imply that.
+    /// `evaluationsPerEpoch` for the run's identity; nil if it is 1 and other settings imply that.
     private var givenEvaluationsPerEpoch: Int? {
         let isImplied = limitsEvaluation || asksForEvaluations
         return evaluationsPerEpoch == 1 && isImplied ? nil : evaluationsPerEpoch

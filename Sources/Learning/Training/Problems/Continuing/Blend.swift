@@ -3,8 +3,8 @@
 package import Losses
 internal import Platform
 
-/// Keeps what a linear model knew without changing any step, so it works with every algorithm, and sparse steps stay
-/// sparse.
+/// Corrects a linear model after training, so that it keeps what it has learned from earlier rows. No step changes, so
+/// this works with every algorithm, and sparse steps stay sparse.
 ///
 /// The run trains on the new rows alone, and so moves the saved parameters by D. If the earlier rows have the curvature
 /// H and the new rows N, the joined rows would have moved them by about
@@ -20,37 +20,25 @@ package struct Blend: Sendable {
     private let earlier: FeatureCurvature
     private let earlierRows: Int
     private let new: FeatureCurvature
-    private let weight: Int
+    private let newRowWeight: Int
 
     /// - Parameters:
     ///   - new: The curvature of the new rows for c = 1.
     ///   - weight: How many times the new rows count. With 0, the model stays as it is.
     package init(earlier: FeatureCurvature, rows: Int, new: FeatureCurvature, weight: Int) {
-        // With equal lists of features, one index serves both.
+        // Adding the other curvature with the factor 0 gives both the same list of features, so one index serves both.
         self.earlier = earlier.adding(new.scaled(by: 0))
         earlierRows = rows
         self.new = new.adding(earlier.scaled(by: 0))
-        self.weight = weight
+        newRowWeight = weight
     }
 
-    /// The blend of the `saved` parameters and those that a run of this `length` has `trained` on `rows`.
+    /// The blend of the `saved` parameters and those that a run has `trained` on `rows`. `length` is T.
     func parameters(saved: [Float], trained: [Float], on rows: LinearRows, length: Double) throws(InputError) -> [Float]
     {
-        if weight == 0 { return saved }
-        let times = Double(weight)
-        let new = new.scaled(by: try times * rows.meanCurvature(at: trained))
-        let earlierPenalty = rows.l2 * Double(earlierRows)
-        let newPenalty = times * rows.l2 * Double(rows.count)
-        var columns = new.features.indices.map { place in
-            let scatter = earlier.scatter(at: place) + earlierPenalty
-            return Column(
-                index: Int(new.features[place]), sums: SIMD2(Double(earlier.sums[place]), Double(new.sums[place])),
-                earlierDiagonal: scatter, diagonal: scatter + new.scatter(at: place) + newPenalty + times / length)
-        }
-        let totals = SIMD2(earlier.total, new.total)
-        if rows.hasIntercept {
-            columns.append(Column(index: rows.features, sums: totals, earlierDiagonal: 0, diagonal: times / length))
-        }
+        if newRowWeight == 0 { return saved }
+        let weightedNew = new.scaled(by: try Double(newRowWeight) * rows.meanCurvature(at: trained))
+        let columns = makeColumns(weightedNew: weightedNew, rows: rows, length: length)
         /// The products of both vectors of sums with the vector whose elements `value` gives.
         func products(with value: (Column) -> Double) -> SIMD2<Double> {
             let ofBlocks = Blocks.map(of: columns.count) { block in
@@ -58,9 +46,11 @@ package struct Blend: Sendable {
             }
             return ofBlocks.reduce(.zero, +)
         }
-        // H + N + P is a diagonal matrix plus two of rank 1. By Woodbury's identity, a 2 x 2 matrix inverts it.
-        let topRow = products { $0.sums.x / $0.diagonal } + SIMD2(totals.x, 0)
-        let bottomRow = products { $0.sums.y / $0.diagonal } + SIMD2(0, totals.y)
+        // H + N + P is a diagonal matrix A, plus s s^T / total for each of the two vectors s of sums. Let U hold these
+        // vectors. By Woodbury's identity, (H + N + P)^-1 v = A^-1 (v - U z), where z solves the 2 x 2 system
+        // (diag(totals) + U^T A^-1 U) z = U^T A^-1 v.
+        let topRow = products { $0.sums.x / $0.diagonal } + SIMD2(earlier.total, 0)
+        let bottomRow = products { $0.sums.y / $0.diagonal } + SIMD2(0, weightedNew.total)
         let determinant = topRow.x * bottomRow.y - topRow.y * bottomRow.x
         var blended = trained
         for output in 0..<rows.outputs {
@@ -70,9 +60,10 @@ package struct Blend: Sendable {
             }
             // How much the output has changed for the mean of the earlier rows.
             let shift = products(with: change).x / earlier.total
-            /// An element of H D.
+            /// An element of v = H D.
             func pull(_ column: Column) -> Double { column.earlierDiagonal * change(column) + column.sums.x * shift }
             let rightSide = products { pull($0) / $0.diagonal }
+            // Cramer's rule gives z.
             let solution =
                 SIMD2(
                     bottomRow.y * rightSide.x - topRow.y * rightSide.y,
@@ -85,10 +76,30 @@ package struct Blend: Sendable {
         return blended
     }
 
+    private func makeColumns(weightedNew: FeatureCurvature, rows: LinearRows, length: Double) -> [Column] {
+        let weight = Double(newRowWeight)
+        let earlierPenalty = rows.l2 * Double(earlierRows)
+        let newPenalty = weight * rows.l2 * Double(rows.count)
+        let diagonalOfP = weight / length
+        var columns = weightedNew.features.indices.map { k -> Column in
+            let diagonalOfH = earlier.scatter(at: k) + earlierPenalty
+            let diagonal = diagonalOfH + weightedNew.scatter(at: k) + newPenalty + diagonalOfP
+            let sums = SIMD2<Double>(Double(earlier.sums[k]), Double(weightedNew.sums[k]))
+            return Column(
+                index: Int(weightedNew.features[k]), sums: sums, earlierDiagonal: diagonalOfH, diagonal: diagonal)
+        }
+        if rows.hasIntercept {
+            // The intercept is a feature that is 1 in every row. It has no scatter and no penalty.
+            let totals = SIMD2<Double>(earlier.total, weightedNew.total)
+            columns.append(Column(index: rows.features, sums: totals, earlierDiagonal: 0, diagonal: diagonalOfP))
+        }
+        return columns
+    }
+
     /// A feature or the intercept.
     private struct Column {
         let index: Int
-        /// Its sums in the earlier rows and in the new ones.
+        /// The sums of its values, weighted by curvature: x in the earlier rows, and y in the new ones.
         let sums: SIMD2<Double>
         /// Its elements in the diagonal parts of H, and of H + N + P.
         let earlierDiagonal, diagonal: Double
@@ -99,11 +110,11 @@ package struct Blend: Sendable {
 final class BlendEvaluator: ProblemEvaluator {
     typealias Blending = (_ trained: [Float]) throws(InputError) -> [Float]
 
-    private let rows: any ProblemEvaluator
+    private let base: any ProblemEvaluator
     private let blending: Blending
 
-    init(_ rows: any ProblemEvaluator, _ blending: @escaping Blending) {
-        self.rows = rows
+    init(_ base: any ProblemEvaluator, _ blending: @escaping Blending) {
+        self.base = base
         self.blending = blending
     }
 
@@ -115,14 +126,14 @@ final class BlendEvaluator: ProblemEvaluator {
         _ parameters: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
         let x = try blended(parameters)
-        return try rows.evaluate(x.span, figures, gradient: &gradient)
+        return try base.evaluate(x.span, figures, gradient: &gradient)
     }
 
     func gradientNormSquared(at parameters: Span<Float>) throws(InputError) -> Double? {
         let x = try blended(parameters)
-        return try rows.gradientNormSquared(at: x.span)
+        return try base.gradientNormSquared(at: x.span)
     }
 
-    func layOutGradient() throws(InputError) { try rows.layOutGradient() }
-    func layOutNorm(parameterCount: Int) throws(InputError) { try rows.layOutNorm(parameterCount: parameterCount) }
+    func layOutGradient() throws(InputError) { try base.layOutGradient() }
+    func layOutNorm(parameterCount: Int) throws(InputError) { try base.layOutNorm(parameterCount: parameterCount) }
 }

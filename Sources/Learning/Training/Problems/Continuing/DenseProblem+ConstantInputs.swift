@@ -20,26 +20,26 @@ extension DenseProblem {
     package func testingWithoutConstantInputs(among candidates: some Sequence<Int>) -> DenseProblem {
         guard let test else { return self }
         let constant = constantInputs(among: candidates)
-        let harmless = Set(Self.remaining(constant, in: test).map(\.input))
-        return DenseProblem(self, untested: constant.filter { !harmless.contains($0.input) })
+        let alsoConstantInTest = Set(Self.stillConstant(constant, in: test).map(\.input))
+        return DenseProblem(self, inputsIgnoredInTest: constant.filter { !alsoConstantInTest.contains($0.input) })
     }
 
-    /// Evaluates the test rows.
+    /// Evaluates the test rows, without the effect of `inputsIgnoredInTest`.
     func evaluate(_ x: Span<Float>, by evaluator: DenseEvaluator, figures: EvaluationFigures) -> Evaluation {
-        if untested.isEmpty { return evaluator.evaluate(x, figures: figures) }
-        let saved = removing(untested, from: unsafe x.withUnsafeBufferPointer { unsafe Array($0) })
-        return evaluator.evaluate(saved.span, figures: figures)
+        if inputsIgnoredInTest.isEmpty { return evaluator.evaluate(x, figures: figures) }
+        let adjusted = removing(inputsIgnoredInTest, from: unsafe x.withUnsafeBufferPointer { unsafe Array($0) })
+        return evaluator.evaluate(adjusted.span, figures: figures)
     }
 
     private func constantInputs(among candidates: some Sequence<Int>) -> [ConstantInput] {
         guard network.inputs > 0, rowCount > 0 else { return [] }
         var firstRow = [Float](repeating: 0, count: network.inputs)
         Self.load(0, of: train, into: &firstRow)
-        return Self.remaining(candidates.map { (input: $0, value: firstRow[$0]) }, in: train)
+        return Self.stillConstant(candidates.map { (input: $0, value: firstRow[$0]) }, in: train)
     }
 
     /// The `inputs` that have their value in all rows of `data`.
-    private static func remaining(_ inputs: [ConstantInput], in data: DenseDataset) -> [ConstantInput] {
+    private static func stillConstant(_ inputs: [ConstantInput], in data: DenseDataset) -> [ConstantInput] {
         let constantInBlocks = Blocks.map(of: data.rowCount, length: Blocks.shortLength) { block -> Set<Int> in
             var constant = inputs
             var row = [Float](repeating: 0, count: data.columnCount)

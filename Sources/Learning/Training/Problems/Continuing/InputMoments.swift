@@ -19,9 +19,9 @@ package struct InputMoments: Sendable, Equatable {
     package static let key = "curvature"
     /// Larger models get no moments, which take at least two numbers in the metadata for each weight.
     private static let mostParameters = 100_000
-    /// The most entries of all whole matrices S together.
+    /// The limit on the entries of the matrices S of all outputs together. Beyond it, only their diagonals are kept.
     private static let mostEntries = 16_384
-    /// The products that may be spent on measuring. Beyond that, a sample of the rows is used.
+    /// The multiplications that may be spent on measuring. Beyond that, a sample of at least 2,000 rows is used.
     private static let mostProducts = 50_000_000
 
     /// The moments for one output of the model.
@@ -33,12 +33,14 @@ package struct InputMoments: Sendable, Equatable {
         /// S row by row, or its diagonal.
         var scatter: [Double]
 
-        /// The inputs k for which row j of S has an entry, and the place of the first in `scatter`.
-        @inline(__always) func row(_ j: Int) -> (inputs: Range<Int>, first: Int) {
-            scatter.count == means.count ? (j..<j + 1, j) : (means.indices, j * means.count)
+        /// The inputs k for which row j of S has an entry, and the index of the first such entry in `scatter`.
+        @inline(__always) func scatterRow(_ j: Int) -> (inputs: Range<Int>, start: Int) {
+            let isDiagonal = scatter.count == means.count
+            return isDiagonal ? (j..<j + 1, j) : (means.indices, j * means.count)
         }
 
-        /// Adds rows of this `weight`, all at one `point` (Chan, Golub and LeVeque 1979). It overwrites the point.
+        /// Adds rows of this `weight`, all at one `point` (Chan, Golub and LeVeque 1979). The point is overwritten with
+        /// its difference d from the old means. S grows by d d^T total weight / (total + weight).
         fileprivate mutating func add(_ weight: Double, at point: inout [Double]) {
             guard weight > 0 else { return }
             let share = weight / (total + weight)
@@ -47,20 +49,20 @@ package struct InputMoments: Sendable, Equatable {
                 means[j] += share * point[j]
             }
             for j in means.indices {
-                let (inputs, first) = row(j)
+                let (inputs, start) = scatterRow(j)
                 let factor = total * share * point[j]
-                for k in inputs { scatter[first + k - inputs.lowerBound] += factor * point[k] }
+                for k in inputs { scatter[start + k - inputs.lowerBound] += factor * point[k] }
             }
             total += weight
         }
 
         /// Multiplies the row and the column of an input in S by `factor`.
         fileprivate mutating func scale(_ input: Int, by factor: Double) {
-            let (inputs, first) = row(input)
+            let (inputs, start) = scatterRow(input)
             for k in inputs {
-                scatter[first + k - inputs.lowerBound] *= factor
-                let other = row(k)
-                scatter[other.first + input - other.inputs.lowerBound] *= factor
+                scatter[start + k - inputs.lowerBound] *= factor
+                let other = scatterRow(k)
+                scatter[other.start + input - other.inputs.lowerBound] *= factor
             }
         }
     }
@@ -77,17 +79,17 @@ package struct InputMoments: Sendable, Equatable {
     package init?(of problem: DenseProblem, at parameters: [Float], rowCount: Int) throws(InputError) {
         guard let rows = problem.capabilities.linearRows, parameters.count <= Self.mostParameters else { return nil }
         let entries = Self.scatterCount(inputs: rows.features, outputs: rows.outputs)
-        let sample = min(rows.count, max(2_000, Self.mostProducts / max(1, entries * rows.outputs)))
+        let sampledRows = min(rows.count, max(2_000, Self.mostProducts / max(1, entries * rows.outputs)))
         let reader = try RowReader(rows)
         var point = [Double](repeating: 0, count: rows.features)
         let empty = Output(total: 0, means: point, scatter: Array(repeating: 0, count: entries))
         outputs = Array(repeating: empty, count: rows.outputs)
-        for index in (0..<sample).lazy.map({ $0 * rows.count / sample }) {
+        for index in (0..<sampledRows).lazy.map({ $0 * rows.count / sampledRows }) {
             let row = reader.load(index)
             guard reader.differentiate(index, row, at: parameters.span) else { return nil }
             for k in outputs.indices {
                 for j in point.indices { point[j] = row.value(j) }
-                let weight = reader.curvature(row: index, output: k) * Double(rowCount) / Double(sample)
+                let weight = reader.curvature(row: index, output: k) * Double(rowCount) / Double(sampledRows)
                 outputs[k].add(weight, at: &point)
             }
         }
@@ -104,7 +106,7 @@ package struct InputMoments: Sendable, Equatable {
         return sum
     }
 
-    /// Follows a new scale of an input, whose old value is `shift` + `stretch` times the new one.
+    /// Adapts the moments to a new scale of an input, where old value = `shift` + `stretch` * new value.
     package mutating func rescale(_ input: Int, shift: Double, stretch: Double) {
         for k in outputs.indices {
             outputs[k].means[input] = (outputs[k].means[input] - shift) / stretch
@@ -123,10 +125,10 @@ package struct InputMoments: Sendable, Equatable {
                 scatter: Array(repeating: 0, count: entries))
             for (j, place) in places.enumerated() {
                 new.means[place] = old.means[j]
-                let from = old.row(j)
-                let to = new.row(place)
-                for (entry, k) in zip(from.first..., from.inputs) where to.inputs.contains(places[k]) {
-                    new.scatter[to.first + places[k] - to.inputs.lowerBound] = old.scatter[entry]
+                let from = old.scatterRow(j)
+                let to = new.scatterRow(place)
+                for (entry, k) in zip(from.start..., from.inputs) where to.inputs.contains(places[k]) {
+                    new.scatter[to.start + places[k] - to.inputs.lowerBound] = old.scatter[entry]
                 }
             }
             return new
@@ -138,10 +140,11 @@ package struct InputMoments: Sendable, Equatable {
     package var withoutCorrelations: FeatureCurvature? {
         func mean(_ term: (Output) -> Double) -> Double { outputs.reduce(0) { $0 + term($1) } / Double(outputs.count) }
         let inputs = outputs[0].means.indices
+        // The sum of c x^2 is the scatter around the mean, plus total mean^2.
         let squares = inputs.map { j in
             mean { output in
-                let (columns, first) = output.row(j)
-                return output.scatter[first + j - columns.lowerBound] + output.total * output.means[j] * output.means[j]
+                let (columns, start) = output.scatterRow(j)
+                return output.scatter[start + j - columns.lowerBound] + output.total * output.means[j] * output.means[j]
             }
         }
         let curvature = FeatureCurvature(
@@ -168,9 +171,11 @@ package struct InputMoments: Sendable, Equatable {
         guard let json, let decoded = try? JSONDecoder().decode([Output].self, from: Data(json.utf8)) else {
             return nil
         }
+        let sanityLimit = 1e30
         let fits = decoded.allSatisfy { output in
             output.means.count == inputs && output.scatter.count == Self.scatterCount(inputs: inputs, outputs: count)
-                && (0..<1e30).contains(output.total) && (output.means + output.scatter).allSatisfy { abs($0) < 1e30 }
+                && (0..<sanityLimit).contains(output.total)
+                && (output.means + output.scatter).allSatisfy { abs($0) < sanityLimit }
         }
         guard fits, decoded.count == count else { return nil }
         outputs = decoded
@@ -179,9 +184,8 @@ package struct InputMoments: Sendable, Equatable {
     /// The moments with the precision of floats, which halves the text. Nil if one is not finite.
     package var json: String? {
         func text(_ numbers: [Double]) -> String { "[" + numbers.map { "\(Float($0))" }.joined(separator: ",") + "]" }
-        guard outputs.allSatisfy({ ([$0.total] + $0.means + $0.scatter).allSatisfy { Float($0).isFinite } }) else {
-            return nil
-        }
+        let allNumbers = outputs.flatMap { output -> [Double] in [output.total] + output.means + output.scatter }
+        guard allNumbers.allSatisfy({ Float($0).isFinite }) else { return nil }
         let objects = outputs.map {
             #"{"means":\#(text($0.means)),"scatter":\#(text($0.scatter)),"total":\#(Float($0.total))}"#
         }

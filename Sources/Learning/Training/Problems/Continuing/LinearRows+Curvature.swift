@@ -4,14 +4,16 @@ internal import Losses
 package import Platform
 
 extension RowReader {
-    /// The second derivative of a row's loss, whose first derivatives the reader has just computed.
+    /// The second derivative of a row's loss along output k. `outputs` must hold the first derivatives of that row.
     func curvature(row: Int, output k: Int) -> Double {
         switch rows.loss {
         case .squared: return 1
+        // The size of the first derivative is the probability p of the wrong class, and the second is p (1 - p).
         case .logistic: return abs(outputs[0]) * (1 - abs(outputs[0]))
         // The slope changes by 1 at the kink. That is spread over the width of the margin, which is 2.
         case .hinge: return abs(outputs[0]) / 2
         case nil:
+            // Softmax. The first derivative is the class's probability, minus 1 for the row's own class.
             let classes = Double(rows.outputs)
             let probability = outputs[k] + (Int(label(row)) == k ? 1 : 0)
             // The factor makes up for the terms between two classes. It is exact for two, and for equal probabilities.

@@ -5,28 +5,29 @@ internal import Losses
 internal import Platform
 
 extension DenseProblem {
-    /// Atomic additions and the gradient error need stored gradients. So does a minibatch of several blocks, because
-    /// later blocks would see the steps of earlier ones.
+    /// Nil if the gradient must be stored. Atomic additions and the gradient error need that. So does a minibatch of
+    /// several matrix products, because later ones would see the steps of earlier ones.
     func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)? {
         let worker = setup.worker
-        guard !setup.isAtomic, worker.makeLossStep == nil, worker.batchSize <= Self.maximumBlockRows else { return nil }
+        let measuresGradientError = worker.makeLossStep != nil
+        guard !setup.isAtomic, !measuresGradientError, worker.batchSize <= Self.maximumBlockRows else { return nil }
         return try DenseBatch(self, setup)
     }
 }
 
-/// Reads the model while it passes the rows, and adds the tiles of the gradient straight to it. So it copies no
-/// parameters, and stores no gradient.
+/// Backpropagates on the shared model, and adds each piece of the gradient straight to it. So it copies no parameters,
+/// and stores no gradient.
 @safe private final class DenseBatch: BatchStep {
     private let workspace: PerceptronWorkspace
     private let data: LabelledRows
     private let model: ParameterPointer
     private let parameterCount: Int
     private let l2: Double
-    /// Hidden layers step along the penalty's gradient, as they do when the gradient is stored. A linear model shrinks
-    /// as its single rows do.
+    /// With d = step size times l2, an explicit step multiplies the weights by 1 - d, and an implicit one by 1 / (1 +
+    /// d). A network steps explicitly, as with stored gradients. A linear model steps implicitly, as on single rows.
     private let isPenaltyExplicit: Bool
     private unowned(unsafe) let worker: SharedWorker
-    private var rows = 0
+    private var rowCount = 0
     private var isFinite = true
     private var stepSize: Float = 0
 
@@ -42,12 +43,13 @@ extension DenseProblem {
     }
 
     func read(_ chosen: UnsafeBufferPointer<Int>) {
-        rows = chosen.count
+        rowCount = chosen.count
         isFinite = unsafe workspace.backpropagate(chosen, of: data, at: model)
     }
 
     func compute(rowStepSize: Float) -> Bool {
         stepSize = rowStepSize
+        // To find lost writes, every parameter gets the same known addition instead of its step.
         if unsafe worker.isCountingWrites { workspace.makeGradientOnes() }
         return isFinite
     }
@@ -57,7 +59,8 @@ extension DenseProblem {
             unsafe worker.countedWrites += UInt64(parameterCount)
             return unsafe workspace.addGradient(scale: countedWrite, to: model)
         }
-        if let share = unsafe worker.dueShrinkage(adding: Double(stepSize) * Double(rows) * l2) {
+        if let share = unsafe worker.dueShrinkage(adding: Double(stepSize) * Double(rowCount) * l2) {
+            // `share` is d / (1 + d), so share / (1 - share) is d.
             unsafe workspace.shrink(model, by: isPenaltyExplicit ? share / (1 - share) : share)
         }
         unsafe workspace.addGradient(scale: -stepSize, to: model)

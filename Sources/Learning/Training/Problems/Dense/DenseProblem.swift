@@ -12,7 +12,7 @@ package final class DenseProblem: MinibatchProblem {
     let train: DenseDataset
     let test: DenseDataset?
     /// The inputs that vary only in the test rows, and that evaluations ignore there.
-    let untested: [ConstantInput]
+    let inputsIgnoredInTest: [ConstantInput]
     let steepestRow = SteepestRow()
     let layout: DenseLayers.Layout
     /// Larger minibatches are split into matrix products of at most this many rows.
@@ -24,21 +24,22 @@ package final class DenseProblem: MinibatchProblem {
         self.network = network
         self.train = train
         self.test = test
-        untested = []
+        inputsIgnoredInTest = []
         layout = network.layout()
     }
 
-    init(_ other: DenseProblem, untested: [ConstantInput]) {
+    init(_ other: DenseProblem, inputsIgnoredInTest: [ConstantInput]) {
         network = other.network
         train = other.train
         test = other.test
-        self.untested = untested
+        self.inputsIgnoredInTest = inputsIgnoredInTest
         layout = other.layout
     }
 
     package var parameterCount: Int { network.parameterCount }
     package var parameterShapes: [[Int]] {
-        zip([network.inputs] + network.hidden, network.hidden + [network.outputs]).flatMap { [[$1, $0], [$1]] }
+        let layers = zip([network.inputs] + network.hidden, network.hidden + [network.outputs])
+        return layers.flatMap { inputs, outputs in [[outputs, inputs], [outputs]] }
     }
     package var rowCount: Int { train.rowCount }
     package var startsAtZero: Bool { network.hidden.isEmpty }
@@ -63,7 +64,8 @@ package final class DenseProblem: MinibatchProblem {
         func evaluator(_ data: DenseDataset) throws(InputError) -> DenseEvaluator {
             try unsafe DenseEvaluator(objective: network, rows: Self.rows(of: data), name: data.name, team: team)
         }
-        if !untested.isEmpty { try MemoryCount.add(4, times: parameterCount) }
+        // Evaluating the test rows then needs a copy of the parameters, of 4 bytes each.
+        if !inputsIgnoredInTest.isEmpty { try MemoryCount.add(4, times: parameterCount) }
         let onTrain = try evaluator(train)
         let onTest: DenseEvaluator? = if let test { try evaluator(test) } else { nil }
         return DatasetEvaluator(
@@ -81,18 +83,18 @@ package final class DenseProblem: MinibatchProblem {
     /// row's category.
     package func values(ofColumn column: String?) throws(InputError) -> [Float] {
         guard let column else { return (0..<rowCount).map { train.label(ofRow: $0) } }
-        if let place = train.columns.firstIndex(where: { $0.name == column }) {
-            return (0..<rowCount).map { train.value($0, place) }
+        if let index = train.columns.firstIndex(where: { $0.name == column }) {
+            return (0..<rowCount).map { train.value($0, index) }
         }
-        let categories = train.columns.indices.filter { place in
-            if case .indicator(column, _) = train.columns[place].kind { true } else { false }
+        // A text column is stored as one indicator column for each of its categories.
+        let categories = train.columns.indices.filter { index in
+            if case .indicator(column, _) = train.columns[index].kind { true } else { false }
         }
         guard !categories.isEmpty else {
             let names = train.columns.count > 40 ? ["1 of \(train.columns.count)"] : train.columns.map(\.name)
             throw InputError(at: "\(Setting.partition)", unknown: column, expected: names, as: "a column: ")
         }
-        // Find each row's category among the indicator columns. Only the indicator of the row's own category is above
-        // 0, regardless of scaling.
+        // Only the indicator of the row's own category is above 0, regardless of scaling.
         return (0..<rowCount).map { row in
             Float(categories.firstIndex { train.value(row, $0) > 0 } ?? categories.count)
         }
@@ -117,7 +119,7 @@ extension DenseProblem: InPlaceProblem {
     var hasSparseSteps: Bool { false }
     /// The floats of scratch space per row: one per output, and one per feature if the data are stored as bytes or
     /// packed.
-    var outputCount: Int { wholeLines(network.outputs) + (areUnpacked ? wholeLines(network.inputs) : 0) }
+    var outputCount: Int { wholeLines(network.outputs) + (expandsRowsToFloats ? wholeLines(network.inputs) : 0) }
     /// The work per row, in parameters. Every row touches all parameters, but eight adjacent parameters count as one,
     /// because they are processed together.
     var parametersPerRow: Double { Double(parameterCount) / 8 }
@@ -132,12 +134,16 @@ extension DenseProblem: InPlaceProblem {
         if let rows = capabilities.linearRows { return try rows.largestCurvature() }
         guard network.loss == .softmax else { return nil }
         let sample = try RowSample(LinearRows(self, dense: train, outputs: network.outputs, loss: nil))
-        let hidden = Double(network.hidden.reduce(0, +)) * sample.meanNormSquared / Double(network.inputs + 1)
-        let estimate = min(0.5, sample.largestClassShare) * (sample.largestEigenvalue + hidden / .pi) + network.l2
+        // Each hidden unit is assumed to have the mean square of an input.
+        let hiddenUnits = Double(network.hidden.reduce(0, +))
+        let hiddenNormSquared = hiddenUnits * sample.meanNormSquared / Double(network.inputs + 1)
+        // The curvature of softmax along its scores is at most 1/2, and at most the largest probability of a class.
+        let lossCurvature = min(0.5, sample.largestClassShare)
+        let estimate = lossCurvature * (sample.largestEigenvalue + hiddenNormSquared / .pi) + network.l2
         return min(estimate, 1 / automaticStepSize)
     }
 
-    private var areUnpacked: Bool {
+    private var expandsRowsToFloats: Bool {
         if unsafe train.packedRows != nil { return true }
         if case .bytes = unsafe train.rows.values { return true }
         return false

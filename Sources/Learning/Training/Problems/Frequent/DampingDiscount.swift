@@ -1,7 +1,9 @@
 // Reduces the damping of merges of frequent features if the step size is large.
 
-/// A divisor for the curvatures by which merges are damped. These curvatures are upper bounds, and damping by their
-/// full values would cancel the gain of a step size above `auto`.
+/// A divisor that weakens the damping of merges.
+///
+/// A merge scales a worker's changes down (damps them), the more so the higher their curvature. The curvatures are
+/// upper bounds, and their full values would cancel the gain of a step size above `auto`.
 ///
 /// Too little damping makes merges overshoot. So the divisor is small if the bounds are tight, and falls to 1 as the
 /// step size decays.
@@ -17,6 +19,7 @@ struct DampingDiscount {
     /// The divisor for a step size. It is limited so that enough damping remains for `groupSize` features that occur
     /// together, and for at least two.
     func divisor(atStep step: Double) -> Float {
-        Float(max(1, min(step / automaticStep, looseness / max(2, groupSize))))
+        let largestSafe = looseness / max(2, groupSize)
+        return Float(max(1, min(step / automaticStep, largestSafe)))
     }
 }

@@ -22,14 +22,14 @@ struct FrequentFeatures {
 struct FeatureSample {
     static let usualRows = 4_096
     private static let mostEntries = 1 << 17
-    /// The entries that one thread reads at a time.
+    /// The entries that one thread reads at a time. An entry is one feature of one row.
     private static let blockEntries = 1 << 13
 
     let source: any SparseFeatures
     /// The share of all rows that are not in the sample.
     private let unseenShare: Float
     private let entries: [FeatureEntry]
-    /// Where the entries of each row end.
+    /// Where the entries of each row end. Its count is the number of sampled rows.
     private let ends: [Int]
     /// All entries, sorted by feature. The entries of one feature are therefore adjacent, and so are those of one cache
     /// line.
@@ -42,16 +42,18 @@ struct FeatureSample {
 
     /// A sample of at most `mostRows` of M `rows`, which have about `entriesPerRow` features each.
     init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double, mostRows: Int = usualRows) {
-        let sampledRows = min(rows, mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
-        let blocks = Blocks.map(of: sampledRows, length: 1 + Int(Double(Self.blockEntries) / max(1, entriesPerRow))) {
-            block in
+        let affordableRows = max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow)))
+        let sampledRows = min(rows, mostRows, affordableRows)
+        let rowsPerBlock = 1 + Int(Double(Self.blockEntries) / max(1, entriesPerRow))
+        let blocks = Blocks.map(of: sampledRows, length: rowsPerBlock) { block in
             var entries = [FeatureEntry]()
             var ends = [Int]()
             entries.reserveCapacity(Int(Double(block.count) * (entriesPerRow + 2)))
             for i in block {
                 // Jitter the positions. With equal distances, a file that repeats itself would yield the same few rows
                 // again and again.
-                source.append(row: i * rows / sampledRows + i * i % (rows / sampledRows), to: &entries)
+                let jitter = i * i % (rows / sampledRows)
+                source.append(row: i * rows / sampledRows + jitter, to: &entries)
                 ends.append(entries.count)
             }
             return (entries: entries, ends: ends)
@@ -92,6 +94,7 @@ struct FeatureSample {
         var counts = [Int](repeating: 0, count: 1 << digitBits)
         var starts = counts.mutableSpan
         for occurrence in from { starts[digit(occurrence)] &+= 1 }
+        // Turn the count of each digit into the position at which its occurrences start.
         var total = 0
         for digit in starts.indices {
             let count = starts[digit]
@@ -125,7 +128,8 @@ struct FeatureSample {
     private static func histogram(of sorted: [Occurrence], rows: Int) -> [Int] {
         var histogram = [Int](repeating: 0, count: rows + 1)
         forEachGroup(of: sorted, in: sorted.indices, width: 1) { histogram[min(rows, $0.count)] += 1 }
-        return Array(histogram[...(histogram.lastIndex { $0 > 0 } ?? 0)])
+        let largestCount = histogram.lastIndex { $0 > 0 } ?? 0
+        return Array(histogram[...largestCount])
     }
 
     /// The mean number of features in a row.
@@ -140,15 +144,16 @@ struct FeatureSample {
     /// between two merges would cause at least twice as many transfers.
     private func leastCount(period: Int) -> Int {
         let tables = source.tables
-        let share = 2 * Double(tables.width) / Double(lineFloats * tables.lines * period)
-        return max(2, Int((share * Double(ends.count)).rounded(.up)))
+        // For one feature, a merge transfers width / lineFloats cache lines, and the steps share * period * lines.
+        let leastShare = 2 * Double(tables.width) / Double(lineFloats * tables.lines * period)
+        return max(2, Int((leastShare * Double(ends.count)).rounded(.up)))
     }
 
     /// The number of frequent features, and the mean number of other features in a row.
     func split(period: Int) -> (frequent: Int, rarePerRow: Double) {
         let least = min(histogram.count, leastCount(period: period))
-        let rare = (0..<least).reduce(0) { $0 + $1 * histogram[$1] }
-        return (histogram[least...].reduce(0, +), Double(rare) / Double(max(1, ends.count)))
+        let rareEntries = (0..<least).reduce(0) { sum, count in sum + count * histogram[count] }
+        return (histogram[least...].reduce(0, +), Double(rareEntries) / Double(max(1, ends.count)))
     }
 
     /// The features to copy, as ranges in `sorted`: those that occur in at least `least` rows, and those on a crowded
@@ -157,15 +162,17 @@ struct FeatureSample {
     /// A cache line is crowded if its rare features together occur so often that the workers would queue for it. This
     /// happens if features are numbered by frequency, or in the order of their first occurrence.
     private func copied(least: Int, workers: Int) -> [Range<Int>] {
-        let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
-        let mostRareRows = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
+        let featuresPerLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
+        // A line is crowded if its rare features occur more than 0.7 times in N rows, which is one row of each worker.
+        let mostRareEntries = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
         var copied: [Range<Int>] = []
-        Self.forEachGroup(of: sorted, in: sorted.indices, width: perLine) { line in
-            guard line.count >= min(least, mostRareRows) else { return }
-            var rareRows = 0
-            Self.forEachGroup(of: sorted, in: line, width: 1) { if $0.count < least { rareRows += $0.count } }
+        Self.forEachGroup(of: sorted, in: sorted.indices, width: featuresPerLine) { line in
+            guard line.count >= min(least, mostRareEntries) else { return }
+            var rareEntries = 0
+            Self.forEachGroup(of: sorted, in: line, width: 1) { if $0.count < least { rareEntries += $0.count } }
+            let isCrowded = rareEntries > mostRareEntries
             Self.forEachGroup(of: sorted, in: line, width: 1) {
-                if rareRows > mostRareRows || $0.count >= least { copied.append($0) }
+                if isCrowded || $0.count >= least { copied.append($0) }
             }
         }
         return copied
@@ -181,12 +188,14 @@ struct FeatureSample {
         }
         let rows = FrequentRows(entries, ends: ends, places: places, features: copied.count)
         var bounds = rows.curvatureBounds
+        // The sum of the bounds over the sum of the true curvatures, which are the features' mean squares.
         let looseness = bounds.reduce(0, +) * Float(max(1, ends.count)) / max(1e-30, rows.squares.reduce(0, +))
-        // Bounds this tight have no room for the sample's error. A feature that is more frequent than it seemed would
-        // be damped too little, and diverge. So each count is raised by about 2.5 standard errors.
+        // Tight bounds have no room for the sample's error. A feature that is more frequent than it seemed would be
+        // damped too little, and diverge. So each count is raised by about 2.5 standard errors: `factor` squared.
         if looseness < 2.5 {
             for (place, range) in copied.enumerated() {
-                let factor = 1 + 1.25 * (unseenShare / Float(range.count)).squareRoot()
+                let relativeError = (unseenShare / Float(range.count)).squareRoot()
+                let factor = 1 + 1.25 * relativeError
                 bounds[place] *= factor * factor
             }
         }

@@ -21,11 +21,11 @@ internal import Platform
 
     /// Copies have a multiple of this many features, so that two workers never share a pair of cache lines.
     private static let alignment = 2 * lineFloats
-    /// A row is prefetched this many blocks before it is renamed.
+    /// Rows are prefetched this many blocks of the row order before their features are renumbered (`rename`).
     private static let lookAhead = 8
 
     /// One table of parameters: its position in the model, and the offset from there to its position in the wide model.
-    private struct Span {
+    private struct TablePosition {
         let start: Int
         let count: Int
         let shift: Int
@@ -54,13 +54,13 @@ internal import Platform
     let turns: PageBuffer<UInt32>
     /// For each worker, its copy after its last merge.
     let bases: PageBuffer<Float>
-    /// For each worker, the damped changes that it had not merged at the end of the segment.
+    /// For each worker, the damped changes that it had not merged when training paused at the end of a segment.
     let remainders: PageBuffer<Float>
     let frequent: FrequentFeatures
     private let model: SharedParameters
     private let tables: FeatureTables
-    private let spans: [Span]
-    /// See `FeatureNames.places`.
+    private let positions: [TablePosition]
+    /// For each feature, its position among the frequent ones plus 1; 0 for a rare one.
     private let places: PageBuffer<UInt32>
     private let rows: any RenamedRows
 
@@ -80,9 +80,9 @@ internal import Platform
                 at: .algorithm, found: "layout=frequent with \(wideTables.features) features, all replicas included",
                 expected: "fewer than 2^32, or layout=shared")
         }
-        spans = tables.widths.indices.map { [tables, wideTables] table in
+        positions = tables.widths.indices.map { [tables, wideTables] table in
             let start = tables.start(of: 0, in: table)
-            return Span(
+            return TablePosition(
                 start: start, count: tables.features * tables.widths[table],
                 shift: wideTables.start(of: 0, in: table) - start)
         }
@@ -95,6 +95,7 @@ internal import Platform
         turns = try PageBuffer(count: setup.takesTurns ? MergeTurns.wordCount(floats: floats) : 0)
         bases = try PageBuffer(count: workers * floats)
         remainders = try PageBuffer(count: workers * floats)
+        // Only the entries of frequent features are written, and each touches at most one page of 1,024 entries.
         places = try PageBuffer(count: tables.features, touching: min(tables.features, 1_024 * copyTables.features))
         rows = try source.renamedRows(for: wideTables)
     }
@@ -110,35 +111,36 @@ internal import Platform
 
     var removesStaleness: Bool { true }
 
+    /// Fills the wide model, gives each worker its step and its merges, and returns the seconds of the parallel work.
     /// The workers must have prepared an epoch that visits each of their own rows once.
-    func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
-        place(on: team.placement)
+    func join(_ sharedWorkers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
+        bindMemory(to: team.placement)
         for (place, feature) in frequent.features.enumerated() {
             unsafe places.pointer[Int(feature)] = UInt32(place + 1)
         }
-        let byTable = tables.widths.indices.map { table in
+        let curvaturesByTable = tables.widths.indices.map { table in
             frequent.weights.map { source.curvature(in: table, weight: $0) }
         }
         forEachFrequentParameter { table, place, inCopy, inModel in
             common[inCopy] = model[inModel]
             unsafe direction.pointer[inCopy] = frequent.meanRow.direction[place]
-            unsafe curvatures.pointer[inCopy] = MergeShares.stored(curvature: byTable[table][place])
+            unsafe curvatures.pointer[inCopy] = MergeShares.stored(curvature: curvaturesByTable[table][place])
         }
-        for worker in workers {
+        for worker in sharedWorkers {
             worker.copy = MergeSchedule(FrequentWorker(self, worker), of: worker, schedule)
             worker.step = unsafe rows.step(of: worker, on: wide, with: names(of: worker.rank))
         }
         return team.run { rank in
-            for span in self.spans {
-                self.wide.copy(span.part(of: rank, among: self.workers), from: self.model, shift: span.shift)
+            for position in self.positions {
+                self.wide.copy(position.part(of: rank, among: self.workers), from: self.model, shift: position.shift)
             }
-            unsafe self.renameRows(of: workers[rank].schedule, with: self.names(of: rank))
+            unsafe self.renameRows(of: sharedWorkers[rank].schedule, with: self.names(of: rank))
         }
     }
 
     private func renameRows(of schedule: RowSchedule, with names: FeatureNames) {
         if schedule.order == .shuffled {
-            // In the order of their visits, each row would miss the cache.
+            // Go through the rows as they are stored. In the order of their visits, each row would miss the cache.
             for chunk in schedule.partition.chunks { unsafe rows.rename(chunk, with: names) }
             return
         }
@@ -151,7 +153,7 @@ internal import Platform
     }
 
     /// Interleaves the shared features over the nodes, and puts what only one worker uses on that worker's node.
-    private func place(on placement: Placement) {
+    private func bindMemory(to placement: Placement) {
         let nodes = placement.workers.prefix(workers).map(\.memoryNode)
         func onWorkerNodes(_ range: (_ rank: Int) -> Range<Int>) -> [(range: Range<Int>, node: Int)] {
             nodes.enumerated().compactMap { rank, node in node.map { (range(rank), $0) } }
@@ -166,6 +168,7 @@ internal import Platform
         remainders.bind(ofCopies)
     }
 
+    /// Adds the `remainders` to the common copy, and writes all parameters back to the model. Returns the seconds.
     func settle(team: WorkerTeam) -> Double {
         // Pass raw pointers to the ranks. With objects, all ranks would contend for the same reference counts.
         nonisolated(unsafe) let total = unsafe common.floats
@@ -174,16 +177,16 @@ internal import Platform
         nonisolated(unsafe) let remainders = unsafe remainders.pointer
         let workers = workers
         let count = common.count
-        let seconds = unsafe spans.withUnsafeBufferPointer { spans in
-            nonisolated(unsafe) let spans = unsafe spans
+        let seconds = unsafe positions.withUnsafeBufferPointer { positions in
+            nonisolated(unsafe) let positions = unsafe positions
             return team.run { rank in
                 let part = lines(of: rank, among: workers, floats: count)
                 for first in stride(from: part.lowerBound, to: part.upperBound, by: lineFloats) {
                     unsafe Self.addLines(into: total + first, from: remainders + first, stride: count, count: workers)
                 }
-                for k in unsafe spans.indices {
-                    let range = unsafe spans[k].part(of: rank, among: workers)
-                    let shift = unsafe spans[k].shift
+                for k in unsafe positions.indices {
+                    let range = unsafe positions[k].part(of: rank, among: workers)
+                    let shift = unsafe positions[k].shift
                     unsafe (whole + range.lowerBound).update(from: wide + range.lowerBound + shift, count: range.count)
                 }
             }

@@ -32,8 +32,9 @@ struct FrequentPeriod: Equatable {
         self.startsShort = startsShort && given == nil
         // A cache line can take about 3 million merges a second. With a period below N / 2 rows, workers would queue
         // for it.
-        let unqueued = min(workers / 2, rows / (Self.fewestRounds * workers))
-        let usual = max(MergePeriod.fewestRows, unqueued, min(Self.mostRows, rows / (Self.wantedRounds * workers)))
+        let againstQueueing = min(workers / 2, rows / (Self.fewestRounds * workers))
+        let forWantedRounds = min(Self.mostRows, rows / (Self.wantedRounds * workers))
+        let usual = max(MergePeriod.fewestRows, againstQueueing, forWantedRounds)
         firstRows = given ?? usual
         // Assuming a shorter period would leave more features shared, and workers would queue for their cache lines.
         // Assuming a longer one would copy more features, and damping would slow these down.
@@ -41,14 +42,15 @@ struct FrequentPeriod: Equatable {
         isFixed = given != nil
     }
 
-    /// The largest number of workers that can make `wantedRounds` rounds on M `rows` without queueing.
+    /// The largest N that can make `wantedRounds` rounds on M `rows` without queueing: M / (wantedRounds N) = N / 2.
     static func mostWorkers(rows: Int) -> Int { Int((2 * Double(rows) / Double(wantedRounds)).squareRoot()) }
 
     /// The period when the step size has fallen to `share` of the first one.
     func rows(atShareOfFirstStep share: Double) -> Int {
-        isFixed || !(share < 1) ? firstRows : Int(Double(firstRows) * min(Self.mostGrowth, 1 / share))
+        let hasFallen = share < 1
+        return hasFallen && !isFixed ? Int(Double(firstRows) * min(Self.mostGrowth, 1 / share)) : firstRows
     }
 
-    /// The longest period of a worker that has trained on `rows` rows so far.
+    /// The longest period of a worker that has trained on `rows` rows so far. Only `startsShort` sets a limit.
     func mostRows(after rows: Int) -> Int { startsShort ? max(2, rows / 2) : .max }
 }

@@ -38,11 +38,11 @@ struct FrequentRows {
         let weights = squares.map { 1 / min(max($0, 1e-30), 1e30).squareRoot().squareRoot() }
         var sums = [Float](repeating: 0, count: weights.count)
         for row in rows {
-            var length: Float = 0
-            for k in row { length += abs(entries[k].value) * weights[entries[k].place] }
-            for k in row { sums[entries[k].place] += abs(entries[k].value) * length }
+            var weightedSum: Float = 0
+            for k in row { weightedSum += abs(entries[k].value) * weights[entries[k].place] }
+            for k in row { sums[entries[k].place] += abs(entries[k].value) * weightedSum }
         }
-        return zip(sums, weights).map { $0 / $1 / Float(max(1, rows.count)) }
+        return zip(sums, weights).map { sum, weight in sum / weight / Float(max(1, rows.count)) }
     }
 
     /// Estimates how many frequent features usually occur together, as a mean weighted by `squares`. Features count as
@@ -52,18 +52,23 @@ struct FrequentRows {
     /// damping along the mean row covers them.
     var groupSize: Double {
         var firstRows = [SIMD8<UInt16>](repeating: .zero, count: squares.count)
-        var seen = [Int](repeating: 0, count: squares.count)
+        var occurrences = [Int](repeating: 0, count: squares.count)
         for (row, range) in rows.enumerated() {
             for k in range {
                 let place = entries[k].place
-                if seen[place] < 8 { firstRows[place][seen[place]] = UInt16(row) }
-                seen[place] += 1
+                if occurrences[place] < 8 { firstRows[place][occurrences[place]] = UInt16(row) }
+                occurrences[place] += 1
             }
         }
-        let included = seen.indices.filter { seen[$0] >= 8 && 2 * seen[$0] <= rows.count }
+        let included = occurrences.indices.filter { occurrences[$0] >= 8 && 2 * occurrences[$0] <= rows.count }
         let groupSizes = Dictionary(included.map { (firstRows[$0], 1.0) }, uniquingKeysWith: +)
-        let sum = included.reduce(0) { $0 + Double(squares[$1]) * groupSizes[firstRows[$1], default: 1] }
-        return sum / max(1e-30, included.reduce(0) { $0 + Double(squares[$1]) })
+        var weightedSizes = 0.0
+        var totalWeight = 0.0
+        for place in included {
+            weightedSizes += Double(squares[place]) * groupSizes[firstRows[place], default: 1]
+            totalWeight += Double(squares[place])
+        }
+        return weightedSizes / max(1e-30, totalWeight)
     }
 
     /// The unit vector u in the direction of the mean row, and the mean of (u x)^2. Both are 0 if the mean row is 0, or
@@ -73,19 +78,20 @@ struct FrequentRows {
     /// fails if each row has exactly one of several items that differ in popularity. Merges then overshoot along the
     /// most popular item, and diverge.
     func meanRow(hasIntercept: Bool) -> (direction: [Float], weight: Float) {
-        var sums = [Double](repeating: 0, count: self.squares.count)
+        var sums = [Double](repeating: 0, count: squares.count)
         for (place, value) in entries { sums[place] += Double(value) }
         let length = max(1e-300, sums.reduce(0) { $0 + $1 * $1 }.squareRoot())
         let direction = sums.map { Float($0 / length) }
-        var squares: Float = 0
+        var squaredProjections: Float = 0
         for row in rows {
-            var product: Float = 0
-            for k in row { product += entries[k].value * direction[entries[k].place] }
-            squares += product * product
+            var projection: Float = 0
+            for k in row { projection += entries[k].value * direction[entries[k].place] }
+            squaredProjections += projection * projection
         }
         let count = Float(max(1, rows.count))
         let mean = Float(length) / count
-        let meanSquare = squares / count
+        let meanSquare = squaredProjections / count
+        // Without an intercept, the variance of u x may be at most a quarter of its mean square.
         let isCommon = hasIntercept || mean * mean >= 0.75 * meanSquare
         return isCommon ? (direction, meanSquare) : (direction.map { _ in 0 }, 0)
     }

@@ -11,25 +11,27 @@ internal import Platform
 @safe final class FrequentWorker: PrivateChanges {
     /// One table of the worker's copy.
     private struct Table {
-        /// Where the table begins in the wide model.
+        /// Where the table begins in the wide model, which is the model with all workers' copies appended.
         let wideStart: Int
         /// Where the table begins in the common copy.
         let start: Int
         let count: Int
         /// Creates the merge of this table. `factor` scales the curvature along the mean row.
-        let merge: (_ factor: Float) -> RacingMerge
+        let makeMerge: (_ factor: Float) -> RacingMerge
     }
 
     private let tables: [Table]
     private let wide: UnsafeMutablePointer<Float>
     private let common: ParameterPointer
-    /// This worker's parts of `FrequentCopies.bases` and `FrequentCopies.remainders`.
+    /// The worker's copy as it was after its last merge.
     private let base: UnsafeMutablePointer<Float>
+    /// Receives the changes that are not merged when a segment ends.
     private let remainder: UnsafeMutablePointer<Float>
     private let curvatures: UnsafePointer<UInt16>
     private let discount: DampingDiscount
-    private let penalty: Float
-    private let turns: MergeTurns?
+    private let penaltyCurvature: Float
+    private let turns: MergeTurns?  // Nil unless workers merge one at a time.
+    /// Measures the curvature of the worker's rows; nil if the assumed curvature is used.
     private let meter: CurvatureMeter?
     private let workers: Int
 
@@ -44,18 +46,18 @@ internal import Platform
         let direction = unsafe copies.direction.pointer
         let frequent = copies.frequent
         discount = frequent.discount
-        penalty = copies.source.penaltyCurvature
+        penaltyCurvature = copies.source.penaltyCurvature
         tables = copyTables.widths.enumerated().map { table, width in
             let inWide = copies.wideTables.start(of: first, in: table)
             let start = copyTables.start(of: 0, in: table)
             let count = (frequent.features.count * width + lineFloats - 1) / lineFloats * lineFloats
             let lossCurvature = copies.source.curvatures[table]
             let penalty = copies.source.penaltyCurvature
-            let weight = frequent.meanRow.weight
+            let meanRowWeight = frequent.meanRow.weight
             return Table(wideStart: inWide, start: start, count: count) { factor in
                 unsafe RacingMerge(
                     from: wide + inWide, since: base + start, count: count, width: width, direction: direction + start,
-                    curvature: lossCurvature * (factor * weight) + penalty, scratch: scratch)
+                    curvature: lossCurvature * (factor * meanRowWeight) + penalty, scratch: scratch)
             }
         }
         unsafe self.wide = wide
@@ -75,22 +77,25 @@ internal import Platform
 
     func merge(rows: Int, rowStep: Double) { unsafe merge(into: common, turns, rows: rows, rowStep: rowStep) }
 
-    /// Does not merge. All workers finish at about the same time, so their merges would overwrite each other. `settle`
-    /// adds their last changes instead.
+    /// Writes the last changes to `remainder`, and `FrequentCopies.settle` adds them later. All workers finish at about
+    /// the same time, so merges into the common copy would overwrite each other.
     func finish(rows: Int, rowStep: Double) {
         for table in tables { unsafe (remainder + table.start).update(repeating: 0, count: table.count) }
         unsafe merge(into: atomics(remainder), nil, rows: rows, rowStep: rowStep)
     }
 
+    /// Adds the worker's changes since its last merge to `total`. The higher a parameter's curvature, the more its
+    /// change is scaled down (damped), so that the changes of all workers together do not overshoot.
     private func merge(into total: ParameterPointer, _ turns: MergeTurns?, rows: Int, rowStep: Double) {
         let divisor = discount.divisor(atStep: rowStep)
-        var measured = meter?.take(rows: rows) ?? MeasuredCurvature(penalty: penalty)
+        var measured = meter?.take(rows: rows) ?? MeasuredCurvature(penalty: penaltyCurvature)
         measured.ratio /= divisor
         let shares = unsafe MergeShares(
             curvatures: curvatures, replicas: workers, steps: Float(rowStep * Double(rows)), measured: measured)
         for table in tables {
-            // The curvature along the mean row is exact, so that direction always needs its full damping.
-            unsafe table.merge(divisor).merge(into: total + table.start, shares: shares.from(table.start), turns: turns)
+            // The curvature along the mean row is exact and needs its full damping, so `divisor` undoes the discount.
+            unsafe table.makeMerge(divisor).merge(
+                into: total + table.start, shares: shares.from(table.start), turns: turns)
         }
     }
 }

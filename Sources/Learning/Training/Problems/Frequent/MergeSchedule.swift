@@ -6,7 +6,8 @@ internal import Measurement
 internal import Platform
 internal import Synchronization
 
-/// The changes that a worker keeps to itself for some rows. `rowStep` is the step size per row.
+/// The changes that a worker keeps to itself for some rows. `rowStep` is the step size per row. A segment is the
+/// training between two pauses of the run.
 protocol PrivateChanges: AnyObject {
     /// Begins a segment.
     func begin()
@@ -38,7 +39,7 @@ extension PrivateChanges {
     }
 
     private let changes: any PrivateChanges
-    /// Nil if the merge delay is not recorded. With a strong reference, all workers would contend for its count.
+    /// Nil if the merge delay is not recorded. Unmanaged, or all workers would contend for its reference count.
     private let counter: Unmanaged<Shared>?
     private let period: FrequentPeriod
     private let rank: Int
@@ -46,15 +47,15 @@ extension PrivateChanges {
     private let rowsPerUpdate: Int
     private let clock = StampClock.best
     /// The largest step size per row so far.
-    private var firstStep = 0.0
+    private var largestRowStep = 0.0
     /// The current step size per row.
     private var rowStep = 0.0
     private var updatesUnmerged = 0
     private var rowsMerged = 0
-    /// The count of merged updates when this worker last merged.
-    private var seen: UInt64 = 0
-    /// When the last merge ended, or the segment began.
-    private var begin: UInt64 = 0
+    /// The value of `Shared.merged` after this worker's last merge.
+    private var mergedAtLastMerge: UInt64 = 0
+    /// The clock's ticks when the last merge ended, or the segment began.
+    private var periodStart: UInt64 = 0
     private(set) var updatesUntilMerge = 0
     private(set) var tally = MergeTally()
     let staleness: StalenessRecorder
@@ -74,20 +75,20 @@ extension PrivateChanges {
     }
 
     func begin(stepSize: Double) {
-        begin = clock.now()
+        periodStart = clock.now()
         changes.begin()
-        seen = unsafe counter?._withUnsafeGuaranteedRef { $0.merged.value.load(ordering: .relaxed) } ?? 0
-        plan(stepSize)
+        mergedAtLastMerge = unsafe counter?._withUnsafeGuaranteedRef { $0.merged.value.load(ordering: .relaxed) } ?? 0
+        beginPeriod(stepSize)
         // Stagger the first merges, so that workers do not all merge at once.
         updatesUntilMerge = max(1, updatesUntilMerge * (rank + 1) / workers)
     }
 
     /// Begins a period, and chooses the number of updates until its merge.
-    private func plan(_ stepSize: Double) {
-        firstStep = max(firstStep, stepSize)
+    private func beginPeriod(_ stepSize: Double) {
+        largestRowStep = max(largestRowStep, stepSize)
         rowStep = stepSize
         updatesUnmerged = 0
-        var rows = min(period.rows(atShareOfFirstStep: stepSize / firstStep), period.mostRows(after: rowsMerged))
+        var rows = min(period.rows(atShareOfFirstStep: stepSize / largestRowStep), period.mostRows(after: rowsMerged))
         if !period.isFixed { rows = min(rows, changes.mostRows(atRowStep: stepSize)) }
         updatesUntilMerge = max(1, rows / rowsPerUpdate)
         tally.rowsBetween = updatesUntilMerge * rowsPerUpdate
@@ -105,15 +106,15 @@ extension PrivateChanges {
         let end = clock.now()
         tally.merges += 1
         tally.ticks.merging &+= end &- start
-        tally.ticks.training &+= start &- begin
-        begin = end
-        plan(stepSize)
+        tally.ticks.training &+= start &- periodStart
+        periodStart = end
+        beginPeriod(stepSize)
     }
 
     func finish(updates: UInt64) {
         changes.finish(rows: updatesUnmerged * rowsPerUpdate, rowStep: rowStep)
         countMerged()
-        tally.ticks.training &+= clock.now() &- begin
+        tally.ticks.training &+= clock.now() &- periodStart
     }
 
     /// Counts the updates of a period. Their delay is the number of updates that other workers have merged meanwhile.
@@ -121,10 +122,10 @@ extension PrivateChanges {
         rowsMerged += updatesUnmerged * rowsPerUpdate
         guard let counter = unsafe counter, updatesUnmerged > 0 else { return }
         let newUpdates = UInt64(updatesUnmerged)
-        let before = unsafe counter._withUnsafeGuaranteedRef {
+        let mergedBefore = unsafe counter._withUnsafeGuaranteedRef {
             $0.merged.value.wrappingAdd(newUpdates, ordering: .relaxed).oldValue
         }
-        staleness.record(before &- seen, count: newUpdates)
-        seen = before &+ newUpdates
+        staleness.record(mergedBefore &- mergedAtLastMerge, count: newUpdates)
+        mergedAtLastMerge = mergedBefore &+ newUpdates
     }
 }

@@ -15,7 +15,7 @@ protocol SparseFeatures: Sendable {
     /// A name for a range of features in messages, such as `features 1-16` or `item 7`. The range must not include the
     /// intercept.
     func name(of features: ClosedRange<UInt32>) -> String
-    /// Lays out what the workers keep for themselves in hogwild's layout `frequent`.
+    /// Allocates the workers' private state for hogwild's layout `frequent`, in which they share only rare features.
     func makeCopies(_ setup: FrequentSetup) throws(InputError) -> any ModelCopies
 }
 

@@ -1,4 +1,4 @@
-// Holds hogwild's layout `frequent` for Adagrad. The coordinator lays it out, and each worker's thread uses its own sums.
+// Holds hogwild's layout `frequent` for Adagrad. The coordinator lays it out, and each worker uses its own sums.
 //
 // A worker reads the shared model, but sums its gradients of the frequent features for some rows. It then takes one
 // step with each sum. That needs no damping, because Adagrad moves a weight by at most the step size.
@@ -16,8 +16,7 @@ internal import Synchronization
     private let schedule: MergeSchedule.Shared
     /// The frequent features in ascending order, and then the intercept if there is one.
     private let coordinates: [UInt32]
-    /// The number of frequent features.
-    private let count: Int
+    private let frequentCount: Int
     private let groups: PageBuffer<GradientSums.Group>
     private let buffers: [Buffers]
 
@@ -39,13 +38,14 @@ internal import Synchronization
         let frequent = Array(setup.frequent.features.prefix { $0 < features })
         schedule = MergeSchedule.Shared(setup)
         coordinates = frequent + (problem.objective.intercept ? [UInt32(features)] : [])
-        count = frequent.count
+        frequentCount = frequent.count
         groups = try PageBuffer(count: features / 32 + 1)
         buffers = try (0..<setup.workers).map { _ throws(InputError) in
             try Buffers(frequent: frequent.count, longestRow: problem.train.longestRow)
         }
         // With ThreadSanitizer, Swift 6.3 crashes on a change through `groups.pointer` in an initialiser.
         let table = unsafe groups.pointer
+        // Going backwards leaves each group's `firstPlace` at its lowest feature.
         for (place, feature) in frequent.enumerated().reversed() {
             unsafe table[Int(feature / 32)].members |= 1 << (feature % 32)
             unsafe table[Int(feature / 32)].firstPlace = UInt32(place)
@@ -56,7 +56,7 @@ internal import Synchronization
         for (worker, memory) in zip(workers, buffers) {
             guard case .adagrad(var step) = worker.step! else { preconditionFailure("the optimizer is not Adagrad") }
             let sums = unsafe GradientSums(
-                groups: groups.pointer, gradients: memory.gradients.pointer, interceptPlace: count,
+                groups: groups.pointer, gradients: memory.gradients.pointer, interceptPlace: frequentCount,
                 indices: memory.indices.pointer, values: memory.values.pointer)
             unsafe step.sums = sums
             worker.step = .adagrad(step)
@@ -96,8 +96,8 @@ internal import Synchronization
 
 /// One worker's sums, as its step uses them.
 @unsafe struct GradientSums {
-    /// Says which of 32 adjacent features are frequent. A place for each feature would be as large as the model, and
-    /// cost another cache miss.
+    /// Says which of 32 adjacent features are frequent, and where their sums are. A table with an index for each
+    /// feature would be as large as the model, and cost another cache miss.
     fileprivate struct Group: BitwiseCopyable {
         /// Bit k is set if the group's feature k is frequent.
         var members: UInt32
@@ -106,6 +106,7 @@ internal import Synchronization
     }
 
     fileprivate let groups: UnsafePointer<Group>
+    /// The sum for each frequent feature in ascending order, and then that of the intercept.
     fileprivate let gradients: UnsafeMutablePointer<Float>
     fileprivate let interceptPlace: Int
     /// Room for the nonzeros that the methods return.
@@ -121,6 +122,7 @@ internal import Synchronization
         for i in unsafe 0..<row.count {
             let feature = unsafe row.indices[i]
             let group = unsafe groups[Int(feature / 32)]
+            // The masking shift takes the feature modulo 32.
             let bit = UInt32(1) &<< feature
             if group.members & bit == 0 {
                 unsafe indices[rare] = feature
@@ -130,10 +132,11 @@ internal import Synchronization
             }
             var g = unsafe derivative * row.values[i]
             if let shares = unsafe step.penaltyWeights {
-                // Relaxed, like every access to the model.
+                // Add the row's share of the L2 penalty. The load is relaxed, like every access to the model.
                 unsafe g.addProduct(step.l2 * shares[Int(feature)], step.model[Int(feature)].load(ordering: .relaxed))
             }
-            unsafe gradients[Int(group.firstPlace) &+ (group.members & (bit &- 1)).nonzeroBitCount] += g
+            let earlierMembers = (group.members & (bit &- 1)).nonzeroBitCount
+            unsafe gradients[Int(group.firstPlace) &+ earlierMembers] += g
         }
         return unsafe SparseRow(indices: indices, values: values, count: rare)
     }
@@ -146,7 +149,7 @@ internal import Synchronization
             unsafe gradients[place] = 0
             unsafe indices[count] = coordinates[place]
             unsafe values[count] = sum
-            count &+= sum != 0 ? 1 : 0
+            count &+= sum != 0 ? 1 : 0  // The next entry overwrites a sum of 0.
         }
         return unsafe SparseRow(indices: indices, values: values, count: count)
     }

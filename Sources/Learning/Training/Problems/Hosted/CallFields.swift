@@ -3,7 +3,8 @@
 package import Messaging
 package import Platform
 
-/// The fields of `relaxed_call`. Unused addresses are 0.
+/// The fields of `relaxed_call`. What a field means depends on `kind`, as the labels of `HostCall` show. `values`,
+/// `gradient` and `bytes` are addresses, and 0 if unused. `values` has `count` floats, and `bytes` has `length` bytes.
 package struct CallFields: Sendable {
     /// In the order of `relaxed_call_kind`.
     package enum Kind: Int32, Sendable {
@@ -122,7 +123,7 @@ package struct CallFields: Sendable {
     private mutating func store(_ result: HostResult) {
         switch result {
         case .done: break
-        case .absent: number = -1
+        case .absent: number = -1  // relaxed.h uses -1 for "none".
         case .step(let t, let size):
             number = Int(t)
             stepSize = Double(size)
@@ -130,6 +131,7 @@ package struct CallFields: Sendable {
             values = vector.address
             count = vector.count
         case .neighbours(let targets, let sources, let weights):
+            // `values` gets the targets, the sources and then the weights. `number` says where the targets end.
             store(.numbers(targets + sources))
             number = targets.count
             ownValues = ownValues + weights.map { Float($0) }
@@ -158,6 +160,7 @@ package struct CallFields: Sendable {
                     fields.values = UInt(bitPattern: values.baseAddress)
                     fields.count = values.count
                 }
+                // `bytes` may already point to a buffer of the run.
                 if fields.bytes == 0 {
                     fields.bytes = UInt(bitPattern: bytes.baseAddress)
                     fields.length = bytes.count
@@ -169,14 +172,16 @@ package struct CallFields: Sendable {
 }
 
 extension HostAnswer {
-    /// Decodes the fields of `relaxed_answer`. `values` is only called for operations that carry floats.
+    /// Decodes the fields of `relaxed_answer`. `number`, `length` and `real` are the arguments of the operation, so
+    /// their meaning depends on it. `values` is only called for operations that carry floats.
     package init(
         operation code: Int, number: Int, length: Int, real: Double, content: [UInt8]?,
         values: () throws(InputError) -> Vector
     ) throws(InputError) {
         self.init(text: nil)
         self.content = content
-        let peer = number < 0 ? nil : number
+        // A negative number accepts any sender.
+        let sender = number < 0 ? nil : number
         // Flags that the host may add to the code of the operation.
         let fixedSize = 256
         let withoutStepSize = 512
@@ -198,14 +203,14 @@ extension HostAnswer {
             case 7: .neighbours
             case 8: .barrier
             case 9: .send(bytes: length, content: content, to: number)
-            case 10: .receive(from: peer, until: nil)
+            case 10: .receive(from: sender, until: nil)
             case 11: .tryReceive(from: number)
             case 12: .pull
             case 13: .push(gradient: try values())
             case 14: .pushOwn(bytes: length, content: content)
             case 15: .drawClients
             case 16: .recordStaleness(tau: number)
-            case 17: .receive(from: peer, until: real)
+            case 17: .receive(from: sender, until: real)
             case 18: .startTask
             case 19: .awaitTask(number: number)
             case 20: .leave

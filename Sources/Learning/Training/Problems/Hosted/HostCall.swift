@@ -25,22 +25,29 @@ package enum HostCall {
     /// clients.
     package enum Steps: Int { case own, same, ofClients }
 
+    /// Makes an optimizer step along `share` times `gradient`. `x` is the model from parameter `first` on. The
+    /// optimizer resets its state whenever `resets` changes.
     case step(x: Memory, gradient: Memory, first: Int, resets: Int, stepSize: Float, share: Float)
     case encode(vector: Memory, room: Memory, seed: UInt64, rank: Int, step: UInt64)
     case decode(message: Memory, vector: Memory)
     case stepSizes(first: Int, sizes: Memory)
+    /// Starts a rank of the host's algorithm. `weight` is N times the rank's share of all rows.
     case start(
         rank: Int, workers: Int, x: Memory, gradient: Memory, rows: Int, weight: Double, seed: UInt64, settings: String)
+    /// Delivers the result of a rank's operation, and asks for the next. Task 0 is the rank's main program.
     case resume(rank: Int, task: Int, seconds: Double, result: HostResult)
+    /// Reports an evaluation.
     case point(json: String)
     case shapes([[Int]])
     case plan(json: String)
     case finished(run: Int, json: String, parameters: [Float])
     case begin(seed: UInt64, hasClients: Bool, steps: Steps)
+    /// Announces that a worker begins local steps from the common model.
     case round(rank: Int, number: UInt64)
     case labels(Memory)
     case exportState
     case importState([UInt8])
+    /// Applies the message that rank `of` has pushed to `window`, the server's model.
     case apply(message: Memory, of: Int, window: Memory, tau: UInt64, stepSize: Float)
 }
 

@@ -25,22 +25,24 @@ final class HostLink: Sendable {
         }
 
         /// Sends `call` to the host and waits for the answer. Returns nil if the job is cancelled. Threads that call
-        /// this concurrently must each pass their `own` asker.
-        func ask(_ call: HostCall, as own: RequestQueue.Asker? = nil) -> HostAnswer? {
-            var call = CallFields(call)
-            call.part = link.part
-            call.instance = number
-            call.oldestInstance = link.instances.withLock { $0.oldest }
-            return link.queue.ask(call, serial: link.problem?.serial ?? 0, as: own ?? asker)
+        /// this concurrently must each pass an asker of their own, in which they wait for the answer.
+        func ask(_ call: HostCall, as callersAsker: RequestQueue.Asker? = nil) -> HostAnswer? {
+            var fields = CallFields(call)
+            fields.part = link.part
+            fields.instance = number
+            fields.oldestInstance = link.instances.withLock { $0.oldest }
+            return link.queue.ask(fields, serial: link.problem?.serial ?? 0, as: callersAsker ?? asker)
         }
     }
 
+    /// The index of the component among those that the host has registered.
     private let part: Int
     private let queue: RequestQueue
+    /// Numbers the runs; nil if the problem is not the host's, and all calls then have the serial number 0.
     private let problem: HostedProblem?
     /// The numbers of the live instances, the lowest of these, and the number for the next instance.
     private let instances = Locked((live: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
-    /// See `count(seconds:own:)`.
+    /// The total time of the counted calls, and the part of it that the host's own functions took.
     private let seconds = Locked((all: 0.0, own: 0.0))
 
     init(part: Int, queue: RequestQueue, problem: HostedProblem?) {

@@ -21,15 +21,15 @@ package struct HostRequest: Sendable {
     /// The worker's minibatch, if this request is for its gradient; nil otherwise. If set, `x` and `gradient` each
     /// point to the start of a `PageBuffer`.
     package var minibatch: MinibatchName?
-    /// The address of d floats.
+    /// The address of the model's d floats.
     package let x: UInt
     /// For a gradient: `rows` is the address of `rowCount` row indices, and `gradient` the address of d floats to
     /// write. Otherwise both are 0.
     package var rows: UInt = 0
     package var rowCount = 0
     package var gradient: UInt = 0
-    /// The length of the gradient, if the host may list the ranges that it writes.
-    var listable: Int?
+    /// The length of the gradient, if the host may list the ranges that it writes; otherwise nil.
+    var listableLength: Int?
     /// The arguments, if this is a call to a component of the host, such as its codec.
     package var call: CallFields?
 }

@@ -20,10 +20,9 @@ final class HostedEvaluator: ProblemEvaluator {
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
         if figures.contains(.gradient) { try fullGradient(at: parameters, into: &gradient) }
         let hasTest = figures.contains(.heldOut) && problem.facts.testRowCount != nil
-        return (
-            figures.contains(.training) ? try ask(.trainingFigures, at: parameters) : nil,
-            hasTest ? try ask(.testFigures, at: parameters) : nil, 0
-        )
+        let train = figures.contains(.training) ? try ask(.trainingFigures, at: parameters) : nil
+        let test = hasTest ? try ask(.testFigures, at: parameters) : nil
+        return (train: train, test: test, penalty: 0)
     }
 
     private var cancellation: InputError { InputError(at: "the run", "was cancelled") }
@@ -43,17 +42,17 @@ final class HostedEvaluator: ProblemEvaluator {
 
     private func fullGradient(at parameters: Span<Float>, into sum: inout [Double]) throws(InputError) {
         let count = problem.rowCount
-        let mostRows = problem.facts.mostRows
-        let block = min(count, mostRows == .max ? Self.blockRows : mostRows)
+        let hasRowLimit = problem.facts.mostRows != .max
+        let block = min(count, hasRowLimit ? problem.facts.mostRows : Self.blockRows)
         let source = try HostedGradients(problem, batchSize: block)
-        var part = [Float](repeating: 0, count: sum.count)
+        var blockGradient = [Float](repeating: 0, count: sum.count)
         for i in sum.indices { sum[i] = 0 }
         for first in stride(from: 0, to: count, by: block) {
             let rows = Array(first..<min(count, first + block))
-            var span = part.mutableSpan
-            if !source.gradient(at: parameters, chosen: rows.span, into: &span), problem.queue.isCancelled {
-                throw cancellation
-            }
+            var span = blockGradient.mutableSpan
+            // A gradient also fails if it is not finite. It is then added like any other.
+            let succeeded = source.gradient(at: parameters, chosen: rows.span, into: &span)
+            if !succeeded && problem.queue.isCancelled { throw cancellation }
             for i in sum.indices { sum[i] += Double(rows.count) / Double(count) * Double(span[i]) }
         }
     }

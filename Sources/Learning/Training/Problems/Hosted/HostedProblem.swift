@@ -13,6 +13,7 @@ package final class HostedProblem: MinibatchProblem {
     /// The host's description of its problem. The C interface has validated it.
     package struct Facts: Sendable {
         package var name: String
+        /// The initial parameters x.
         package var start: [Float]
         package var rowCount: Int
         package var testRowCount: Int?
@@ -33,7 +34,7 @@ package final class HostedProblem: MinibatchProblem {
         package var reportsPoints = false
         /// Whether the host is told when runs begin, and is asked for labels when they are needed.
         package var followsRuns = false
-        /// Whether the host gets gradients of zeros, and lists the ranges that it writes.
+        /// Whether the host writes sparse gradients into a vector of zeros, and lists the ranges that it writes.
         package var listsGradients = false
         /// Text that changes whenever the problem's behaviour changes. It becomes part of a run's identity.
         package var fingerprint: String?
@@ -47,17 +48,17 @@ package final class HostedProblem: MinibatchProblem {
 
     package let facts: Facts
     let queue: RequestQueue
-    private let runs = Atomic<UInt64>(0)
+    private let begunRuns = Atomic<UInt64>(0)
     /// The serial number of the latest run that the host has asked to stop. Relaxed ordering suffices, because only the
     /// coordinator uses it.
-    private let stopped = Atomic<UInt64>(0)
+    private let stoppedSerial = Atomic<UInt64>(0)
 
     /// Whether the host wants to be told when a round begins. Relaxed ordering suffices, as for `serial`.
     private let followsRounds = Atomic(false)
 
     /// The number of this run's gradients that needed a pass over all parameters, although the host can list the ranges
     /// that it writes. Relaxed ordering suffices, because the count is only read after the run.
-    let passes = Atomic(0)
+    let densePasses = Atomic(0)
     /// With fewer parameters, a pass takes less time than the call of a host such as PyTorch.
     private static let fewestCostlyParameters = 1 << 19
 
@@ -66,9 +67,9 @@ package final class HostedProblem: MinibatchProblem {
         self.queue = queue
     }
 
-    /// The number of runs that have begun. Relaxed ordering suffices, because it only changes before a run's threads
-    /// start.
-    package var serial: UInt64 { runs.load(ordering: .relaxed) }
+    /// The serial number of the current run, counted from 1. Relaxed ordering suffices,
+    /// because it only changes before a run's threads start.
+    package var serial: UInt64 { begunRuns.load(ordering: .relaxed) }
 
     package var parameterCount: Int { facts.start.count }
     package var parameterShapes: [[Int]] { facts.shapes ?? (facts.layers ?? [parameterCount]).map { [$0] } }
@@ -88,23 +89,25 @@ package final class HostedProblem: MinibatchProblem {
         ProblemCapabilities(layers: facts.layers.map(LayerSizes.init(parameters:)), host: self)
     }
 
-    /// Tells the host of an evaluation, which `json` describes.
+    /// Tells the host of an evaluation, which `json` describes. The host may answer that the run should stop.
     package func report(point json: String) {
-        if queue.ask(.point(json: json), serial: serial)?.isYes == true { stopped.store(serial, ordering: .relaxed) }
+        let asksToStop = queue.ask(.point(json: json), serial: serial)?.isYes == true
+        if asksToStop { stoppedSerial.store(serial, ordering: .relaxed) }
     }
 
     /// Counts a new run, and tells the host of it. Relaxed ordering suffices: see `serial`.
     func beginRun(announcing begin: HostCall) {
         if facts.followsRuns {
-            followsRounds.store(queue.ask(begin, serial: serial + 1)?.isYes == true, ordering: .relaxed)
+            let wantsRounds = queue.ask(begin, serial: serial + 1)?.isYes == true
+            followsRounds.store(wantsRounds, ordering: .relaxed)
         }
-        runs.add(1, ordering: .relaxed)
-        passes.store(0, ordering: .relaxed)
+        begunRuns.add(1, ordering: .relaxed)
+        densePasses.store(0, ordering: .relaxed)
     }
 
     /// A remark for the record if the run has passed over a large model with sparse gradients; otherwise nil.
     var figureOfPasses: AlgorithmFigure? {
-        let count = passes.load(ordering: .relaxed)
+        let count = densePasses.load(ordering: .relaxed)
         guard count > 0, parameterCount >= Self.fewestCostlyParameters else { return nil }
         let text: FigureText = """
             \(.count(count)) passes over all \(.count(parameterCount)) parameters, although the model has sparse \
@@ -133,7 +136,7 @@ package final class HostedProblem: MinibatchProblem {
     }
 
     /// Whether the host has asked to stop the current run, in its answer to an evaluation.
-    var endsRun: Bool { stopped.load(ordering: .relaxed) == serial }
+    var endsRun: Bool { stoppedSerial.load(ordering: .relaxed) == serial }
 
     package func initialParameters(seed: UInt64) -> [Float] { facts.start }
 

@@ -57,7 +57,7 @@ package final class RequestQueue: Sendable {
         /// the request.
         fileprivate var values: Vector?
         /// The ranges of the gradient that the host has listed while it was handling the request; nil for all of it.
-        var listed: [Range<Int>]?
+        var listedRanges: [Range<Int>]?
 
         fileprivate func resume(with reply: Reply?) {
             self.reply = reply
@@ -79,8 +79,8 @@ package final class RequestQueue: Sendable {
     private static let takerSpinNanoseconds: UInt64 = 300_000
 
     private let state = Locked(State())
-    /// The doorbells that wake the host's threads. The first bell is for `Lane.all`. The workers' lanes are spread over
-    /// the other bells, so that a request wakes few threads.
+    /// The doorbells that wake the host's threads. Bell 0 is for `Lane.all`, and bell 1 for requests without a worker.
+    /// The workers' lanes are spread over the other 128, so that a request wakes few threads.
     private let bells = (0..<130).map { _ in Doorbell() }
 
     package init() {}
@@ -88,13 +88,14 @@ package final class RequestQueue: Sendable {
     package var isCancelled: Bool { state.withLock { $0.isCancelled } }
 
     private func bell(of lane: Lane) -> Doorbell {
-        guard case .worker(let worker) = lane else { return bells[0] }
-        return bells[worker.map { 2 + $0 % (bells.count - 2) } ?? 1]
+        guard case .worker(let workerOfLane) = lane else { return bells[0] }
+        guard let worker = workerOfLane else { return bells[1] }
+        return bells[2 + worker % (bells.count - 2)]
     }
 
     /// Posts a request and waits for its reply. Returns nil if the queue is cancelled.
     func ask(_ request: HostRequest, as asker: Asker) -> Reply? {
-        let seen = asker.bell.rings
+        let ringsBefore = asker.bell.rings
         let isPosted = state.withLock { state in
             if state.isCancelled { return false }
             state.lastID += 1
@@ -106,7 +107,7 @@ package final class RequestQueue: Sendable {
         guard isPosted else { return nil }
         bell(of: .all).ring()
         bell(of: .worker(request.minibatch?.worker)).ring()
-        asker.bell.wait(after: seen, spinNanoseconds: Self.askerSpinNanoseconds)
+        asker.bell.wait(after: ringsBefore, spinNanoseconds: Self.askerSpinNanoseconds)
         return asker.reply
     }
 
@@ -155,10 +156,10 @@ package final class RequestQueue: Sendable {
         let (request, asker, _) = try state.withLock { state throws(InputError) in
             state.taken[try Self.index(of: id, in: state)]
         }
-        guard let end = request.listable else {
+        guard let end = request.listableLength else {
             throw InputError(at: "request \(id)", "is not for a gradient of a problem with lists_gradients")
         }
-        asker.listed = try stride(from: 0, to: pairs.count, by: 2).map { k throws(InputError) in
+        asker.listedRanges = try stride(from: 0, to: pairs.count, by: 2).map { k throws(InputError) in
             let (first, length) = unsafe (Int(pairs[k]), Int(pairs[k + 1]))
             guard first >= 0, length >= 0, length <= end - first else {
                 throw InputError(
@@ -172,7 +173,7 @@ package final class RequestQueue: Sendable {
     package func take(from lane: Lane, deadline: UInt64, thread: UInt) -> Taken {
         let bell = bell(of: lane)
         while true {
-            let seen = bell.rings
+            let ringsBefore = bell.rings
             let taken = state.withLock { state -> Taken? in
                 if state.isCancelled { return .closed }
                 let index = state.waiting.firstIndex { lane == .all || lane == .worker($0.request.minibatch?.worker) }
@@ -182,7 +183,7 @@ package final class RequestQueue: Sendable {
                 return .request(request)
             }
             if let taken { return taken }
-            if !bell.wait(after: seen, spinNanoseconds: Self.takerSpinNanoseconds, deadline: deadline) {
+            if !bell.wait(after: ringsBefore, spinNanoseconds: Self.takerSpinNanoseconds, deadline: deadline) {
                 return .timeout
             }
         }
@@ -221,7 +222,7 @@ package final class RequestQueue: Sendable {
     /// the number of requests that the host is still handling.
     @discardableResult
     package func cancel(releasing thread: UInt? = nil) -> Int {
-        let (askers, left) = state.withLock { state in
+        let (askers, stillTaken) = state.withLock { state in
             let askers = state.waiting.map(\.asker) + state.taken.filter { $0.thread == thread }.map(\.asker)
             state.isCancelled = true
             state.waiting = []
@@ -230,6 +231,6 @@ package final class RequestQueue: Sendable {
         }
         for asker in askers { asker.resume(with: nil) }
         for bell in bells { bell.ring() }
-        return left
+        return stillTaken
     }
 }
