@@ -1,4 +1,5 @@
-// Describes the features of sparse rows, as hogwild's layout `frequent` needs them. All workers share one instance.
+// Describes the features of sparse rows for hogwild's layout `frequent`, in which each worker trains on its own copy of
+// the frequent features' parameters. All workers share one instance.
 
 internal import DataRows
 internal import Kernels
@@ -7,17 +8,17 @@ internal import Platform
 
 /// The features of a model whose K predictions are linear in sparse rows. The intercept is the last feature.
 @safe struct LinearFeatures: CopiedFeatures {
-    /// Creates a worker's step on `model`. The intercept has the index `features`. `penalty` points to the weights of
-    /// `SparsePenalty`.
+    /// Creates a worker's step on `model`. `penaltyWeights` are those of `SparsePenalty`.
     typealias Step =
         @Sendable (
-            _ worker: SharedWorker, _ rows: CSRRows, _ features: Int, _ model: ParameterPointer,
-            _ penalty: UnsafePointer<Float>?
+            _ worker: SharedWorker, _ rows: CSRRows, _ interceptIndex: Int, _ model: ParameterPointer,
+            _ penaltyWeights: UnsafePointer<Float>?
         ) -> ProblemStep
 
     let data: SparseDataset
     let outputs: Int
     let hasIntercept: Bool
+    /// The second derivative of a row's loss along one prediction.
     let curvature: Float
     let penaltyCurvature: Float
     /// How the penalty is divided among the rows; nil without a penalty.
@@ -38,7 +39,8 @@ internal import Platform
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
-    /// The rows with remapped feature indices. The values and labels are shared with the original data.
+    /// The rows with remapped feature indices, for a `wide` model that also holds the workers' copies. `names` maps a
+    /// frequent feature to one worker's copy. The values and labels are shared with the original data.
     @safe private final class Renamed: RenamedRows {
         private let source: LinearFeatures
         private let rows: CSRRows
@@ -66,9 +68,10 @@ internal import Platform
 
         func prefetch(_ row: Int, later: Int) {
             unsafe prefetchForReading(rows.rowOffsets + later)
-            for end in row...row + 1 {
-                unsafe prefetchForReading(rows.indices + rows.rowOffsets[end])
-                unsafe prefetchForWriting(indices.pointer + rows.rowOffsets[end])
+            // The beginning and the end of the row.
+            for boundary in row...row + 1 {
+                unsafe prefetchForReading(rows.indices + rows.rowOffsets[boundary])
+                unsafe prefetchForWriting(indices.pointer + rows.rowOffsets[boundary])
             }
         }
 
@@ -85,9 +88,9 @@ internal import Platform
             let renamed = unsafe CSRRows(
                 rowOffsets: rows.rowOffsets, indices: indices.pointer, values: rows.values, labels: rows.labels,
                 rowCount: rows.rowCount)
+            let interceptIndex = unsafe source.hasIntercept ? Int(names[UInt32(features)]) : features
             return unsafe source.step(
-                worker, renamed, source.hasIntercept ? Int(names[UInt32(features)]) : features, model.pointer,
-                penalty == nil ? nil : weights.pointer)
+                worker, renamed, interceptIndex, model.pointer, penalty == nil ? nil : weights.pointer)
         }
     }
 }

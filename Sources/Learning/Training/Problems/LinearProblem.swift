@@ -15,6 +15,7 @@ package final class LinearProblem: MinibatchProblem {
     let test: SparseDataset?
     let steepestRow = SteepestRow()
     private let cachedPenalty = Locked<SparsePenalty?>(nil)
+    /// Caches `largestCurvature`, whose result is itself optional.
     private let sampledCurvature = Locked<Double??>(nil)
 
     /// The labels must suit the objective: -1 and +1 for classification.
@@ -38,6 +39,7 @@ package final class LinearProblem: MinibatchProblem {
     /// 1 / (4 (mean norm(x)^2 + l2)): a quarter of the step size that would fit an average row exactly.
     package var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
 
+    /// Never 0, because the step sizes divide by it.
     private var meanRowNormSquared: Double {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
     }
@@ -73,20 +75,20 @@ package final class LinearProblem: MinibatchProblem {
     }
 
     package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
-        func evaluator(_ data: SparseDataset) throws(InputError) -> LinearEvaluator {
+        func makeLinearEvaluator(_ data: SparseDataset) throws(InputError) -> LinearEvaluator {
             try LinearEvaluator(data: data, objective: objective, features: train.featureCount)
         }
-        func evaluate(_ rows: LinearEvaluator) -> DatasetEvaluator.Evaluate {
+        func evaluate(_ evaluator: LinearEvaluator) -> DatasetEvaluator.Evaluate {
             { x, figures in
                 SharedParameters.reading(x) {
-                    rows.evaluate(
+                    evaluator.evaluate(
                         $0, team: team, withAUC: figures.contains(.auc), onSample: figures.contains(.sample))
                 }
             }
         }
-        let onTrain = try evaluator(train)
+        let onTrain = try makeLinearEvaluator(train)
         return DatasetEvaluator(
-            train: evaluate(onTrain), test: try test.map(evaluator).map(evaluate),
+            train: evaluate(onTrain), test: try test.map(makeLinearEvaluator).map(evaluate),
             gradient: { x, sum throws(InputError) in
                 try SharedParameters.reading(x) { x throws(InputError) in
                     try onTrain.gradient(of: x, team: team, into: &sum)
@@ -118,20 +120,16 @@ package final class LinearProblem: MinibatchProblem {
     package func values(ofColumn column: String?) throws(InputError) -> [Float] { try train.values(ofColumn: column) }
 
     package var summary: ProblemSummary {
-        func size(_ data: SparseDataset) -> ProblemSummary.Rows {
-            ProblemSummary.Rows(
-                name: data.name, rows: data.rowCount, features: data.featureCount, nonzeros: data.nonzeroCount)
-        }
-        return ProblemSummary(
-            objective: objective.loss.rawValue, l2: objective.l2, intercept: objective.intercept, train: size(train),
-            test: test.map(size))
+        ProblemSummary(
+            objective: objective.loss.rawValue, l2: objective.l2, intercept: objective.intercept,
+            train: train.recordSummary, test: test?.recordSummary)
     }
-
 }
 
 extension LinearProblem: InPlaceProblem {
     var outputCount: Int { 1 }
     var parametersPerRow: Double { Double(train.nonzeroCount) / Double(max(1, rowCount)) }
+    /// The bound c of `automaticStepSize`.
     private var lossCurvature: Float { objective.loss == .logistic ? 0.25 : 1 }
 
     var sparseFeatures: (any SparseFeatures)? {
@@ -168,7 +166,7 @@ extension LinearProblem: InPlaceProblem {
         }
     }
 
-    /// `LinearBatch` also stores the targets.
+    /// For each row, its derivative and the target that `LinearBatch` stores.
     func scratchCount(rows: Int) -> Int { 2 * rows }
 
     func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)? {
@@ -225,6 +223,7 @@ extension LinearStep: @unsafe RowStep, @unsafe SharedRowStep {
                 unsafe addProductAtomically(scale, value, to: model + j)
             }
         }
+        // The index is negative if the model has no intercept.
         if unsafe interceptIndex >= 0 { unsafe addProductAtomically(scale, 1, to: model + interceptIndex) }
     }
 
@@ -295,7 +294,8 @@ private final class LinearGradients: MinibatchGradients {
         return unsafe parameters.withUnsafeBufferPointer { parameters in
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 var isFinite = true
-                if totals.count > 0 {
+                let sumsInDouble = totals.count > 0
+                if sumsInDouble {
                     unsafe totals.pointer.update(repeating: 0, count: totals.count)
                     let step = unsafe problem.step(on: parameterPointer(parameters.baseAddress!))
                     for i in chosen.indices {
@@ -325,7 +325,7 @@ private final class LinearGradients: MinibatchGradients {
 }
 
 extension SparseDataset {
-    /// Throws unless all labels are -1 or +1. Rows that `binary` has mapped are not read again.
+    /// Throws unless all labels are -1 or +1. If `classes` is set, `binary` has already mapped the labels to these.
     func requireSigns() throws(InputError) {
         guard classes == nil, let row = (0..<rowCount).first(where: { unsafe abs(rows.labels[$0]) != 1 }) else {
             return
@@ -343,6 +343,7 @@ extension SparseDataset {
     package func values(ofColumn column: String?) throws(InputError) -> [Float] {
         let rows = unsafe self.rows
         guard let column else { return (0..<rowCount).map { unsafe rows.labels[$0] } }
+        // A part that is no number becomes 0, which the guard refuses.
         let ends = column.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
         let (low, high) = (ends[0], ends[ends.count - 1])
         guard ends.count <= 2, 1 <= low, low <= high, high <= featureCount else {
@@ -350,14 +351,16 @@ extension SparseDataset {
                 at: .partition, found: "column \"\(column)\"",
                 expected: "a feature from 1 to \(featureCount), or several such as 2-5")
         }
+        let isSingleFeature = ends.count == 1
         let first = UInt32(low)
         let last = UInt32(high)
         return (0..<rowCount).map { row in
             let nonzeros = unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1]
+            // A row's indices ascend, and are counted from 0.
             guard let k = nonzeros.first(where: { unsafe rows.indices[$0] + 1 >= first }),
                 case let feature = unsafe rows.indices[k] + 1, feature <= last
             else { return 0 }
-            return unsafe ends.count == 1 ? rows.values[k] : Float(feature)
+            return unsafe isSingleFeature ? rows.values[k] : Float(feature)
         }
     }
 }

@@ -58,27 +58,30 @@ struct LinearRows: Sendable {
     var columns: Int { features + (hasIntercept ? 1 : 0) }
     /// The number of parameters with a penalty. They come first in the model.
     var weightCount: Int { features * outputs }
-    /// The largest second derivative of the loss with respect to the scores. The hinge loss has no such bound, and gets
-    /// the value 1.
+    /// The largest second derivative of the loss with respect to the scores: 1/2 for softmax, 1/4 for the logistic loss
+    /// and 1 for the squared loss. The hinge loss has no such bound, and gets the value 1.
     var curvature: Double {
-        if loss == nil { return 0.5 }
+        if isSoftmax { return 0.5 }
         return loss == .logistic ? 0.25 : 1
     }
 
-    var predictsProbabilities: Bool { loss == nil || loss == .logistic }
+    var isSoftmax: Bool { loss == nil }
+    var predictsProbabilities: Bool { isSoftmax || loss == .logistic }
 
     /// Whether at least 80% of a sample of the rows belong to one class.
     var hasDominantClass: Bool {
         guard loss != .squared else { return false }
-        let sample = min(count, 1_021)
-        var counts: [Float?: Int] = [:]
-        for row in (0..<sample).map({ $0 * count / sample }) {
-            counts[sparse?.label(ofRow: row) ?? dense?.label(ofRow: row), default: 0] += 1
+        let sampledRows = min(count, 1_021)
+        var rowsByLabel: [Float?: Int] = [:]
+        for row in (0..<sampledRows).map({ $0 * count / sampledRows }) {
+            let label: Float? = sparse?.label(ofRow: row) ?? dense?.label(ofRow: row)
+            rowsByLabel[label, default: 0] += 1
         }
-        return counts.values.contains { 5 * $0 >= 4 * sample }
+        return rowsByLabel.values.contains { 100 * $0 >= 80 * sampledRows }
     }
 
-    /// The index in the model of a column's parameter for score k.
+    /// The index in the model of a column's parameter for score k. A model on dense rows stores its weights score by
+    /// score, and one on sparse rows column by column. In both, the K intercepts come last.
     @inline(__always) func parameter(_ column: Int, _ k: Int) -> Int {
         isDense && column < features ? k &* features &+ column : column &* outputs &+ k
     }
@@ -139,7 +142,8 @@ struct LinearRows: Sendable {
     let outputs: AtomicDoubles
     /// Scratch space for the caller: 2 K numbers.
     let scratch: AtomicDoubles
-    private let compressed: CSRRows?
+    /// Nil if the rows are dense.
+    private let sparseRows: CSRRows?
     private let labels: UnsafePointer<Float>
     /// The values of a dense row, which may be stored as bytes or packed.
     private let unpacked: PageBuffer<Float>
@@ -149,14 +153,14 @@ struct LinearRows: Sendable {
         outputs = try AtomicDoubles(count: rows.outputs)
         scratch = try AtomicDoubles(count: 2 * rows.outputs)
         unpacked = try PageBuffer(count: rows.dense == nil ? 0 : rows.features)
-        unsafe compressed = unsafe rows.sparse?.rows
+        unsafe sparseRows = unsafe rows.sparse?.rows
         unsafe labels = unsafe rows.sparse?.rows.labels ?? rows.dense!.labelPointer
     }
 
     @inline(__always) func load(_ index: Int) -> LinearRow {
         let features = rows.features
         let intercept = rows.hasIntercept
-        guard let data = unsafe compressed else {
+        guard let data = unsafe sparseRows else {
             unsafe rows.dense!.copyRow(index, into: unpacked.pointer)
             return unsafe LinearRow(nil, unpacked.pointer, count: features, features: features, intercept: intercept)
         }
@@ -176,6 +180,7 @@ struct LinearRows: Sendable {
         case .hinge: outputs[0] = HingeLoss.derivative(outputs[0], label)
         case .squared: outputs[0] = SquaredLoss.derivative(outputs[0], label)
         case nil:
+            // Softmax: the probabilities, minus 1 at the label. Subtracting the largest score prevents an overflow.
             var largest = outputs[0]
             var sum = 0.0
             for k in 0..<rows.outputs { largest = max(largest, outputs[k]) }

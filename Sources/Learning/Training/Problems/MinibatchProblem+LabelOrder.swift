@@ -10,10 +10,10 @@ extension MinibatchProblem {
             zip(labels, labels[distance...]).count { $0 == $1 }
                 + zip(labels[(labels.count - distance)...], labels).count { $0 == $1 }
         }
-        // Estimates the matches expected by chance from rows half the data set apart. Sorted rows give a lower
-        // estimate.
+        // Rows that are half the data set apart match by chance, or less often if they are sorted.
         let chanceMatches = matches(labels.count / 2)
         // Neighbours must match in more than half of the rows that chance leaves unmatched.
-        return chanceMatches < labels.count && 2 * matches(1) > labels.count + chanceMatches
+        let unmatched = labels.count - chanceMatches
+        return unmatched > 0 && 2 * (matches(1) - chanceMatches) > unmatched
     }
 }

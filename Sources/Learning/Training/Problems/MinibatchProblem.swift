@@ -6,8 +6,8 @@ public import Losses
 public import Measurement
 public import Platform
 
-/// A training problem: an objective on training rows, and optional test rows. The objective is f(x) = (1/M) sum_m F(x;
-/// row m) + penalty (equation 1.1 of the book).
+/// A training problem: an objective on training rows, and optional test rows.
+/// The objective is f(x) = (1/M) sum_m F(x; row m) + penalty (equation 1.1 of the book). L is its largest curvature.
 public protocol MinibatchProblem: Sendable {
     /// d, the length of x; at least 1.
     var parameterCount: Int { get }
@@ -103,7 +103,7 @@ public protocol MinibatchGradients: AnyObject, Sendable {
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool
 }
 
-/// Evaluates parameters between the segments of a run.
+/// Evaluates parameters while the training pauses.
 public protocol ProblemEvaluator: AnyObject {
     /// Computes the requested metrics at x, and the penalty.
     ///
@@ -137,7 +137,8 @@ extension ProblemEvaluator {
 }
 
 extension EvaluationFigures {
-    /// Like `sample`, but for the test rows. Only the library's own problems know it.
+    /// Evaluates only a sample of the test rows, as `sample` does for the training rows. Only the library's own
+    /// problems know this flag.
     package static var testSample: EvaluationFigures { EvaluationFigures(rawValue: 32) }
 }
 
@@ -153,7 +154,7 @@ final class DatasetEvaluator: ProblemEvaluator {
     private let train: Evaluate
     private let test: Evaluate?
     private let gradient: (Span<Float>, inout [Double]) throws(InputError) -> Void
-    private let layOut: () throws(InputError) -> Void
+    private let reserveGradient: () throws(InputError) -> Void
     private let penalty: (Span<Float>) -> Double
     private let norm: Norm?
     /// How often the rows were evaluated.
@@ -168,16 +169,16 @@ final class DatasetEvaluator: ProblemEvaluator {
         self.train = train
         self.test = test
         self.gradient = gradient
-        layOut = layOutGradient
+        reserveGradient = layOutGradient
         self.penalty = penalty
         self.norm = norm
     }
 
-    func layOutGradient() throws(InputError) { try layOut() }
+    func layOutGradient() throws(InputError) { try reserveGradient() }
 
     func layOutNorm(parameterCount: Int) throws(InputError) {
         if let norm { return try norm.layOut() }
-        try layOut()
+        try reserveGradient()
         try MemoryCount.add(MemoryLayout<Double>.stride, times: parameterCount)
     }
 
@@ -192,6 +193,7 @@ final class DatasetEvaluator: ProblemEvaluator {
         if !figures.isDisjoint(with: [.training, .heldOut]) { evaluations += 1 }
         // If there are test rows, the AUC is computed only on the test rows.
         let onTrain = test == nil ? figures : figures.subtracting(.auc)
+        // The closures know only the flag `sample`, so it stands for `testSample` on the test rows.
         let onTest = figures.contains(.testSample) ? figures.union(.sample) : figures.subtracting(.sample)
         return (
             figures.contains(.training) ? train(parameters, onTrain) : nil,

@@ -17,23 +17,24 @@ struct NetworkCurvature {
     private let ofLongestRow: Double
 
     init(_ network: MultilayerPerceptron, _ rows: LinearRows) throws(InputError) {
-        let units = Double(network.hidden.reduce(0, +))
-        var outputs = 0.0
+        let hiddenUnits = Double(network.hidden.reduce(0, +))
+        let largestSquaredOutput: Double = network.activation == .tanh ? 1 : .infinity
+        var hiddenNormsSquared = 0.0
         var sum = 0.0
         var squares = 0.0
         var largest = 0.0
         try rows.forEachRow { _, row in
-            let length = row.normSquared
-            // The squared norm of all hidden outputs. A tanh unit contributes at most 1.
-            let hidden = units * min(length / Double(rows.columns), network.activation == .tanh ? 1 : .infinity)
-            outputs += hidden
-            sum += length + hidden
-            squares += (length + hidden) * (length + hidden)
-            largest = max(largest, length + hidden)
+            let inputNormSquared = row.normSquared
+            let hiddenNormSquared = hiddenUnits * min(inputNormSquared / Double(rows.columns), largestSquaredOutput)
+            let curvature = inputNormSquared + hiddenNormSquared
+            hiddenNormsSquared += hiddenNormSquared
+            sum += curvature
+            squares += curvature * curvature
+            largest = max(largest, curvature)
         }
         // The outputs of ReLUs are positive, so about 1 / pi of their squared norm lies in one direction that all rows
         // share.
-        ofAllRows = try RowSample(rows).largestEigenvalue + outputs / Double(rows.count) / .pi + network.l2
+        ofAllRows = try RowSample(rows).largestEigenvalue + hiddenNormsSquared / Double(rows.count) / .pi + network.l2
         ofSingleRows = squares / sum
         ofLongestRow = largest
     }

@@ -24,7 +24,7 @@ public struct ProblemCapabilities: Sendable {
     var networkCurvature: (@Sendable () throws(InputError) -> NetworkCurvature)?
     /// Computes the largest curvature of a single row's loss; nil if gradients are bounded.
     var steepestRow: (@Sendable () throws(InputError) -> Double)?
-    /// Makes the same problem with reversed labels.
+    /// Makes the same problem with flipped labels: -y for a sign or a target y, and K - 1 - y for one of K classes.
     var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
     /// Makes the same problem without its intercept, whose parameters come last. Nil if it cannot do without one.
     var withoutIntercept: (@Sendable () throws(InputError) -> any MinibatchProblem)?
@@ -34,7 +34,7 @@ public struct ProblemCapabilities: Sendable {
     var operationsPerRow: Double?
     /// Frees the memory of training rows, which must never be read again.
     var releaseRows: (@Sendable (Range<Int>) -> Void)?
-    /// Computes the loss of the best constant prediction, on the training rows or on those that evaluations report.
+    /// Computes the loss of the best constant prediction: on the training rows, or else on the test rows, if any.
     var constantLoss: (@Sendable (_ isOnTrainingRows: Bool) -> Double)?
     /// The probabilities with which rows are drawn, if they are not equal.
     var rowDistribution: AliasTable?
@@ -48,6 +48,8 @@ public struct ProblemCapabilities: Sendable {
     var figures: [AlgorithmFigure] = []
 }
 
+// In the calls below, a loss of nil stands for softmax.
+
 extension LinearProblem {
     package var capabilities: ProblemCapabilities {
         let rows = LinearRows(self, sparse: train, outputs: 1, loss: objective.loss)
@@ -57,7 +59,7 @@ extension LinearProblem {
             flippingLabels: { [self] () throws(InputError) in
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(objective.loss, on: $0 ? nil : test) })
+            constantLoss: { [self] isOnTrain in train.constantLoss(objective.loss, on: isOnTrain ? nil : test) })
         if objective.loss != .squared {
             capabilities.checkLabels = { [self] () throws(InputError) in
                 try train.requireSigns()
@@ -84,7 +86,9 @@ extension SoftmaxProblem {
                 try SoftmaxProblem(
                     l2: objective.l2, intercept: objective.intercept, train: train.relabelled { lastClass - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(nil, classes: objective.classes, on: $0 ? nil : test) })
+            constantLoss: { [self] isOnTrain in
+                train.constantLoss(nil, classes: objective.classes, on: isOnTrain ? nil : test)
+            })
         if objective.intercept {
             capabilities.withoutIntercept = { [self] () throws(InputError) in
                 try SoftmaxProblem(l2: objective.l2, intercept: false, train: train)
@@ -110,8 +114,8 @@ extension DenseProblem {
             flippingLabels: { [self] () throws(InputError) in
                 try DenseProblem(network: network, train: train.relabelled { lastClass - $0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in
-                train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: $0 ? nil : test)
+            constantLoss: { [self] isOnTrain in
+                train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: isOnTrain ? nil : test)
             })
         capabilities.steepestRow = capabilities.linearRows.flatMap(steepestRow.of)
         if !isSoftmax && !network.hidden.isEmpty {
@@ -128,7 +132,7 @@ extension RatingsProblem {
         ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self, steepestRow: { [self] in steepestRating },
             releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in train.constantLoss(.squared, on: $0 ? nil : test) })
+            constantLoss: { [self] isOnTrain in train.constantLoss(.squared, on: isOnTrain ? nil : test) })
     }
 }
 
@@ -144,7 +148,7 @@ extension MinibatchProblem {
         if let known = capabilities.operationsPerRow ?? capabilities.layers?.operationsPerRow { return known }
         let rows = summary.train
         let intercept = summary.intercept ? 1.0 : 0
-        let outputs = (Double(parameterCount) / max(1, Double(rows.features) + intercept)).rounded(.up)
-        return 4 * outputs * (Double(rows.nonzeros) / Double(rows.rows) + intercept)
+        let parametersPerFeature = (Double(parameterCount) / max(1, Double(rows.features) + intercept)).rounded(.up)
+        return 4 * parametersPerFeature * (Double(rows.nonzeros) / Double(rows.rows) + intercept)
     }
 }

@@ -9,21 +9,24 @@ internal import Platform
 /// sample are stored, so the cost does not depend on the number of features.
 struct RowSample {
     /// The approximate number of nonzeros in the sample. The sample has between 256 and 4,096 rows.
-    private static let values = 1 << 16
-    private static let iterations = 16
+    private static let targetNonzeros = 1 << 16
+    private static let powerIterations = 17
+    /// The approximate number of nonzeros that a thread takes at a time.
+    private static let nonzerosPerBlock = 4_096
 
     /// Where each row begins in `entries`, and where the last one ends.
     private var starts = [0]
     private var entries: [(column: Int, value: Double)] = []
     private var columnCount = 0
+    private var rowCount: Int { starts.count - 1 }
     /// The share of the rows that have the most frequent label.
     let largestClassShare: Double
 
     init(_ rows: LinearRows) throws(InputError) {
         let reader = try RowReader(rows)
         // Estimate the length of a row from 16 of them.
-        let perRow = (0..<16).reduce(1) { $0 + reader.load($1 * rows.count / 16).count } / 16
-        let count = min(rows.count, max(256, min(4_096, Self.values / max(1, perRow))))
+        let rowLength = (0..<16).reduce(1) { $0 + reader.load($1 * rows.count / 16).count } / 16
+        let count = min(rows.count, max(256, min(4_096, Self.targetNonzeros / max(1, rowLength))))
         var numbers = ColumnNumbers()
         var labels: [Float: Int] = [:]
         for index in (0..<count).lazy.map({ $0 * rows.count / count }) {
@@ -38,12 +41,12 @@ struct RowSample {
         largestClassShare = Double(labels.values.max() ?? 0) / Double(count)
     }
 
-    var meanNormSquared: Double { entries.reduce(0) { $0 + $1.value * $1.value } / Double(starts.count - 1) }
+    var meanNormSquared: Double { entries.reduce(0) { $0 + $1.value * $1.value } / Double(rowCount) }
 
     /// Scales each column so that the mean of its squares is 1.
     mutating func normaliseColumns() {
         var squares = [Double](repeating: 0, count: columnCount)
-        for (column, value) in entries { squares[column] += value * value / Double(starts.count - 1) }
+        for (column, value) in entries { squares[column] += value * value / Double(rowCount) }
         for index in entries.indices { entries[index].value /= squares[entries[index].column].squareRoot() }
     }
 
@@ -54,25 +57,26 @@ struct RowSample {
         var vector = (0..<columnCount).map { _ in stream.nextUnitDouble() }
         var eigenvalue = 0.0
         let (columnStarts, byColumn) = transposed
-        for _ in 0...Self.iterations {
-            let products = Blocks.elements(of: starts.count - 1, length: 1 + 4_096 * starts.count / (entries.count + 1))
-            { row in
+        let rowsPerBlock = 1 + Self.nonzerosPerBlock * starts.count / (entries.count + 1)
+        let columnsPerBlock = 1 + Self.nonzerosPerBlock * columnCount / (entries.count + 1)
+        for _ in 0..<Self.powerIterations {
+            // With the rows as a matrix X, `products` is X vector, and `next` is X^T X vector.
+            let products = Blocks.elements(of: rowCount, length: rowsPerBlock) { row in
                 var product = 0.0
                 for k in starts[row]..<starts[row + 1] { product += entries[k].value * vector[entries[k].column] }
                 return product
             }
-            let sum = Blocks.elements(of: columnCount, length: 1 + 4_096 * columnCount / (entries.count + 1)) {
-                column in
+            let next = Blocks.elements(of: columnCount, length: columnsPerBlock) { column in
                 var sum = 0.0
                 for k in columnStarts[column]..<columnStarts[column + 1] {
                     sum += products[byColumn[k].row] * byColumn[k].value
                 }
                 return sum
             }
-            let length = sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
+            let length = next.reduce(0) { $0 + $1 * $1 }.squareRoot()
             guard length > 0 else { return 0 }
-            eigenvalue = length / Double(starts.count - 1)
-            vector = sum.map { $0 / length }
+            eigenvalue = length / Double(rowCount)
+            vector = next.map { $0 / length }
         }
         return eigenvalue
     }
@@ -84,7 +88,7 @@ struct RowSample {
         for column in 0..<columnCount { columnStarts[column + 1] += columnStarts[column] }
         var next = columnStarts
         var byColumn = Array(repeating: (row: 0, value: 0.0), count: entries.count)
-        for row in 0..<starts.count - 1 {
+        for row in 0..<rowCount {
             for (column, value) in entries[starts[row]..<starts[row + 1]] {
                 byColumn[next[column]] = (row, value)
                 next[column] += 1
@@ -105,7 +109,8 @@ private struct ColumnNumbers {
         if slots[place].column == column { return slots[place].number }
         slots[place] = (column, count)
         count += 1
-        if 4 * count > 3 * slots.count {
+        let isCrowded = 4 * count > 3 * slots.count
+        if isCrowded {
             let old = slots
             slots = Array(repeating: (column: -1, number: 0), count: 4 * old.count)
             for slot in old where slot.column >= 0 { slots[self.place(of: slot.column)] = slot }
@@ -113,6 +118,7 @@ private struct ColumnNumbers {
         return count - 1
     }
 
+    /// The slot that has `column`, or else the free slot for it.
     private func place(of column: Int) -> Int {
         // Fibonacci hashing.
         var place = Int((UInt64(column) &* 0x9E37_79B9_7F4A_7C15) >> 32) & (slots.count - 1)
@@ -128,8 +134,8 @@ extension LinearRows {
     /// treated as the logistic loss, which has a similar shape.
     func largestCurvature() throws(InputError) -> Double {
         let sample = try RowSample(self)
-        let alongScores: Double =
-            if loss == nil { min(0.5, sample.largestClassShare) } else if loss == .squared { 1 } else { 0.25 }
-        return alongScores * sample.largestEigenvalue + l2
+        let lossCurvature: Double =
+            if isSoftmax { min(0.5, sample.largestClassShare) } else if loss == .squared { 1 } else { 0.25 }
+        return lossCurvature * sample.largestEigenvalue + l2
     }
 }

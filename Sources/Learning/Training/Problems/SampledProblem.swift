@@ -24,7 +24,8 @@ extension SampledProblem {
 
 /// A problem in which each row uses few of the parameters.
 package protocol SparseRowsProblem: SampledProblem {
-    /// Like `sample`, but with parameters only for the features of the sample. `SparseSample` defines `neededGrowth`.
+    /// Like `sample`, but with parameters only for the features of the sample. `neededGrowth` is the factor by which
+    /// the sample must grow until rare features hardly matter.
     func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (problem: Self, neededGrowth: Double)?
 }
 
@@ -75,7 +76,8 @@ extension RatingsProblem: SampledProblem {
         try train.sample(share: share).map { RatingsProblem(shape, train: $0, test: $1, counts: $0.counts) }
     }
 
-    /// The same model on a `RatingsSample`, with parameters only for its users and items.
+    /// The same model on a `RatingsSample`, with parameters only for its users and items. `relativeDensity` is the
+    /// mean number of ratings per user or item, relative to that in the full data.
     package func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (
         problem: RatingsProblem, relativeDensity: Double
     )? {

@@ -13,6 +13,7 @@ package final class SoftmaxProblem: MinibatchProblem {
     package let objective: SoftmaxObjective
     let train: SparseDataset
     let test: SparseDataset?
+    /// Caches `largestCurvature`, whose result is itself optional.
     private let sampledCurvature = Locked<Double??>(nil)
     let penalty: SparsePenalty?
 
@@ -46,13 +47,17 @@ package final class SoftmaxProblem: MinibatchProblem {
     /// As for other losses on sparse rows: 1 / (4 (mean norm(x)^2 + l2)).
     package var automaticRowStepSize: Double { 1 / (4 * (meanRowNormSquared + objective.l2)) }
 
+    /// Never 0, because the step sizes divide by it.
     private var meanRowNormSquared: Double {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
     }
 
     package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
-        let (l2, weights) = (Float(objective.l2), train.featureCount * objective.classes)
-        return try unsafe RowGradients(of: self) { unsafe addScaled(into: $1, $0, scale: l2, count: weights) }
+        let l2 = Float(objective.l2)
+        let weightCount = train.featureCount * objective.classes
+        return try unsafe RowGradients(of: self) { x, gradient in
+            unsafe addScaled(into: gradient, x, scale: l2, count: weightCount)
+        }
     }
 
     package func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
@@ -98,6 +103,7 @@ package final class SoftmaxProblem: MinibatchProblem {
 
 extension SoftmaxProblem: InPlaceProblem {
     var outputCount: Int { objective.classes }
+    /// A feature has a parameter for each class, of which eight count as one.
     var parametersPerRow: Double {
         Double((objective.classes + 7) / 8 * train.nonzeroCount) / Double(max(1, rowCount))
     }
@@ -125,6 +131,7 @@ extension SoftmaxProblem: InPlaceProblem {
         let spread = penalty.map {
             SpreadPenalty(l2: Float(objective.l2), shares: $0, stepSize: Float(automaticRowStepSize))
         }
+        // The second derivative of the softmax loss is at most 1/2 in any direction.
         return try MergePeriod(
             train, outputs: objective.classes, intercept: objective.intercept, curvature: 0.5,
             perOutput: meanClassCurvature(classes: objective.classes), penalty: spread, replicas: replicas, rows: rows)
@@ -162,12 +169,14 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 @safe struct SoftmaxStep: SharedRowStep {
     private let rows: CSRRows
     private let model: ParameterPointer
+    /// Whether other threads may write the model at the same time.
     private let isShared: Bool
     private let objective: SoftmaxObjective
     private let features: Int
     /// The penalty weight of each feature j: M / n_j, where n_j of the M rows have the feature. Nil if steps do not
     /// apply the penalty.
     private let penalty: UnsafePointer<Float>?
+    /// The worker's random state for rounding the penalty.
     private let dither: UnsafeMutablePointer<UInt64>?
     private let classes: Int
     var weightPrefetch = WeightPrefetch()
@@ -220,7 +229,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         }
         let indices = unsafe rows.indices + start
         let values = unsafe rows.values + start
-        if start &+ count < weightPrefetch.end {
+        let canLookAhead = start &+ count < weightPrefetch.end
+        if canLookAhead {
             unsafe addClassProducts(
                 to: outputs, model, isShared: isShared, indices, values, count, classes: classes,
                 prefetching: indices + weightPrefetch.distance)
@@ -253,10 +263,10 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
                 derivatives, scale: scale, to: model, isShared: isShared, indices, values, count, classes: classes)
         }
         guard objective.intercept else { return }
-        for k in 0..<classes { unsafe addProduct(scale, derivatives[k], to: biases + k) }
+        for k in 0..<classes { unsafe addProduct(scale, derivatives[k], to: intercepts + k) }
     }
 
-    private var biases: ParameterPointer { unsafe model + features &* classes }
+    private var intercepts: ParameterPointer { unsafe model + features &* classes }
 
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let (start, count) = nonzeros(row)
@@ -274,7 +284,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
             }
         }
         guard objective.intercept else { return }
-        for k in 0..<classes { unsafe addProductAtomically(-stepSize, derivatives[k], to: biases + k) }
+        for k in 0..<classes { unsafe addProductAtomically(-stepSize, derivatives[k], to: intercepts + k) }
     }
 
     func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
@@ -287,6 +297,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         let (start, count) = nonzeros(row)
         unsafe markClassLines(marks, rows.indices + start, count, classes: classes)
         if objective.intercept {
+            // The intercepts lie where one more feature would have its weights.
             var intercept = UInt32(truncatingIfNeeded: features)
             unsafe markClassLines(marks, &intercept, 1, classes: classes)
         }

@@ -5,7 +5,8 @@ internal import Kernels
 internal import Losses
 internal import Platform
 
-/// A problem in which the gradient of a row is 0 except at a few coordinates.
+/// A problem in which the gradient of a row is 0 except in a few runs. A run is a range of adjacent parameters, such as
+/// those of one feature.
 protocol SparseRowProblem: InPlaceProblem, AnyObject {
     /// The maximum number of `ParameterRun`s in a row, and the maximum number of parameters.
     var largestRow: (runs: Int, parameters: Int) { get }
@@ -25,8 +26,9 @@ protocol SparseRowProblem: InPlaceProblem, AnyObject {
     var hasDensePart: Bool { get }
     /// The penalty that `addGradient` leaves out; nil if there is none.
     func makeRowPenalty() throws(InputError) -> RowPenalty?
-    /// The length of a feature's run, if the problem can compute a gradient from gathered parameters, which stay in the
-    /// cache. The intercept is a row's last run, and its length may be a multiple of this.
+    /// The length of a feature's run; nil unless the problem can compute a gradient from gathered parameters. These are
+    /// a compact copy of a minibatch's runs, which stays in the cache. The intercept is a row's last run, and its
+    /// length may be a multiple of this.
     var gatheredWidth: Int? { get }
     /// Like the other `addGradient`, with the same bits. `x` and `gradient` have only the rows' parameters.
     func addGradient(
@@ -48,25 +50,26 @@ extension SparseRowProblem {
     /// Room for the offsets of a data set with one row. The first is 0.
     let offsets: UnsafeMutablePointer<Int>
 
-    /// Adds the mean gradient at gathered parameters. `step` makes a step on one renumbered row. It finds its
-    /// intercept after `features` features, although further features may follow.
+    /// Adds the mean gradient at gathered parameters. `step` makes a step on one renumbered row, for a model whose
+    /// intercept has the given number.
     @inline(__always) func addGradient<Step: RowStep>(
-        in all: CSRRows, intercept: Bool, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
-        _ outputs: UnsafeMutablePointer<Float>, step: (CSRRows, _ features: Int, ParameterPointer) -> Step
+        in data: CSRRows, intercept: Bool, at x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
+        _ outputs: UnsafeMutablePointer<Float>, step: (CSRRows, _ interceptPlace: Int, ParameterPointer) -> Step
     ) -> Bool {
         let share = unsafe 1 / Float(chosen.count)
-        let features = unsafe all.rowOffsets[chosen[0] &+ 1] &- all.rowOffsets[chosen[0]]
+        // The intercept first occurs after the features of the first row.
+        let interceptPlace = unsafe data.rowOffsets[chosen[0] &+ 1] &- data.rowOffsets[chosen[0]]
         var indices = unsafe places
         var isFinite = true
         for i in unsafe 0..<chosen.count {
             let row = unsafe chosen[i]
-            let start = unsafe all.rowOffsets[row]
-            unsafe offsets[1] = all.rowOffsets[row &+ 1] &- start
-            let alone = unsafe CSRRows(
-                rowOffsets: offsets, indices: indices, values: all.values + start, labels: all.labels + row,
+            let start = unsafe data.rowOffsets[row]
+            unsafe offsets[1] = data.rowOffsets[row &+ 1] &- start
+            let singleRow = unsafe CSRRows(
+                rowOffsets: offsets, indices: indices, values: data.values + start, labels: data.labels + row,
                 rowCount: 1)
-            let model = unsafe step(alone, features, parameterPointer(x))
-            let sums = unsafe step(alone, features, atomics(gradient))
+            let model = unsafe step(singleRow, interceptPlace, parameterPointer(x))
+            let sums = unsafe step(singleRow, interceptPlace, atomics(gradient))
             if unsafe !addRowGradient(0, model, to: sums, outputs, share: share) { isFinite = false }
             unsafe indices += offsets[1] &+ (intercept ? 1 : 0)
         }
@@ -126,7 +129,8 @@ extension LinearProblem: SparseRowProblem {
         _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
         unsafe rows.addGradient(in: train.rows, intercept: objective.intercept, at: x, to: gradient, outputs) {
-            unsafe LinearStep(objective: objective, features: $1, rows: $0, model: $2, penaltyWeights: nil)
+            row, features, model in
+            unsafe LinearStep(objective: objective, features: features, rows: row, model: model, penaltyWeights: nil)
         }
     }
 }
@@ -140,7 +144,9 @@ extension SoftmaxProblem: SparseRowProblem {
         _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
         unsafe rows.addGradient(in: train.rows, intercept: objective.intercept, at: x, to: gradient, outputs) {
-            unsafe SoftmaxStep($0, features: $1, objective, on: $2, isShared: false, penalty: nil, dither: nil)
+            row, features, model in
+            unsafe SoftmaxStep(
+                row, features: features, objective, on: model, isShared: false, penalty: nil, dither: nil)
         }
     }
 
@@ -176,12 +182,14 @@ func addGradients<Step: RowStep>(
     _ row: Int, _ model: Step, to sums: Step, _ outputs: UnsafeMutablePointer<Float>, share: Float
 ) -> Bool {
     let isFinite = unsafe model.read(row, into: outputs)
+    // A step subtracts its step size times the gradient, so a negative step size adds it.
     unsafe sums.apply(row, outputs, stepSize: -share)
     return isFinite
 }
 
 extension RatingsProblem: SparseRowProblem {
     var storedRows: SparseDataset? { nil }
+    /// The factors and the bias of a user, and those of an item.
     var largestRow: (runs: Int, parameters: Int) { (4, 2 * shape.factors + 2) }
     var gatheredWidth: Int? { nil }
 

@@ -5,15 +5,15 @@ internal import Platform
 
 /// The largest curvature of one row's squared loss, norm(x)^2. It is cached, because it takes a pass over the rows.
 final class SteepestRow: Sendable {
-    private let known = Locked<Double?>(nil)
+    private let cached = Locked<Double?>(nil)
 
     /// Returns a function that computes the curvature; nil unless the loss is squared. Other losses have bounded
     /// gradients, so an overshoot does not enlarge the next step.
     func of(_ rows: LinearRows) -> (@Sendable () throws(InputError) -> Double)? {
         guard rows.loss == .squared else { return nil }
         return { [self] () throws(InputError) in
-            if let value = known.withLock({ $0 }) { return value }
-            let blocks = Blocks.map(of: rows.count, length: Blocks.usualLength / 8) { block in
+            if let value = cached.withLock({ $0 }) { return value }
+            let blockMaxima = Blocks.map(of: rows.count, length: Blocks.usualLength / 8) { block in
                 Result { () throws(InputError) in
                     let reader = try RowReader(rows)
                     defer { withExtendedLifetime(reader) {} }
@@ -21,8 +21,8 @@ final class SteepestRow: Sendable {
                 }
             }
             var largest = 0.0
-            for block in blocks { largest = max(largest, try block.get()) }
-            known.withLock { $0 = largest }
+            for maximum in blockMaxima { largest = max(largest, try maximum.get()) }
+            cached.withLock { $0 = largest }
             return largest
         }
     }

@@ -30,10 +30,11 @@ final class ProcessRanks: RankGroup {
     private var fabric: Fabric { local.fabric }
     private var workers: [RankWorker] { local.workers }
     private var group: ProcessGroup { layout.group }
+    private var hasBegun: Bool { local.schedule != nil }
     /// On process 0: the latest reports on the ranks of the other processes.
     private var reports: [Int: RankReport] = [:]
-    /// For each service thread: the CPU seconds that it used while the ranks ran, and the elapsed real seconds.
-    private var polling: [(seconds: Double, of: Double)]
+    /// For each process: the CPU seconds that its polling thread used while the ranks ran, and the elapsed seconds.
+    private var polling: [(onCore: Double, real: Double)]
     /// The CPUs to which each process is bound; nil if the processes of each machine have the same CPUs.
     private var bindings: [[Int]]?
     private var workersPerCPU = 0.0
@@ -47,11 +48,13 @@ final class ProcessRanks: RankGroup {
 
     var isLeader: Bool { group.isLeader }
 
+    /// Learns the row counts of all workers and the CPUs of all processes. Then frees the rows of remote workers, if
+    /// the run allows it.
     func fill() throws(InputError) {
         var message = ControlMessage()
         message.add(all: local.workerRows)
-        var all = try group.share(message)
-        local.workerRows = all.indices.flatMap { all[$0].takeAll(Int.self) }
+        var messages = try group.share(message)
+        local.workerRows = messages.indices.flatMap { messages[$0].takeAll(Int.self) }
         workersPerCPU = try layout.workersPerCPU(among: plan.run.workers, on: Affinity.ofCallingThread())
         bindings = try layout.bindings(on: Affinity.ofCallingThread())
         guard plan.run.releasesRows else { return }
@@ -101,17 +104,19 @@ final class ProcessRanks: RankGroup {
 
     /// If each process has its own file, the training metrics are averaged over the files.
     func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
-        let shared = wanted.intersection([.training, .gradient, .sample])
-        guard let shares = plan.run.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
+        let onTrainingRows = wanted.intersection([.training, .gradient, .sample])
+        // `sample` is no metric: it only says on which rows to evaluate.
+        let needsTrainingRows = !onTrainingRows.subtracting(.sample).isEmpty
+        guard let rowShares = plan.run.sharesOfFiles, needsTrainingRows else {
             return try local.evaluate(x, wanted)
         }
         var message = ControlMessage(Command.evaluate)
-        message.add(shared.rawValue)
+        message.add(onTrainingRows.rawValue)
         message.add(all: x)
         try group.broadcast(message)
         var evaluation = try local.evaluate(x, wanted)
         let parts = try group.gather(ControlMessage(evaluation.train, gradient: evaluation.gradient))
-        let mean = ControlMessage.mean(of: parts, weights: shares)
+        let mean = ControlMessage.mean(of: parts, weights: rowShares)
         (evaluation.train, evaluation.gradient) = mean
         return evaluation
     }
@@ -131,15 +136,13 @@ final class ProcessRanks: RankGroup {
             result.placement = ("by-process", cpusOfRanks.map { $0.count == 1 ? $0[0] : nil })
         }
         let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
-        result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
+        result.computeTrace = zip(workers, all).filter { worker, _ in !worker.isServer }.map(\.1.computeSeconds)
         if plan.recording.keptEvents > 0 {
             result.timeline = RankActivity.timeline(of: all.map(\.events), seconds: local.schedule?.reachedSeconds ?? 0)
         }
+        let computingRanks = plan.run.capabilities.isHosted ? nil : all
         result.figures +=
-            ProcessFigures(
-                layout, polling: polling, ranks: plan.run.capabilities.host == nil ? all : nil,
-                workersPerCPU: workersPerCPU
-            ).all
+            ProcessFigures(layout, polling: polling, ranks: computingRanks, workersPerCPU: workersPerCPU).all
         if workersPerCPU > 1 && result.variesBy == .threads { result.staleness.takesTurns = true }
     }
 
@@ -168,7 +171,7 @@ final class ProcessRanks: RankGroup {
     /// Resumes the local ranks, and returns when the ranks of all processes have paused. Until then, other processes
     /// may still write to this process's windows.
     private func advanceTogether(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
-        let before = (core: group.pollingSeconds, real: monotonicNanoseconds())
+        let before = (pollingSeconds: group.pollingSeconds, nanoseconds: monotonicNanoseconds())
         let outcome: Outcome
         var failure: (any Error)?
         do {
@@ -183,8 +186,8 @@ final class ProcessRanks: RankGroup {
             failure = error
         }
         let outcomes = try group.share(ControlMessage(outcome)).map { $0.first(Outcome.self) }
-        polling[group.process].seconds += group.pollingSeconds - before.core
-        polling[group.process].of += Double(monotonicNanoseconds() - before.real) / 1e9
+        polling[group.process].onCore += group.pollingSeconds - before.pollingSeconds
+        polling[group.process].real += Double(monotonicNanoseconds() - before.nanoseconds) / 1e9
         if outcomes.contains(.overflowed) {
             local.end()
             return .overflowed
@@ -193,7 +196,8 @@ final class ProcessRanks: RankGroup {
         // The failed process now sends its error, and `receive` throws it.
         if let failed = outcomes.firstIndex(of: .failed) { _ = try group.receive(from: failed) }
         // A server's clients never stop on their own, so the run is over when the server has ended.
-        if plan.pauses.pauser == .server && outcomes[layout.process(of: plan.run.workers)] == .ended { return .ended }
+        let serverRank = plan.run.workers
+        if plan.pauses.pauser == .server && outcomes[layout.process(of: serverRank)] == .ended { return .ended }
         return outcomes.contains(.paused) ? .paused : .ended
     }
 
@@ -216,20 +220,22 @@ final class ProcessRanks: RankGroup {
         }
     }
 
+    /// `takeReport` reads the same fields in the same order. `isLast` marks the report after the ranks have ended.
     private func addReport(to message: inout ControlMessage, isLast: Bool) {
         message.add(local.schedule?.reachedSeconds ?? 0)
         message.add(local.stop.isRequested)
         message.add(polling[group.process])
         // The windows need not be sent before the first step, because all processes still have the same ones.
-        if !isLast && local.schedule != nil { fabric.addWindows(to: &message) }
+        let isMidRun = !isLast && hasBegun
+        if isMidRun { fabric.addWindows(to: &message) }
         message.add(plan.ownWork)
         plan.counting?.addFindings(to: &message)
-        message.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
+        let hostState = isMidRun ? plan.run.capabilities.host?.exportState() : nil
+        message.add(all: hostState ?? [])
         let localWorkers = workers[fabric.localRanks]
         for worker in localWorkers {
-            let hasModel =
-                !isLast && plan.modelSource == (worker.isServer ? ActiveServerSource.self : WorkerMeanSource.self)
-            report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &message)
+            let isEvaluated = plan.modelSource == (worker.isServer ? ActiveServerSource.self : WorkerMeanSource.self)
+            report(of: worker, hasModel: !isLast && isEvaluated, isLast: isLast).add(to: &message)
             worker.addCounts(to: &message, isLast: isLast)
         }
         if isLast { message.add(all: localWorkers.residuals) }
@@ -241,21 +247,21 @@ final class ProcessRanks: RankGroup {
         local.schedule?.note(reached: seconds, modelled: seconds)
         if message.take(Bool.self) { local.stop.request() }
         polling[process] = message.take()
-        if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &message) }
+        if !isLast && hasBegun { fabric.takeWindows(of: ranks, from: &message) }
         plan.workElsewhere.withLock { $0[process] = message.take(RankPlan.Work.self) }
         try plan.counting?.takeFindings(from: &message)
-        if case let state = message.takeAll(UInt8.self), !state.isEmpty {
-            plan.run.capabilities.host?.importState(state)
-        }
+        let hostState = message.takeAll(UInt8.self)
+        if !hostState.isEmpty { plan.run.capabilities.host?.importState(hostState) }
         for worker in workers[ranks] {
             let report = RankReport(from: &message)
             reports[worker.rank] = report
             if worker.isServer { _ = unsafe worker.x.floats.update(fromContentsOf: report.model) }
             worker.takeCounts(from: &message, isLast: isLast)
         }
-        if isLast, case let residuals = message.takeAll(Double.self), !ranks.isEmpty {
-            workers[ranks.lowerBound].reported.residuals = residuals
-        }
+        guard isLast else { return }
+        // The residuals are summed over the process's ranks, and its first rank keeps that sum.
+        let residuals = message.takeAll(Double.self)
+        if !ranks.isEmpty { workers[ranks.lowerBound].reported.residuals = residuals }
     }
 }
 

@@ -9,7 +9,7 @@ internal import Messaging
 struct RankReport {
     let traffic: Communicator.AllTraffic?
     let coding: CodingTotals?
-    /// See `RankActivity.seconds`.
+    /// The real time that the rank's computations took, and the part of it for which the rank had a core.
     let seconds: (real: Double, onCore: Double)
     /// The rank's model x; empty unless it is evaluated.
     let model: [Float]
@@ -50,6 +50,7 @@ struct RankReport {
 extension RankWorker {
     /// Appends this rank's counters to the message. The final message also includes the algorithm's report.
     func addCounts(to message: inout ControlMessage, isLast: Bool) {
+        // `ended` is the number of steps that the rank has finished.
         message.add((ended, stoppedSteps, sawNonFinite))
         message.add(pauses.absence)
         message.add(unconvergedSteps)
@@ -79,17 +80,18 @@ extension Sequence<RankWorker> {
     }
 }
 
-/// Describes the processes of a run, and the CPU time that their service threads used.
+/// Describes the processes of a run, and the CPU time that their polling threads used.
 struct ProcessFigures {
     let all: [AlgorithmFigure]
 
-    /// `polling` has, for each process, the CPU seconds of its service thread and the elapsed real seconds. `ranks` is
+    /// `polling` has, for each process, the CPU seconds of its polling thread and the elapsed real seconds. `ranks` is
     /// nil if a host program computes the gradients. The ranks then sleep, so their CPU time is not meaningful.
-    init(_ layout: RankLayout, polling: [(seconds: Double, of: Double)], ranks: [RankReport]?, workersPerCPU: Double) {
-        func share(_ parts: [(Double, Double)]) -> Double {
-            parts.reduce(0) { $0 + $1.0 } / max(1e-9, parts.reduce(0) { $0 + $1.1 })
+    init(_ layout: RankLayout, polling: [(onCore: Double, real: Double)], ranks: [RankReport]?, workersPerCPU: Double) {
+        /// The sum of the parts, divided by the sum of the wholes. The lower bound avoids a division by 0.
+        func share(_ times: [(part: Double, whole: Double)]) -> Double {
+            times.reduce(0) { $0 + $1.part } / max(1e-9, times.reduce(0) { $0 + $1.whole })
         }
-        let core = share(polling.map { ($0.seconds, $0.of) })
+        let core = share(polling.map { (part: $0.onCore, whole: $0.real) })
         var all = [
             AlgorithmFigure("processes", layout.group.count, in: .exchange),
             AlgorithmFigure("ranksPerProcess", layout.ranksPerProcess, in: .exchange),
@@ -99,7 +101,7 @@ struct ProcessFigures {
                 isRemark: true),
         ]
         if let ranks {
-            let lost = share(ranks.map { ($0.seconds.real - $0.seconds.onCore, $0.seconds.real) })
+            let lost = share(ranks.map { (part: $0.seconds.real - $0.seconds.onCore, whole: $0.seconds.real) })
             all.append(
                 AlgorithmFigure(
                     "computeLostShare", lost, in: .exchange,

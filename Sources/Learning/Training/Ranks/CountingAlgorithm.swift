@@ -4,8 +4,8 @@
 internal import Messaging
 internal import Platform
 
-/// An algorithm whose progress is measured by counting its gradients, because the run cannot assume how many a step has
-/// or how stale they are.
+/// An algorithm whose progress is measured by counting its gradients, because the run cannot assume how many gradients
+/// a step has, or how stale they are.
 protocol CountingAlgorithm: MessageAlgorithm {
     var count: WorkCount { get }
     /// The number of scheduled steps in one round (`TrainingOptions.rounds`).

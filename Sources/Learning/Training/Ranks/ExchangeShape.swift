@@ -1,4 +1,5 @@
-// Describes what the ranks of an algorithm send.
+// Describes what the ranks of an algorithm send. The switch model, the cost model of the network, predicts the time of
+// a step from this description.
 
 internal import Compression
 public import SwitchModel
@@ -69,7 +70,7 @@ public struct ExchangeShape: Sendable {
 
     /// An exchange in which workers pull the model from a server, and push vectors of `elements` floats to it.
     static func server(_ pattern: Pattern? = nil, elements: Int) -> ExchangeShape {
-        var shape = ExchangeShape(name: "server", pattern: pattern, bytes: 4 * elements)
+        var shape = ExchangeShape(name: "server", pattern: pattern, bytes: MemoryLayout<Float>.size * elements)
         shape.hasServer = true
         return shape
     }
@@ -86,7 +87,7 @@ public struct ExchangeShape: Sendable {
     static func plain(
         _ name: String, _ pattern: Pattern?, elements: Int, workers: Int
     ) -> ExchangeShape {
-        var shape = ExchangeShape(name: name, pattern: pattern, bytes: 4 * elements)
+        var shape = ExchangeShape(name: name, pattern: pattern, bytes: MemoryLayout<Float>.size * elements)
         if let pattern {
             let chunks = VectorChunks(elements: elements, count: pattern.chunks(workers: workers))
             shape.programs = { _, _ in [PatternPrograms(pattern, workers: workers, chunks: chunks)] }

@@ -23,7 +23,9 @@ struct BatchSetup {
     /// The worker must outlive the step.
     let worker: SharedWorker
     let model: SharedParameters
+    /// Whether the step on each row includes a share of the L2 penalty.
     let spreadsPenalty: Bool
+    /// Whether each parameter is changed by one atomic operation, so that no write is lost.
     let isAtomic: Bool
 
     var writer: ChangeWriter { ChangeWriter(worker: worker, isAtomic: isAtomic) }
@@ -34,8 +36,8 @@ struct BatchSetup {
     unowned(unsafe) let worker: SharedWorker
     let isAtomic: Bool
 
-    /// Subtracts the parameters `atRead` from the `moved` ones. While the worker counts its writes, each change is
-    /// `countedWrite` instead.
+    /// Turns the parameters `moved` into changes, by subtracting those `atRead`. While the worker measures how many
+    /// writes are lost, each change is the constant `countedWrite` instead.
     func makeChanges(_ moved: UnsafeMutablePointer<Float>, since atRead: UnsafePointer<Float>, count: Int) {
         guard unsafe worker.isCountingWrites else {
             return unsafe addScaled(into: moved, atRead, scale: -1, count: count)
@@ -67,6 +69,7 @@ struct BatchSetup {
 @inline(__always) func readBatch(_ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor) -> Int {
     let rows = unsafe worker.batchRows.pointer
     let size = worker.batchSize
+    // A `BatchStep` reads all rows together, once the minibatch is complete.
     let readsEachRow = worker.batchStep == nil
     var count = worker.pendingRows
     if count == 0 { worker.delay?.beginRead() }
@@ -83,7 +86,8 @@ struct BatchSetup {
     return count
 }
 
-/// Does the work between `readBatch` and `applyBatch`.
+/// Computes the changes of the worker's `BatchStep`, if it has one, and stalls if the worker is slowed down on purpose.
+/// Call it between `readBatch` and `applyBatch`.
 @inline(__always) func computeBatch(_ worker: SharedWorker, stepSize: Float) {
     if worker.batchStep?.compute(rowStepSize: stepSize / worker.fullBatch) == false { worker.sawNonFinite = true }
     if !worker.stallsInStep { worker.slowdown?.stall(step: worker.updates) }
@@ -93,7 +97,8 @@ struct BatchSetup {
 @inline(__always) func applyBatch(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
     if let batchStep = worker.batchStep { return batchStep.write() }
     let rows = unsafe worker.batchRows.pointer
-    let rowStepSize = stepSize * (worker.delay?.beginWrite() ?? 1) / worker.fullBatch
+    let stalenessFactor = worker.delay?.beginWrite() ?? 1
+    let rowStepSize = stepSize * stalenessFactor / worker.fullBatch
     for i in 0..<count { unsafe step.apply(rows[i], worker.derivatives(i, step), stepSize: rowStepSize) }
     worker.delay?.endWrite()
 }

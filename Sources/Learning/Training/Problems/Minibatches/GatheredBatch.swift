@@ -9,7 +9,7 @@ internal import Synchronization
 /// A small model with the features of one minibatch, and that minibatch with its features renumbered.
 @unsafe struct GatheredModel {
     let rows: CSRRows
-    /// The number of features that the table has room for. The dense parameters follow.
+    /// The number of features that `parameters` has room for. The dense parameters, which every row uses, follow.
     let features: Int
     let parameters: ParameterPointer
     /// The weights of `SparsePenalty`; nil if steps apply no penalty.
@@ -19,11 +19,12 @@ internal import Synchronization
 /// The loops of a `RowStep` over the first rows of a gathered model. They are closures, because the compiler would not
 /// specialise the methods of a generic class that is called through `BatchStep`.
 struct MinibatchLoops {
-    /// Returns false if a derivative is not finite.
+    /// Computes the rows' derivatives. Returns false if one is not finite.
     let read: (_ rows: Int) -> Bool
     /// The part of the step that all rows take together.
     var applyTogether: (_ rows: Int, _ stepSize: Float) -> Void = { _, _ in }
-    let apply: (_ some: Range<Int>, _ stepSize: Float) -> Void
+    /// The part of the step that each row takes by itself.
+    let apply: (_ rows: Range<Int>, _ stepSize: Float) -> Void
 }
 
 extension MinibatchLoops {
@@ -51,6 +52,7 @@ extension MinibatchLoops {
     private static let mostSerials: UInt64 = 1 << 30
 
     private let data: CSRRows
+    /// The shared model: a table with `width` parameters for each feature, and `denseCount` that every row uses.
     private let table, dense: ParameterPointer
     private let penaltyWeights: UnsafePointer<Float>?
     private let width, denseCount: Int
@@ -63,9 +65,10 @@ extension MinibatchLoops {
     /// For each feature of the gathered model, the feature of the shared model and its weight in the penalty.
     private let features: PageBuffer<UInt32>
     private let gatheredWeights: PageBuffer<Float>
-    /// A hash table whose size is a power of two. A cell has the last feature that fell into it, and in its low 32 bits
-    /// that feature's serial number: `firstSerial` plus its place in `features`. So a new minibatch need not clear it.
+    /// A hash table from a feature to its place in `features`. Its size is a power of two. A cell's high 32 bits are
+    /// the last feature that fell into it. Its low 32 bits are that feature's serial number: `firstSerial` + its place.
     private let cells: PageBuffer<UInt64>
+    /// Exceeds the serial numbers of all earlier minibatches, so a new minibatch need not clear `cells`.
     private var firstSerial: UInt64 = 1
     /// The gathered parameters as they were read, and those that the step moves. `compute` subtracts the former from
     /// the latter.
@@ -79,9 +82,11 @@ extension MinibatchLoops {
     /// `makeLoops` makes the worker's step on the gathered model.
     init(_ shape: TableShape, _ setup: BatchSetup, makeLoops: (GatheredModel) -> MinibatchLoops) throws(InputError) {
         let rows = min(setup.worker.batchSize, shape.rows.rowCount)
+        // The buffers have room for the worst case. Only the part that a usual minibatch needs is touched in advance.
         let nonzeros = rows.multiplied(by: shape.rows.longestRow)
         let usualNonzeros = min(nonzeros, 4 * rows * shape.nonzerosPerRow)
-        // Either each feature has its own cell, or there are more features than nonzeros. Both bound the copies.
+        // A nonzero gathers at most one feature. If the data has fewer features, each has its own cell, and so is
+        // gathered at most once.
         let capacity = min(nonzeros, shape.rows.featureCount)
         let usualFeatures = min(capacity, usualNonzeros)
         let cellCount = min(shape.rows.featureCount, max(Self.fewestCells, nonzeros))
@@ -101,7 +106,8 @@ extension MinibatchLoops {
         values = try PageBuffer(count: nonzeros, touching: usualNonzeros)
         features = try PageBuffer(count: capacity + 1, touching: usualFeatures)
         gatheredWeights = try PageBuffer(count: capacity, touching: usualFeatures)
-        cells = try PageBuffer(count: 1 << (Int.bitWidth - max(1, cellCount - 1).leadingZeroBitCount))
+        let cellIndexBits = Int.bitWidth - max(1, cellCount - 1).leadingZeroBitCount
+        cells = try PageBuffer(count: 1 << cellIndexBits)
         atRead = try PageBuffer(count: denseStart + denseCount, touching: usualFeatures * width + denseCount)
         changes = try PageBuffer(count: denseStart + denseCount, touching: usualFeatures * width + denseCount)
 
@@ -117,7 +123,7 @@ extension MinibatchLoops {
     func read(_ rows: UnsafeBufferPointer<Int>) {
         unsafe renumber(rows)
         let (atRead, changes) = unsafe (atRead.pointer, changes.pointer)
-        unsafe forEachRun { shared, first, count in
+        unsafe forEachRange { shared, first, count in
             var j = 0
             while j &+ 8 <= count {
                 let values = unsafe loadEight(shared: shared + j)
@@ -160,11 +166,12 @@ extension MinibatchLoops {
                 let feature = unsafe data.indices[k]
                 let cell = unsafe cells + (Int(feature) & mask)
                 let key = UInt64(feature) &<< 32 | firstSerial
-                // The difference is huge if the cell has another feature, or is from an earlier minibatch. So no branch
-                // depends on whether the feature is new, which nothing could predict.
+                // If this minibatch has put the feature into the cell, the difference is its place. Otherwise it is
+                // huge, and `min` picks the next free place. A branch on that would be unpredictable.
                 let knownPlace = unsafe cell.pointee &- key
                 let place = min(knownPlace, gathered)
                 unsafe cell.pointee = key &+ place
+                // This fills the next free place in any case. Only a new feature keeps it.
                 unsafe features[Int(truncatingIfNeeded: gathered)] = feature
                 unsafe indices[end] = UInt32(truncatingIfNeeded: place)
                 unsafe values[end] = data.values[k]
@@ -201,12 +208,15 @@ extension MinibatchLoops {
         }
         let featuresPerRow = (featureCount &+ rowCount &- 1) / rowCount
         let densePerRow = (denseCount &+ rowCount &- 1) / rowCount
-        for first in stride(from: 0, to: rowCount, by: 4) {
-            func share(_ each: Int, of all: Int) -> Range<Int> {
-                min(all, first &* each)..<min(all, (first &+ 4) &* each)
+        for firstRow in stride(from: 0, to: rowCount, by: 4) {
+            /// The part of `0..<total` that falls to these four rows.
+            func part(of total: Int, perRow: Int) -> Range<Int> {
+                min(total, firstRow &* perRow)..<min(total, (firstRow &+ 4) &* perRow)
             }
-            prefetchShared(features: share(featuresPerRow, of: featureCount), dense: share(densePerRow, of: denseCount))
-            loops.apply(share(1, of: rowCount), stepSize)
+            prefetchShared(
+                features: part(of: featureCount, perRow: featuresPerRow),
+                dense: part(of: denseCount, perRow: densePerRow))
+            loops.apply(part(of: rowCount, perRow: 1), stepSize)
         }
     }
 
@@ -226,19 +236,19 @@ extension MinibatchLoops {
 
     func write() {
         let (changes, writer) = unsafe (changes.pointer, writer)
-        unsafe forEachRun { shared, first, count in unsafe writer.add(changes + first, to: shared, count: count) }
+        unsafe forEachRange { shared, first, count in unsafe writer.add(changes + first, to: shared, count: count) }
     }
 
     /// Calls `body` for the dense parameters and for those of each feature. They are at `shared` in the shared model,
     /// and begin at `first` in the gathered one.
-    @inline(__always) private func forEachRun(_ body: (_ shared: ParameterPointer, _ first: Int, _ count: Int) -> Void)
-    {
+    @inline(__always)
+    private func forEachRange(_ body: (_ shared: ParameterPointer, _ first: Int, _ count: Int) -> Void) {
         let (features, featureCount, table) = unsafe (features.pointer, featureCount, table)
         @inline(__always) func visit(width: Int) {
             for k in 0..<featureCount { unsafe body(table + Int(features[k]) &* width, k &* width, width) }
         }
         unsafe body(dense, denseStart, denseCount)
-        // With a constant width, the compiler removes the loops over a run.
+        // With a constant width, the compiler removes the loops in `body`.
         switch width {
         case 1: visit(width: 1)
         case 16: visit(width: 16)

@@ -1,4 +1,4 @@
-// Decides whether a worker gathers the parameters of its minibatches. The coordinator's thread uses this code.
+// Decides whether a worker gathers each minibatch's parameters into a private copy. Runs on the coordinator's thread.
 
 internal import DataRows
 internal import Kernels
@@ -30,6 +30,7 @@ struct TableShape {
         }
         let sampled = min(worker.batchSize, rows.rowCount, Self.mostSampledRows)
         let data = unsafe rows.rows
+        // The cache line of each nonzero in a typical minibatch. Gathering accesses each distinct line only once.
         let lines = (0..<sampled).flatMap { place in
             let row = place * rows.rowCount / sampled
             return unsafe (data.rowOffsets[row]..<data.rowOffsets[row + 1]).map {

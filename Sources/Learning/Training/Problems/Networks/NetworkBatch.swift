@@ -1,4 +1,5 @@
-// Takes the step of a minibatch on a network with sparse rows. Each worker's thread has its own instance.
+// Takes the step of a minibatch on a network with sparse rows. The network's "table" has the first layer's weights for
+// each feature, and its "dense part" has all other parameters. Each worker's thread has its own instance.
 
 internal import DataRows
 internal import Kernels
@@ -8,7 +9,8 @@ internal import Platform
 extension SparseNetworkProblem {
     func scratchCount(rows: Int) -> Int { unsafe SparseBlock.floatCount(network.densePart, rows: rows) }
 
-    /// On a shared model the changes of the dense part are always summed, because every row changes all of it.
+    /// A worker that is alone steps in place. On a shared model, a worker steps a private copy of the dense part,
+    /// because every row changes all of it. If that pays, it also copies the minibatch's part of the table.
     func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)? {
         let worker = setup.worker
         let step = NetworkStep(self, of: worker, on: setup.model, spreadsPenalty: setup.spreadsPenalty)
@@ -19,6 +21,7 @@ extension SparseNetworkProblem {
         let memory = unsafe worker.batchDerivatives.pointer
         return try unsafe GatheredBatch(shape, setup) { model in
             let step = unsafe NetworkStep(self, of: worker, on: model)
+            // The current minibatch: `read` sets it for the other two closures.
             var block = unsafe step.block(of: 0..<0, in: memory)
             return MinibatchLoops(
                 read: { rows in
@@ -31,7 +34,8 @@ extension SparseNetworkProblem {
     }
 }
 
-/// Reads and writes where the worker's `NetworkStep` does: in a model of its own, or with private sums of changes.
+/// Passes a minibatch through the network as one block of rows. It changes the parameters of its `NetworkStep`
+/// directly, and makes no copy.
 @safe final class NetworkBatch: BatchStep {
     fileprivate let step: NetworkStep
     private let memory: UnsafeMutablePointer<Float>
@@ -99,6 +103,7 @@ extension SparseNetworkProblem {
         let worker = unsafe writer.worker
         let (step, block) = unsafe (batch.step, batch.block)
         if let ones = unsafe worker.ones {
+            // The worker is measuring how many writes are lost, and does not train.
             for i in unsafe 0..<rows.count {
                 worker.countedWrites &+= unsafe UInt64(step.addCountedWritesToTable(rows[i], ones: ones))
             }

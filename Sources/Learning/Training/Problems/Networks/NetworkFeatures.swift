@@ -5,7 +5,8 @@ internal import DataRows
 internal import Losses
 internal import Platform
 
-/// The features of the table. The dense part counts as further features, which every row has.
+/// The features of the first layer's table, each with `width` parameters. The other parameters, the dense part, are cut
+/// into groups of `width`. These count as further features, which every row has.
 struct NetworkFeatures: SparseFeatures {
     let problem: SparseNetworkProblem
 
@@ -17,8 +18,9 @@ struct NetworkFeatures: SparseFeatures {
 
     func append(row: Int, to entries: inout [FeatureEntry]) {
         problem.train.append(row: row, to: &entries)
-        // Workers sum all changes of the dense part anyway. So a sample needs only its first features.
-        for feature in (problem.network.features..<problem.parameterCount / problem.network.width).prefix(256) {
+        let denseFeatures = problem.network.features..<problem.parameterCount / problem.network.width
+        // Workers sum all changes of the dense part anyway. So a sample of rows needs only its first features.
+        for feature in denseFeatures.prefix(256) {
             entries.append(FeatureEntry(feature: UInt32(feature), value: 1))
         }
     }

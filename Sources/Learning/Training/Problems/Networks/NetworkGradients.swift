@@ -1,5 +1,7 @@
 // Computes the gradients of a network on sparse rows for algorithms that send messages: as whole vectors, at the
 // coordinates of their rows, or as lists. Each worker's thread calls this code for its own buffers.
+// The parameters are a table, with the first layer's weights for each feature, and then the dense part with all others.
+// The dense part's gradient is multiplied by `denseShare`. A "run" is a range of adjacent parameters.
 
 internal import DataRows
 internal import Kernels
@@ -11,7 +13,7 @@ extension SparseNetworkProblem: SparseRowProblem {
         (train.longestRow + 1, train.longestRow * network.width + network.denseCount)
     }
 
-    /// The dense part takes the place of the intercept.
+    /// The last run of a row is the dense part, which begins where a linear model has its intercept.
     func findParameters(of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>) -> Int {
         let count = unsafe train.findParameters(of: row, runs, width: network.width, intercept: true)
         unsafe runs[count - 1].count = network.denseCount
@@ -54,18 +56,20 @@ extension SparseNetworkProblem: SparseRowProblem {
         of rows: RenumberedRows, gathered x: UnsafePointer<Float>, to gradient: UnsafeMutablePointer<Float>,
         _ outputs: UnsafeMutablePointer<Float>
     ) -> Bool {
-        let (all, chosen) = unsafe (train.rows, rows.chosen)
+        let (data, chosen) = unsafe (train.rows, rows.chosen)
         var places = unsafe rows.places
-        let features = unsafe all.rowOffsets[chosen[0] &+ 1] &- all.rowOffsets[chosen[0]]
-        return unsafe addGradient(rows: chosen.count, at: x, to: gradient, denseStart: features &* network.width) {
-            let block = unsafe SparseBlock(network.densePart, rows: $0.count, in: outputs)
-            for i in 0..<$0.count {
-                let row = unsafe chosen[$0.lowerBound &+ i]
-                let start = unsafe all.rowOffsets[row]
-                let count = unsafe all.rowOffsets[row &+ 1] &- start
-                unsafe block.nonzeros[i] = (places, all.values + start, count, places)
-                unsafe block.labels[i] = all.labels[row]
-                // The dense part is a row's last run.
+        // Runs are gathered in the order of their first occurrence, so the dense part follows the first row's features.
+        let firstRowLength = unsafe data.rowOffsets[chosen[0] &+ 1] &- data.rowOffsets[chosen[0]]
+        let denseStart = firstRowLength &* network.width
+        return unsafe addGradient(rows: chosen.count, at: x, to: gradient, denseStart: denseStart) { range in
+            let block = unsafe SparseBlock(network.densePart, rows: range.count, in: outputs)
+            for i in 0..<range.count {
+                let row = unsafe chosen[range.lowerBound &+ i]
+                let start = unsafe data.rowOffsets[row]
+                let count = unsafe data.rowOffsets[row &+ 1] &- start
+                unsafe block.nonzeros[i] = (features: places, values: data.values + start, count: count, later: places)
+                unsafe block.labels[i] = data.labels[row]
+                // Skip the row's features, and its last run, the dense part.
                 unsafe places += count &+ 1
             }
             return unsafe block
@@ -104,16 +108,17 @@ extension SparseNetworkProblem: ListsGradients {
         let width = network.width
         let tableCount = network.tableCount
         let denseCount = network.denseCount
+        // The scratch space holds the scaled dense part, its gradient, and a block of rows.
         let dense = unsafe scratch
         let denseGradient = unsafe dense + wholeLines(denseCount)
         let blockScratch = unsafe denseGradient + wholeLines(denseCount)
         // The caller shrinks all parameters by the penalty. The list undoes that for the dense part, which has its own.
-        let undoing = -Float(l2)
+        let negatedL2 = -Float(l2)
         for j in 0..<denseCount {
             unsafe dense[j] = scale * x[tableCount &+ j]
-            unsafe denseGradient[j] = undoing * dense[j]
+            unsafe denseGradient[j] = negatedL2 * dense[j]
         }
-        if undoing != 0 { unsafe addPenalty(ofDensePart: dense, to: denseGradient) }
+        if negatedL2 != 0 { unsafe addPenalty(ofDensePart: dense, to: denseGradient) }
         let share = unsafe minibatch.sharePerRow
         var isFinite = true
         for first in unsafe stride(from: 0, to: chosen.count, by: SparseBlock.usualRows) {

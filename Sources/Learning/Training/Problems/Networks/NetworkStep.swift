@@ -1,4 +1,5 @@
 // Defines the steps in shared memory of a network on sparse rows. Each worker's thread has its own step.
+// The parameters are a table, with the first layer's weights for each feature, and then the dense part with all others.
 
 internal import DataRows
 internal import Kernels
@@ -8,6 +9,7 @@ internal import Synchronization
 
 extension SparseNetworkProblem: InPlaceProblem {
     var outputCount: Int { unsafe network.densePart.traceCount }
+    /// Eight adjacent parameters of the table count as one, and so do four of the dense part.
     var parametersPerRow: Double {
         Double((network.width + 7) / 8) * nonzerosPerRow + Double(network.denseCount) / 4
     }
@@ -24,7 +26,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 }
 
-/// The step of a network on sparse rows. Its outputs are the row's trace: see `DenseLayers`.
+/// The step of a network on sparse rows. Its outputs are the row's trace: the activations and derivatives of all
+/// layers. In a trace, `firstDerivatives` is the offset of the derivatives that the table's gradient needs.
 ///
 /// Backpropagation reads the model, too. So `predict` does all the work up to the write.
 @safe struct NetworkStep: SharedRowStep {
@@ -37,10 +40,11 @@ extension SparseNetworkProblem: InPlaceProblem {
 
     private let rows: CSRRows
     private let model: ParameterPointer
-    private let part: DenseLayers
+    private let layers: DenseLayers
     /// The parameters of the dense part: those after the table, or a worker's copy of them.
     var dense: ParameterPointer
     private let features: Int
+    /// The factor on the step size for the dense part.
     private let denseShare: Float
     private var isShared = false
     private var penalty: Penalty?
@@ -48,8 +52,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     /// Where the changes of the dense part and of the frequent features go; nil if they go to the model.
     var sums: ChangeSums?
     let outputCount: Int
-    /// Where a trace has the scores.
-    private let scores: Int
+    /// Where a trace has the scores, or after `predict` their derivatives.
+    private let scoresOffset: Int
     let l2: Float
 
     /// A step without a penalty, for a model that only this thread uses. By default it takes the problem's own rows. The
@@ -58,11 +62,11 @@ extension SparseNetworkProblem: InPlaceProblem {
         unsafe self.rows = unsafe rows ?? problem.train.rows
         unsafe self.model = unsafe model
         self.features = features ?? problem.network.features
-        unsafe part = unsafe problem.network.densePart
-        unsafe dense = unsafe model + self.features &* part.width
+        unsafe layers = unsafe problem.network.densePart
+        unsafe dense = unsafe model + self.features &* layers.width
         denseShare = problem.denseShare
-        outputCount = unsafe part.traceCount
-        scores = unsafe part.scores
+        outputCount = unsafe layers.traceCount
+        scoresOffset = unsafe layers.scores
         l2 = Float(problem.l2)
     }
 
@@ -70,8 +74,8 @@ extension SparseNetworkProblem: InPlaceProblem {
     init(_ problem: SparseNetworkProblem, of worker: SharedWorker, on model: SharedParameters, spreadsPenalty: Bool) {
         unsafe self.init(problem, on: model.pointer)
         isShared = !worker.isAlone
-        // The worker takes a trace's length as the width, so it also prefetches a table that fills a third of
-        // the cache.
+        // The worker estimates the model's size as `features` times the length of a trace, which exceeds the table's
+        // width. So it also prefetches a table that fills only a third of the cache.
         weightPrefetch = unsafe worker.weightPrefetch(rows, features: features)
         guard spreadsPenalty, let weights = unsafe problem.penalty?.weights.pointer else { return }
         unsafe penalty = Penalty(weights: weights, dither: worker.dither.pointer, worker: .passUnretained(worker))
@@ -89,32 +93,33 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
-        unsafe part.pass(nonzeros(row), label: rows.labels + row, model, dense, trace: outputs)
+        unsafe layers.pass(nonzeros(row), label: rows.labels + row, model, dense, trace: outputs)
     }
 
-    /// A value that is not finite reaches all derivatives of the scores.
+    /// `predict` has computed the derivatives. Checking one suffices, because a value that is not finite reaches all
+    /// derivatives of the scores.
     func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
-        unsafe outputs[scores].isFinite
+        unsafe outputs[scoresOffset].isFinite
     }
 
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         // Write the table first, because the next row reads it first.
         unsafe applyToTable(nonzeros(row), derivatives, stepSize: stepSize)
-        unsafe part.addGradient(ofTrace: derivatives, scale: -stepSize * denseShare, to: sums?.ofDensePart ?? dense)
+        unsafe layers.addGradient(ofTrace: derivatives, scale: -stepSize * denseShare, to: sums?.ofDensePart ?? dense)
         shrinkDensePart(after: stepSize)
     }
 
     @inline(__always) private func applyToTable(_ row: Nonzeros, _ trace: UnsafePointer<Float>, stepSize: Float) {
         var remaining = unsafe row
         if let sums = unsafe sums {
-            unsafe remaining = sums.addFrequent(of: remaining, trace + part.firstDerivatives, stepSize: stepSize)
+            unsafe remaining = sums.addFrequent(of: remaining, trace + layers.firstDerivatives, stepSize: stepSize)
         }
         guard let penalty = unsafe penalty else {
-            return unsafe part.addTableGradient(of: remaining, trace: trace, scale: -stepSize, to: model)
+            return unsafe layers.addTableGradient(of: remaining, trace: trace, scale: -stepSize, to: model)
         }
         unsafe addDecayingClassSteps(
-            trace + part.firstDerivatives, scale: -stepSize, to: model, isShared: isShared, remaining.features,
-            remaining.values, remaining.count, classes: part.width, decay: stepSize * l2, weights: penalty.weights,
+            trace + layers.firstDerivatives, scale: -stepSize, to: model, isShared: isShared, remaining.features,
+            remaining.values, remaining.count, classes: layers.width, decay: stepSize * l2, weights: penalty.weights,
             dither: penalty.dither)
     }
 
@@ -123,33 +128,34 @@ extension SparseNetworkProblem: InPlaceProblem {
         if unsafe penalty != nil && sums == nil, let share = dueShrinkage(stepSize) { shrinkDensePart(by: share) }
     }
 
+    /// The share by which to shrink the dense part now; nil without a penalty, or while the worker accumulates it.
     private func dueShrinkage(_ stepSize: Float) -> Float? {
         unsafe penalty?.worker._withUnsafeGuaranteedRef { $0.dueShrinkage(adding: Double(stepSize * denseShare * l2)) }
     }
 
     private func shrinkDensePart(by share: Float) {
-        unsafe part.forEachWeightRange { unsafe Kernels.shrink(dense + $0.lowerBound, by: share, count: $0.count) }
+        unsafe layers.forEachWeightRange { unsafe Kernels.shrink(dense + $0.lowerBound, by: share, count: $0.count) }
     }
 
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         unsafe applyToTableAtomically(row, derivatives, stepSize: stepSize)
-        unsafe part.forEachGradient(of: part.batch(UnsafeMutablePointer(mutating: derivatives))) {
-            unsafe addProductAtomically(-stepSize * denseShare, $1, to: dense + $0)
+        unsafe layers.forEachGradient(of: layers.batch(UnsafeMutablePointer(mutating: derivatives))) { j, gradient in
+            unsafe addProductAtomically(-stepSize * denseShare, gradient, to: dense + j)
         }
         guard let share = dueShrinkage(stepSize) else { return }
-        unsafe part.forEachWeightRange {
-            for j in $0 { unsafe changeAtomically(dense + j) { $0.addingProduct(-share, $0) } }
+        unsafe layers.forEachWeightRange { weights in
+            for j in weights { unsafe changeAtomically(dense + j) { $0.addingProduct(-share, $0) } }
         }
     }
 
     func applyToTableAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let entries = unsafe nonzeros(row)
-        let tableDerivatives = unsafe derivatives + part.firstDerivatives
+        let tableDerivatives = unsafe derivatives + layers.firstDerivatives
         for i in unsafe 0..<entries.count {
             let j = unsafe Int(entries.features[i])
             let scale = unsafe -stepSize * entries.values[i]
-            for k in unsafe 0..<part.width {
-                let weight = unsafe model + (j &* part.width &+ k)
+            for k in unsafe 0..<layers.width {
+                let weight = unsafe model + (j &* layers.width &+ k)
                 if let penalty = unsafe penalty {
                     unsafe addDecayingAtomically(
                         scale * tableDerivatives[k], decay: stepSize * l2 * penalty.weights[j], to: weight,
@@ -162,21 +168,21 @@ extension SparseNetworkProblem: InPlaceProblem {
     }
 
     func addCountedWrites(_ row: Int, ones: UnsafePointer<Float>) -> Int {
-        unsafe part.addGradient(ofTrace: ones, scale: countedWrite, to: dense)
-        return unsafe addCountedWritesToTable(row, ones: ones) &+ part.parameterCount
+        unsafe layers.addGradient(ofTrace: ones, scale: countedWrite, to: dense)
+        return unsafe addCountedWritesToTable(row, ones: ones) &+ layers.parameterCount
     }
 
     func addCountedWritesToTable(_ row: Int, ones: UnsafePointer<Float>) -> Int {
         var entries = unsafe nonzeros(row)
         unsafe entries.values = ones
-        unsafe part.addTableGradient(of: entries, trace: ones, scale: countedWrite, to: model)
-        return unsafe entries.count &* part.width
+        unsafe layers.addTableGradient(of: entries, trace: ones, scale: countedWrite, to: model)
+        return unsafe entries.count &* layers.width
     }
 
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("a network has no replicas") }
 
     func shrink(by share: Float) {
-        unsafe Kernels.shrink(model, by: share, count: features &* part.width)
+        unsafe Kernels.shrink(model, by: share, count: features &* layers.width)
         shrinkDensePart(by: share * denseShare)
     }
 
@@ -189,7 +195,7 @@ extension SparseNetworkProblem: InPlaceProblem {
     /// Like `SoftmaxStep`, it prefetches at most 32 features.
     func prefetchWeights(of row: Int) {
         let entries = unsafe nonzeros(row)
-        unsafe Kernels.prefetchWeights(model, entries.features, min(entries.count, 32), classes: part.width)
+        unsafe Kernels.prefetchWeights(model, entries.features, min(entries.count, 32), classes: layers.width)
     }
 }
 
@@ -199,17 +205,18 @@ extension NetworkStep {
     /// Lists some rows in `memory`, which must have `scratchCount(rows:)` floats.
     @inline(__always)
     func block(of chosen: some RandomAccessCollection<Int>, in memory: UnsafeMutablePointer<Float>) -> SparseBlock {
-        let block = unsafe SparseBlock(part, rows: chosen.count, in: memory)
-        let (rows, all, labels) = unsafe (rows, block.nonzeros, block.labels)
+        let block = unsafe SparseBlock(layers, rows: chosen.count, in: memory)
+        let (rows, blockNonzeros, labels) = unsafe (rows, block.nonzeros, block.labels)
         var i = chosen.count
-        // Each row prefetches the weights of the row after the next.
+        // Each row prefetches the weights of the row after the next. So the loop runs backwards, and remembers where
+        // the nonzeros of the two later rows begin.
         var later = (next: 0, afterNext: 0)
         for row in chosen.reversed() {
             i &-= 1
             let entries = unsafe rows.nonzeros(of: row, prefetching: later.afterNext)
             unsafe prefetchForReading(entries.features)
             unsafe prefetchForReading(entries.values)
-            unsafe all[i] = entries
+            unsafe blockNonzeros[i] = entries
             unsafe labels[i] = rows.labels[row]
             later = unsafe (rows.rowOffsets[row], later.next)
         }
@@ -233,13 +240,13 @@ extension NetworkStep {
 }
 
 extension NetworkStep: TableStep {
-    var denseParameters: Range<Int> { unsafe features * part.width..<features * part.width + part.parameterCount }
+    var denseParameters: Range<Int> { unsafe features * layers.width..<features * layers.width + layers.parameterCount }
 
     func gradient(of row: Int, _ derivatives: UnsafePointer<Float>, dense: UnsafeMutablePointer<Float>) -> OuterProduct
     {
-        unsafe dense.update(repeating: 0, count: part.parameterCount)
-        unsafe part.addGradient(ofTrace: derivatives, scale: denseShare, to: atomics(dense))
-        let factors = unsafe derivatives + part.firstDerivatives
-        return unsafe OuterProduct(row, of: rows, times: factors, width: part.width, weightPrefetch)
+        unsafe dense.update(repeating: 0, count: layers.parameterCount)
+        unsafe layers.addGradient(ofTrace: derivatives, scale: denseShare, to: atomics(dense))
+        let factors = unsafe derivatives + layers.firstDerivatives
+        return unsafe OuterProduct(row, of: rows, times: factors, width: layers.width, weightPrefetch)
     }
 }

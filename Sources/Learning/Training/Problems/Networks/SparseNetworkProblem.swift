@@ -8,10 +8,11 @@ internal import Measurement
 package import Platform
 internal import SwitchModel
 
-/// A network whose first layer is a table, so that a row costs its nonzeros and the small dense part.
+/// A neural network on sparse rows. The first layer's weights are a table with an entry for each feature, of which a
+/// row uses only a few. All other parameters form the small dense part, which every row uses.
 ///
-/// The table and the dense part need different step sizes: a row of the table is used rarely, but the dense part by every
-/// row. So all gradients for steps have their dense part multiplied by `denseShare`. Evaluations use the true gradient.
+/// So the two need different step sizes. All gradients for steps have their dense part multiplied by `denseShare`.
+/// Evaluations use the true gradient.
 package final class SparseNetworkProblem: MinibatchProblem {
     package let network: SparseNetwork
     let train: SparseDataset
@@ -47,9 +48,9 @@ package final class SparseNetworkProblem: MinibatchProblem {
 
     package var parameterCount: Int { network.parameterCount }
     package var parameterShapes: [[Int]] {
-        let later = perceptron.layers.dropFirst().flatMap { [[$0.outputs, $0.inputs], [$0.outputs]] }
+        let laterLayers = perceptron.layers.dropFirst().flatMap { [[$0.outputs, $0.inputs], [$0.outputs]] }
         let padding = network.padding > 0 ? [[network.padding]] : []
-        return [[network.features, network.width], [network.width]] + later + padding
+        return [[network.features, network.width], [network.width]] + laterLayers + padding
     }
     package var rowCount: Int { train.rowCount }
     package var dataChecksum: UInt64 { train.checksum }
@@ -61,16 +62,22 @@ package final class SparseNetworkProblem: MinibatchProblem {
 
     /// The dense share that suits most data, a power of two. The curvature along the table grows with the squared norm of
     /// the rows, and that along the dense part does not.
-    package var usualDenseShare: Double { exp2(log2(min(1, max(0x1p-8, train.meanRowNormSquared / 32))).rounded()) }
+    package var usualDenseShare: Double {
+        let share = min(1, max(1 / 256, train.meanRowNormSquared / 32))
+        return exp2(log2(share).rounded())
+    }
 
     /// The squared loss has unbounded gradients, and up to four times the curvature of a softmax.
     private var steepness: Double { isSoftmax ? 1 : 4 }
 
     /// For short rows and a dense share of 1, this is about the step size of a network on dense rows.
     package var automaticStepSize: Double {
-        1 / (steepness * (train.meanRowNormSquared / 2 + 10 * Double(denseShare)) + l2)
+        let tableCurvature = train.meanRowNormSquared / 2
+        let denseCurvature = 10 * Double(denseShare)
+        return 1 / (steepness * (tableCurvature + denseCurvature) + l2)
     }
 
+    /// A linear model's 1 / (4 (mean norm(x)^2 + l2)), with `steepness` and a term for the dense part.
     package var automaticRowStepSize: Double {
         1 / (steepness * (4 * train.meanRowNormSquared + 64 * Double(denseShare)) + 4 * l2)
     }
@@ -80,8 +87,8 @@ package final class SparseNetworkProblem: MinibatchProblem {
     func largestCurvature() throws(InputError) -> Double? {
         try sampledCurvature.once { () throws(InputError) in
             let sample = try RowSample(LinearRows(self, sparse: train, outputs: 1, loss: nil, hasIntercept: false))
-            let alongScores = isSoftmax ? min(0.25, sample.largestClassShare) : 1
-            return alongScores * (sample.largestEigenvalue + 3 * Double(denseShare)) + l2
+            let lossCurvature = isSoftmax ? min(0.25, sample.largestClassShare) : 1
+            return lossCurvature * (sample.largestEigenvalue + 3 * Double(denseShare)) + l2
         }
     }
 
@@ -120,19 +127,22 @@ package final class SparseNetworkProblem: MinibatchProblem {
     }
 
     package var capabilities: ProblemCapabilities {
+        // The weights and biases of each layer.
         var layers = perceptron.layers.map { ($0.inputs + 1) * $0.outputs }
         layers[0] = network.tableCount + network.width
         layers[layers.count - 1] += network.padding
-        // A label and its flipped label add up to this. Two classes have the labels -1 and +1.
-        let labelSum = isSoftmax && train.classes == nil ? Float(perceptron.outputs - 1) : 0
+        // A label and its flipped label add up to `labelSum`. Targets, and the labels -1 and +1, change their sign.
+        let labelsAreIndices = isSoftmax && train.classes == nil
+        let labelSum = labelsAreIndices ? Float(perceptron.outputs - 1) : 0
         var capabilities = ProblemCapabilities(
             inPlace: self, sparseRows: self, listedRows: self, layers: LayerSizes(parameters: layers),
             flippingLabels: { [self] () throws(InputError) in with(train: try train.relabelled { labelSum - $0 }) },
             releaseRows: { [self] in train.release(rows: $0) },
-            constantLoss: { [self] in
-                train.constantLoss(isSoftmax ? nil : .squared, classes: perceptron.outputs, on: $0 ? nil : test)
+            constantLoss: { [self] isOnTrain in
+                train.constantLoss(isSoftmax ? nil : .squared, classes: perceptron.outputs, on: isOnTrain ? nil : test)
             })
         capabilities.withDenseShare = { [self] in with(train: train, denseShare: Float($0)) }
+        // Two operations per weight for the prediction, two for its gradient, and in the dense part two to propagate.
         capabilities.operationsPerRow = 4 * Double(network.width) * nonzerosPerRow + 6 * Double(network.denseCount)
         return capabilities
     }

@@ -13,9 +13,11 @@ struct RatingFeatures: CopiedFeatures {
     let data: RatingsDataset
 
     var tables: FeatureTables { FeatureTables(features: shape.users + shape.items, widths: [shape.factors, 1]) }
-    /// The largest curvature of the loss along the factors, and the curvature along a bias. The partner's K factors
-    /// have a squared norm of about sigma, the standard deviation of the ratings. If the ratings have a low rank, all
-    /// partners point the same way. That direction then has the whole curvature sigma, not its mean sigma / K.
+    /// The largest curvature of the loss along the factors, and the curvature along a bias.
+    ///
+    /// Along a user's factors, the curvature is the squared norm of the item's K factors, and vice versa. That is about
+    /// sigma, the standard deviation of the ratings. If the ratings have a low rank, all items' factors point the same
+    /// way. That direction then has the whole curvature sigma, not its mean sigma / K.
     var curvatures: [Float] { [shape.deviation, shape.scale].map { $0 + Float(shape.l2) } }
     /// 0, since each rating's loss includes its penalty.
     var penaltyCurvature: Float { 0 }
@@ -46,6 +48,7 @@ struct RatingFeatures: CopiedFeatures {
         init(_ source: RatingFeatures, _ wide: FeatureTables) throws(InputError) {
             let old = source.shape
             data = source.data
+            // `scaled` multiplies the penalty by the scale again.
             shape = try MatrixFactorisation(
                 users: old.users, items: wide.features - old.users, factors: old.factors, mean: old.mean,
                 deviation: old.deviation, l2: old.l2 / Double(old.scale)

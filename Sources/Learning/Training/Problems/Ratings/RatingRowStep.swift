@@ -10,19 +10,25 @@ internal import Synchronization
 ///
 /// The gradient depends on the factors themselves. In a minibatch, steps along other ratings may change them first, so
 /// the step uses a copy of the factors as they were read.
+///
+/// With K factors, the floats in `outputs` and `derivatives` are:
+/// - 0: the prediction, which `differentiate` turns into the error;
+/// - 1 and 2: copies of the user's bias and of the item's, if `keepsRows` is set;
+/// - from 3 on: likewise, copies of the user's K factors p, and then of the item's K factors q.
 @safe struct RatingRowStep: SharedRowStep {
     let step: RatingStep
     let shape: MatrixFactorisation
     let model: ParameterPointer
+    /// The weight of the L2 penalty.
     private let penalty: Float
     /// Whether `predict` copies the factors and biases that it reads, so that `apply` can use these copies.
     let keepsRows: Bool
-    /// How many ratings ahead to prefetch an item.
-    let ahead: Int
+    /// How many ratings ahead to prefetch an item; 0 for no prefetching.
+    let prefetchDistance: Int
     /// The index of the last rating.
-    let last: Int
+    let lastRow: Int
     /// Whether the model exceeds the cache, so that all parameters of a later rating are prefetched.
-    private let isLarge: Bool
+    private let exceedsCache: Bool
 
     /// A step along `count` ratings, which must stay alive, as must the model. `keepsRows` makes the step copy the
     /// factors when it reads them, which minibatches need. `inBlocks` says that consecutive ratings are visited
@@ -31,9 +37,9 @@ internal import Synchronization
         _ shape: MatrixFactorisation, _ ratings: UnsafePointer<Rating>, count: Int, on model: ParameterPointer,
         keepsRows: Bool, inBlocks: Bool = false
     ) {
-        ahead = inBlocks ? 8 : 0
-        last = count - 1
-        isLarge = CoreCache.isExceeded(byParameters: shape.parameterCount)
+        prefetchDistance = inBlocks ? 8 : 0
+        lastRow = count - 1
+        exceedsCache = CoreCache.isExceeded(byParameters: shape.parameterCount)
         unsafe step = RatingStep(shape, ratings: ratings, model: model)
         self.shape = shape
         unsafe self.model = unsafe model
@@ -51,8 +57,7 @@ internal import Synchronization
             inBlocks: worker.schedule.blockLength > 1)
     }
 
-    /// The floats of scratch space per rating: the error, and copies of both biases and both factor vectors as they
-    /// were read.
+    /// The floats of scratch space per rating.
     static func outputCount(factors: Int) -> Int { 3 + 2 * factors }
     @inline(__always) var outputCount: Int { Self.outputCount(factors: shape.factors) }
     /// 0, since each rating's step applies its own penalty.
@@ -71,13 +76,13 @@ internal import Synchronization
     }
 
     @inline(__always) func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
-        if ahead > 0 {
-            let later = min(row &+ ahead, last)
+        if prefetchDistance > 0 {
+            let later = min(row &+ prefetchDistance, lastRow)
             prefetchItem(later)
-            if isLarge { prefetchRest(later) }
+            if exceedsCache { prefetchRest(later) }
         }
         unsafe outputs[0] = step.prediction(row)
-        if keepsRows { unsafe keep(row, outputs) }
+        if keepsRows { unsafe keepParameters(row, outputs) }
     }
 
     /// Prefetches an item's parameters for writing: another worker may have changed them last, and items are visited in
@@ -95,8 +100,8 @@ internal import Synchronization
         unsafe prefetchForReading(model + biases(row).user)
     }
 
-    /// Copies a rating's parameters to `outputs`. After the error come the two biases, and from index 3 on the factors.
-    private func keep(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) {
+    /// Copies a rating's biases and factors to `outputs`.
+    private func keepParameters(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) {
         let biases = biases(row)
         let factors = factors(row)
         unsafe outputs[1] = model[biases.user].load(ordering: .relaxed)
@@ -138,16 +143,17 @@ internal import Synchronization
     @inline(__always) private func moveBiases(_ row: Int, _ derivatives: UnsafePointer<Float>, _ stepSize: Float) {
         let scale = unsafe -stepSize * shape.biasUnit * derivatives[0]
         let decay = -stepSize * penalty
-        func move(_ bias: ParameterPointer, _ read: Float?) {
+        func move(_ bias: ParameterPointer, _ atRead: Float?) {
             let b = unsafe bias.pointee.load(ordering: .relaxed)
-            unsafe bias.pointee.store(b + scale.addingProduct(decay, read ?? b), ordering: .relaxed)
+            unsafe bias.pointee.store(b + scale.addingProduct(decay, atRead ?? b), ordering: .relaxed)
         }
         let biases = biases(row)
         unsafe move(model + biases.user, keepsRows ? derivatives[1] : nil)
         unsafe move(model + biases.item, keepsRows ? derivatives[2] : nil)
     }
 
-    /// Writes the gradient of a rating: that of the user's factors, of the item's, and of their biases.
+    /// Writes the gradient of a rating to `values`: that of the user's factors, of the item's, and of their two biases.
+    /// `runs` gets these four ranges of parameters.
     @inline(__always) func gradient(
         of row: Int, error: Float, runs: UnsafeMutablePointer<ParameterRun>, values: UnsafeMutablePointer<Float>
     ) {
@@ -181,7 +187,7 @@ internal import Synchronization
         let biases = biases(row)
         let scale = unsafe -stepSize * derivatives[0]
         let decay = -stepSize * penalty
-        /// The parameter `j` as the gradient uses it. `kept` is its place among the copies that `keep` made.
+        /// The parameter `j` as the gradient uses it. `kept` is its place among the copies that `predict` made.
         func read(_ j: Int, kept: Int) -> Float {
             unsafe keepsRows ? derivatives[kept] : model[j].load(ordering: .relaxed)
         }

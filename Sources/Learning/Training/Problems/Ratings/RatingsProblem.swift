@@ -35,10 +35,11 @@ package final class RatingsProblem: MinibatchProblem {
 
     /// The same problem, with the mean and the standard deviation of the ratings that a model of the shape `earlier`
     /// was first trained on. A later file may be small, so its own statistics can be far off.
+    /// `range` is that of the earlier ratings. `knowsDeviation` is false if the saved model lacks the deviation.
     package func keepingScale(
         of earlier: MatrixFactorisation, range: ClosedRange<Float>?, knowsDeviation: Bool
     ) throws(InputError) -> RatingsProblem {
-        // Earlier versions did not save the deviation. On the usual scales, it is about a quarter of the range.
+        // On the usual scales, the deviation is about a quarter of the range.
         let guess = range.map { $0.upperBound / 4 - $0.lowerBound / 4 } ?? 0
         let kept = try MatrixFactorisation(
             users: shape.users, items: shape.items, factors: shape.factors, mean: earlier.mean,
@@ -58,6 +59,7 @@ package final class RatingsProblem: MinibatchProblem {
         let deviation = shape.deviation
         let isNearOne = deviation > 0.5 && deviation < 2
         if areStars || isNearOne || !deviation.isFinite { return 1 }
+        // `binade` rounds down to a power of two. With the factor sqrt(2), it rounds to the nearest on a log scale.
         return (deviation * Float(2).squareRoot()).binade
     }
 
@@ -116,7 +118,7 @@ extension RatingsProblem: InPlaceProblem {
 
     var sparseFeatures: (any SparseFeatures)? { RatingFeatures(shape: shape, data: train) }
 
-    /// The curvature of a rating's loss along its own step.
+    /// The curvature of a rating's loss along its own step: see `automaticRowStepSize`.
     private var rowCurvature: Double { Double(2 * shape.scale + 2 * shape.deviation + Float(shape.l2)) }
 
     /// The largest curvature of a single rating's loss. It is reached at the rating farthest from the mean. When the
@@ -138,18 +140,19 @@ extension RatingsProblem: InPlaceProblem {
         let sigma = shape.deviation
         let l2 = Float(shape.l2)
         let target = unsafe curvatures.pointer
-        func add(_ counts: [Int], factors: Int, biases: Int) {
-            Blocks.forEach(of: counts.count, length: 1 << 12) { rows in
-                for row in rows {
-                    let share = Float(counts[row]) / Float(rowCount)
-                    let ofFactors = unsafe target + factors + row * shape.factors
+        /// Writes the curvatures of all users, or of all items. Each is proportional to its share of the ratings.
+        func writeCurvatures(_ ratingCounts: [Int], firstFactor: Int, firstBias: Int) {
+            Blocks.forEach(of: ratingCounts.count, length: 1 << 12) { block in
+                for index in block {
+                    let share = Float(ratingCounts[index]) / Float(rowCount)
+                    let ofFactors = unsafe target + firstFactor + index * shape.factors
                     unsafe ofFactors.update(repeating: share * (sigma + l2), count: shape.factors)
-                    unsafe target[biases + row] = share * (shape.scale + l2)
+                    unsafe target[firstBias + index] = share * (shape.scale + l2)
                 }
             }
         }
-        add(counts.users, factors: 0, biases: shape.userBiases)
-        add(counts.items, factors: shape.itemFactors, biases: shape.itemBiases)
+        writeCurvatures(counts.users, firstFactor: 0, firstBias: shape.userBiases)
+        writeCurvatures(counts.items, firstFactor: shape.itemFactors, firstBias: shape.itemBiases)
         return try MergePeriod(
             curvatures: curvatures, common: [],
             mostSteps: MergePeriod.mostSteps(replicas: replicas, rowCurvature: rowCurvature), rows: rows)

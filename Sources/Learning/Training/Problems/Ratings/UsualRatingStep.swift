@@ -11,18 +11,18 @@ internal import Synchronization
 @safe struct UsualRatingStep: RowStep {
     private static var factors: Int { @inline(__always) get { 16 } }
     /// How many ratings ahead it prefetches.
-    private static var ahead: Int { @inline(__always) get { 8 } }
+    private static var lookahead: Int { @inline(__always) get { 8 } }
 
     private let general: RatingRowStep
     private let ratings: UnsafePointer<Rating>
     private let users, items, userBiases, itemBiases: ParameterPointer
     private let mean, biasUnit, penalty: Float
-    private let last: Int
+    private let lastRow: Int
 
     /// Nil if this step cannot stand for `general`.
     init?(_ general: RatingRowStep) {
         let shape = general.shape
-        guard shape.factors == Self.factors, general.ahead > 0, !general.keepsRows else { return nil }
+        guard shape.factors == Self.factors, general.prefetchDistance > 0, !general.keepsRows else { return nil }
         self.general = general
         unsafe ratings = general.step.ratings
         unsafe users = general.model
@@ -32,7 +32,7 @@ internal import Synchronization
         mean = shape.mean
         biasUnit = shape.biasUnit
         penalty = Float(shape.l2)
-        last = general.last
+        lastRow = general.lastRow
     }
 
     @inline(__always) var outputCount: Int { general.outputCount }
@@ -47,7 +47,7 @@ internal import Synchronization
     }
 
     @inline(__always) func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
-        prefetchParameters(of: min(row &+ Self.ahead, last))
+        prefetchParameters(of: min(row &+ Self.lookahead, lastRow))
         let (p, q, b, c) = unsafe parameters(row)
         // Relaxed, like every access to the model.
         let biases = unsafe b.pointee.load(ordering: .relaxed) + c.pointee.load(ordering: .relaxed)
@@ -79,7 +79,7 @@ internal import Synchronization
 
     /// Prefetches for the first ratings of a block, which the steps of the previous block have not covered.
     @inline(__always) func prefetch(_ rows: Range<Int>) {
-        for row in rows.lowerBound..<min(rows.lowerBound &+ Self.ahead, last) { prefetchParameters(of: row) }
+        for row in rows.lowerBound..<min(rows.lowerBound &+ Self.lookahead, lastRow) { prefetchParameters(of: row) }
     }
 
     /// The item is prefetched for writing, because another worker may have changed it last.

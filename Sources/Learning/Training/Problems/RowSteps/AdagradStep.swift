@@ -6,9 +6,11 @@ internal import Losses
 internal import Synchronization
 
 /// Reads the model like `LinearStep`, and writes it with Adagrad. It stores no gradient.
+/// A coordinate moves by -stepSize times its direction: its gradient, scaled by Adagrad's sum of squared gradients.
 @safe struct AdagradStep: SharedRowStep {
     private let linear: LinearStep
     private let rule: Adagrad
+    /// The sums of squared gradients.
     private let state: ParameterPointer
     /// Where the gradients of the frequent features go; nil if each makes a step at once.
     var sums: GradientSums?
@@ -35,7 +37,7 @@ internal import Synchronization
         unsafe linear.differentiate(row, outputs)
     }
 
-    // Roots and divisions hide the cost of a call, and the many loops that use this step stay small.
+    // Not inlined, so that the many loops that use this step stay small. A call costs little next to the square roots.
     @inline(never) func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) {
         let model = unsafe linear.model
         unsafe forEachDirection(row, derivatives[0]) { unsafe addProduct(-stepSize, $1, to: model + $0) }
@@ -56,7 +58,7 @@ internal import Synchronization
     /// Takes one step along a gradient that already has its penalty.
     func descend(along gradient: SparseRow, stepSize: Float) {
         let model = unsafe linear.model
-        unsafe forEachDirection(of: gradient, times: 1, shares: nil, later: nil) {
+        unsafe forEachDirection(of: gradient, times: 1, penaltyWeights: nil, later: nil) {
             unsafe addProduct(-stepSize, $1, to: model + $0)
         }
     }
@@ -67,8 +69,10 @@ internal import Synchronization
         let end = unsafe linear.rows.rowOffsets[row &+ 1]
         var nonzeros = unsafe SparseRow(
             indices: linear.rows.indices + start, values: linear.rows.values + start, count: end &- start)
+        // The features whose weights to prefetch; nil if prefetching is off, or would pass the end of the data.
         var later = unsafe end < linear.weightPrefetch.end ? nonzeros.indices + linear.weightPrefetch.distance : nil
         if let sums = unsafe sums {
+            // The sums take the intercept and the frequent features. Only the other nonzeros are stepped below.
             if let features = unsafe later {
                 for k in unsafe 0..<nonzeros.count {
                     unsafe prefetch(feature: features[k])
@@ -78,25 +82,27 @@ internal import Synchronization
             }
             unsafe nonzeros = sums.addFrequent(of: nonzeros, derivative: derivative, linear)
         } else if unsafe linear.interceptIndex >= 0 {
+            // The rule works on vectors. A single coordinate uses lane 0 of a vector of two.
             let place = unsafe OneLane(index: linear.interceptIndex)
             unsafe write(place.index, rule.direction(of: SIMD2(repeating: derivative), at: place, state)[0])
         }
         unsafe forEachDirection(
-            of: nonzeros, times: derivative, shares: linear.penaltyWeights, later: later, write: write)
+            of: nonzeros, times: derivative, penaltyWeights: linear.penaltyWeights, later: later, write: write)
     }
 
-    /// `shares` are those of the penalty. `later` has as many features to prefetch as `row` has nonzeros.
+    /// The same for the gradient `derivative` times `row`, four nonzeros at a time. With `penaltyWeights`, it adds the
+    /// row's share of the penalty. `later` has as many features to prefetch as `row` has nonzeros.
     @inline(__always) private func forEachDirection(
-        of row: SparseRow, times derivative: Float, shares: UnsafePointer<Float>?, later: UnsafePointer<UInt32>?,
-        write: (Int, Float) -> Void
+        of row: SparseRow, times derivative: Float, penaltyWeights: UnsafePointer<Float>?,
+        later: UnsafePointer<UInt32>?, write: (Int, Float) -> Void
     ) {
         // Local copies, which can stay in registers across the atomic stores.
         let rule = rule
         let state = unsafe state
         @inline(__always) func direction<Place: Lanes>(_ values: Place.Floats, at place: Place) -> Place.Floats {
             var g = derivative * values
-            if let shares = unsafe shares {
-                unsafe g.addProduct(l2 * place.load(parameterPointer(shares)), place.load(linear.model))
+            if let penaltyWeights = unsafe penaltyWeights {
+                unsafe g.addProduct(l2 * place.load(parameterPointer(penaltyWeights)), place.load(linear.model))
             }
             return unsafe rule.direction(of: g, at: place, state)
         }
@@ -119,7 +125,7 @@ internal import Synchronization
     @inline(__always) private func prefetch(feature: UInt32) {
         unsafe prefetchWeight(linear.model, feature)
         unsafe prefetchWeight(state, feature)
-        if let shares = unsafe linear.penaltyWeights { unsafe prefetchWeight(shares, feature) }
+        if let weights = unsafe linear.penaltyWeights { unsafe prefetchWeight(weights, feature) }
     }
 
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("Adagrad has no replicas") }

@@ -10,7 +10,7 @@ internal import Platform
 /// Other losses need no meter. The squared loss has a constant curvature. The hinge loss has all its curvature in its
 /// kink, and the rows of a dominant class stay close to the kink.
 final class CurvatureMeter {
-    /// For each class, the sums of p (1 - p) and of the squared derivative.
+    /// The sum of p (1 - p) for each class, followed by the sum of the squared derivative for each class.
     @safe struct Sums {
         fileprivate let pointer: UnsafeMutablePointer<Double>
         fileprivate let classes: Int
@@ -52,10 +52,13 @@ final class CurvatureMeter {
             let squares = unsafe sums.pointer[sums.classes + k]
             // If the predicted probabilities are right, both sums have the same mean. A much larger sum of squares
             // shows that the rows have changed. The merged model will then reach a higher curvature than this worker
-            // has seen.
-            largest = max(largest, expected, squares - 2 - 3 * expected.squareRoot())
+            // has seen. The margin for noise is 2 plus three standard deviations of a count with the mean `expected`.
+            let squaresBeyondNoise = squares - 2 - 3 * expected.squareRoot()
+            largest = max(largest, expected, squaresBeyondNoise)
         }
         unsafe sums.pointer.update(repeating: 0, count: memory.count)
-        return MeasuredCurvature(ratio: Float(min(0.25, largest / Double(max(1, rows))) / assumed), penalty: penalty)
+        // p (1 - p) is at most 1/4.
+        let mean = min(0.25, largest / Double(max(1, rows)))
+        return MeasuredCurvature(ratio: Float(mean / assumed), penalty: penalty)
     }
 }

@@ -23,7 +23,8 @@ final class DelayCounter {
     /// Acquires the counted writes, so that the read sees them: pairs with the release in `endWrite`.
     func beginRead() { atRead = finished.count.value.load(ordering: .acquiring) }
 
-    /// Returns the factor on the step size. Relaxed: the count only chooses that factor.
+    /// Returns the factor on the step size for tau, the number of updates that have finished since `beginRead`.
+    /// Relaxed: the count only chooses that factor.
     func beginWrite() -> Float { rule.size(1, tau: finished.count.value.load(ordering: .relaxed) &- atRead) }
 
     func endWrite() { finished.count.value.wrappingAdd(1, ordering: .releasing) }

@@ -35,8 +35,7 @@ protocol InPlaceProblem: MinibatchProblem {
     /// row includes a share of the penalty; otherwise the algorithm applies the whole penalty itself. The step is valid
     /// while the function and the parameters exist.
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker
-    /// Makes a worker's step on whole minibatches, if that is faster than its step on each row.
-    /// Default: nil.
+    /// Makes a worker's step on whole minibatches, if that is faster than its step on each row. Default: nil.
     func makeBatchStep(_ setup: BatchSetup) throws(InputError) -> (any BatchStep)?
 }
 

@@ -1,6 +1,6 @@
-// Decides how often replicas are merged. Also estimates the curvature of the loss along each coordinate, which
-// determines how much of a replica's change counts in a merge. The coordinator computes both from a sample of rows
-// before a run.
+// Decides how often replicas, the workers' copies of the model, are merged. Also estimates the curvature of the loss
+// along each coordinate, which determines how much of a replica's change counts in a merge. The coordinator computes
+// both from a sample of rows before a run.
 
 internal import DataRows
 internal import Kernels
@@ -29,8 +29,8 @@ struct SpreadPenalty {
 /// - Drift along directions that combine many coordinates. Two replicas only oscillate until the steps get smaller. For
 ///   up to eight replicas on sparse rows, the period stays below 2,500 / (N^2 s) rows, where s is the step size times
 ///   the mean curvature of a row's loss. For dense rows, see the initialiser.
-/// - Coordinates that nearly all rows have, above all an intercept. They adapt to the other replicas' changes within 1
-///   / (gamma h) rows, where h is their curvature. So they get extra merges about that often, which cost little.
+/// - Coordinates that nearly all rows have, above all an intercept. They adapt to the other replicas' changes within
+///   1 / (gamma h) rows, for the step size gamma and their curvature h. So they get cheap extra merges that often.
 ///
 /// With more than eight replicas, such periods would be too short. On sparse rows, merges are then damped by curvatures
 /// that bound all directions: see `isStableAtAnyPeriod`.
@@ -47,11 +47,12 @@ final class MergePeriod: Sendable {
     private static let dampedMergesPerRun = 80
     /// The constant in the limit 2,500 / (N^2 s) above.
     private static let sparseDrift = 2_500.0
+    private static let smallestDivisor = 1e-30
     /// Up to this many replicas on sparse rows, drift is controlled by a short period instead of by stronger damping.
     static let fewReplicas = 8
     /// The range for the number of nonzeros in the sample of rows. Within this range, the sample has about a sixteenth
     /// of all nonzeros.
-    private static let nonzerosSeen = (1 << 18)...(1 << 21)
+    private static let sampledNonzeros = (1 << 18)...(1 << 21)
 
     /// The curvature along each coordinate, in the format of `MergeShares`.
     let curvatures: PageBuffer<UInt16>
@@ -62,11 +63,11 @@ final class MergePeriod: Sendable {
     /// The largest curvature along the common coordinates.
     private let commonCurvature: Double
     /// The largest sum of step sizes over a replica's rows between two merges.
-    private let mostSteps: Double
+    private let largestStepSum: Double
     /// The longest period in rows if merging is cheap, and if it is expensive.
-    private let mostRows: Int
-    private let mostCostlyRows: Int
-    private let leastRows: Int
+    private let longestIfCheap: Int
+    private let longestIfCostly: Int
+    private let shortestPeriod: Int
 
     /// - Parameters:
     ///   - curvatures: the curvature of the mean loss along each coordinate, including the effect of coordinates that
@@ -80,21 +81,21 @@ final class MergePeriod: Sendable {
         curvatures: borrowing PageBuffer<Float>, common: [Int], mostSteps: Double?, leastRows: Int = fewestRows,
         rows: Int
     ) throws(InputError) {
-        let halves = try PageBuffer<UInt16>(count: curvatures.count)
+        let stored = try PageBuffer<UInt16>(count: curvatures.count)
         let from = unsafe curvatures.pointer
-        let to = unsafe halves.pointer
+        let to = unsafe stored.pointer
         // Zeros are skipped, so that memory pages of features that no row has remain untouched.
         Blocks.forEach(of: curvatures.count) { block in
             for j in block where unsafe from[j] > 0 { unsafe to[j] = MergeShares.stored(curvature: from[j]) }
         }
         commonCurvature = common.reduce(0) { unsafe max($0, Double(from[$1])) }
-        self.curvatures = halves
+        self.curvatures = stored
         self.common = common
-        self.mostSteps = mostSteps ?? .infinity
+        largestStepSum = mostSteps ?? .infinity
         isStableAtAnyPeriod = mostSteps == nil
-        self.leastRows = leastRows
-        mostRows = max(1, rows / Self.mergesPerEpoch)
-        mostCostlyRows = max(1, rows / Self.fewestMergesPerEpoch)
+        shortestPeriod = leastRows
+        longestIfCheap = max(1, rows / Self.mergesPerEpoch)
+        longestIfCostly = max(1, rows / Self.fewestMergesPerEpoch)
     }
 
     /// Computes the merge period for a linear model on sparse rows.
@@ -110,46 +111,48 @@ final class MergePeriod: Sendable {
     ) throws(InputError) {
         let features = data.featureCount + (intercept ? 1 : 0)
         let sums = try PageBuffer<Float>(count: features * outputs)
-        let wanted = min(max(data.nonzeroCount / 16, Self.nonzerosSeen.lowerBound), Self.nonzerosSeen.upperBound)
-        let sampledRows = min(data.rowCount, max(256, wanted / max(1, data.nonzeroCount / max(1, data.rowCount))))
+        let sampledRows = Self.sampledRowCount(of: data)
         let scale = (perOutput ?? curvature) / Float(max(1, sampledRows))
         let coupling = Self.coupling(replicas: replicas)
         let csr = unsafe data.rows
         let rowCount = data.rowCount
-        let first = unsafe sums.pointer
+        let sumsPointer = unsafe sums.pointer
         @inline(__always) func nonzeros(_ i: Int) -> Range<Int> {
             let row = i * rowCount / sampledRows
             return unsafe csr.rowOffsets[row]..<csr.rowOffsets[row + 1]
         }
-        @inline(__always) func add(_ x: Float, to feature: Int, length: Float) {
-            unsafe first[feature * outputs] += scale * (x * x + coupling * x * (length - x))
+        /// Adds a nonzero of magnitude x to the curvature of its feature's first output. In the Hessian of the row,
+        /// x^2 is the diagonal entry, and x (l1Norm - x) is the sum of the other magnitudes in the feature's column.
+        @inline(__always) func add(_ x: Float, to feature: Int, l1Norm: Float) {
+            unsafe sumsPointer[feature * outputs] += scale * (x * x + coupling * x * (l1Norm - x))
         }
+        // The first pass computes the norms of the rows, and the curvature of the intercept.
         var squares = 0.0
-        var lengths = [Float](repeating: intercept ? 1 : 0, count: sampledRows)
+        var l1Norms = [Float](repeating: intercept ? 1 : 0, count: sampledRows)
         for i in 0..<sampledRows {
-            var length = lengths[i]
+            var l1Norm = l1Norms[i]
             for k in nonzeros(i) {
                 let x = unsafe abs(csr.values[k])
                 squares += Double(x * x)
-                length += x
+                l1Norm += x
             }
-            if coupling > 0 { lengths[i] = length }
+            if coupling > 0 { l1Norms[i] = l1Norm }
             if intercept {
                 squares += 1
-                add(1, to: data.featureCount, length: lengths[i])
+                add(1, to: data.featureCount, l1Norm: l1Norms[i])
             }
         }
-        // For a wide model, computing these sums is slow because of cache misses and page faults. So threads divide the
-        // features among them.
-        let width =
+        // The second pass computes the curvatures of the features. For a wide model, that is slow because of cache
+        // misses and page faults. So threads divide the features among them.
+        let featuresPerThread =
             data.featureCount <= Blocks.usualLength
             ? Blocks.usualLength : data.featureCount / min(32, Blocks.threadCount) + 1
-        Blocks.forEach(of: data.featureCount, length: width) { [lengths] block in
+        Blocks.forEach(of: data.featureCount, length: featuresPerThread) { [l1Norms] block in
             for i in 0..<sampledRows {
                 let all = nonzeros(i)
                 var k = unsafe csr.firstNonzero(from: block.lowerBound, in: all)
                 while k < all.upperBound, unsafe Int(csr.indices[k]) < block.upperBound {
-                    unsafe add(abs(csr.values[k]), to: Int(csr.indices[k]), length: lengths[i])
+                    unsafe add(abs(csr.values[k]), to: Int(csr.indices[k]), l1Norm: l1Norms[i])
                     k += 1
                 }
             }
@@ -163,6 +166,7 @@ final class MergePeriod: Sendable {
             }
         }
         if outputs > 1 {
+            // All outputs of a feature have the curvature of its first.
             Blocks.forEach(of: features, length: max(1, Blocks.usualLength / outputs)) { block in
                 for j in block where unsafe sums.pointer[j * outputs] > 0 {
                     unsafe (sums.pointer + j * outputs).update(repeating: sums.pointer[j * outputs], count: outputs)
@@ -170,13 +174,21 @@ final class MergePeriod: Sendable {
             }
         }
         withExtendedLifetime(data) {}
-        let isFew = replicas <= Self.fewReplicas
+        let hasFewReplicas = replicas <= Self.fewReplicas
         let interceptFeature = intercept ? [data.featureCount] : []
-        let common = isFew ? data.commonFeatures + interceptFeature : []
+        let common = hasFewReplicas ? data.commonFeatures + interceptFeature : []
         let rowCurvature = Double(curvature) * squares / Double(max(1, sampledRows))
+        let stepSum = hasFewReplicas ? Self.mostSteps(replicas: replicas, rowCurvature: rowCurvature) : nil
         try self.init(
-            curvatures: sums, common: common.flatMap { $0 * outputs..<($0 + 1) * outputs },
-            mostSteps: isFew ? Self.mostSteps(replicas: replicas, rowCurvature: rowCurvature) : nil, rows: rows)
+            curvatures: sums, common: common.flatMap { $0 * outputs..<($0 + 1) * outputs }, mostSteps: stepSum,
+            rows: rows)
+    }
+
+    /// The number of rows from which the curvatures are estimated: at least 256, if the data has that many.
+    private static func sampledRowCount(of data: SparseDataset) -> Int {
+        let nonzeros = min(max(data.nonzeroCount / 16, sampledNonzeros.lowerBound), sampledNonzeros.upperBound)
+        let nonzerosPerRow = max(1, data.nonzeroCount / max(1, data.rowCount))
+        return min(data.rowCount, max(256, nonzeros / nonzerosPerRow))
     }
 
     /// The largest sum of step sizes between two merges, for sparse rows. `rowCurvature` is the mean curvature of a
@@ -188,8 +200,9 @@ final class MergePeriod: Sendable {
     /// The approximate period on sparse rows, for replicas with `rows` rows each. `stepShare` is the step size times
     /// the curvature of a row's loss.
     static func usualRows(replicas: Int, rows: Int, stepShare: Double) -> Double {
-        let drift = replicas > fewReplicas ? .infinity : mostSteps(replicas: replicas, rowCurvature: stepShare)
-        return max(Double(fewestRows), min(Double(rows / mergesPerEpoch), drift))
+        // Passing `stepShare` as the curvature divides the sum of step sizes by the step size, which gives rows.
+        let driftLimit = replicas > fewReplicas ? .infinity : mostSteps(replicas: replicas, rowCurvature: stepShare)
+        return max(Double(fewestRows), min(Double(rows / mergesPerEpoch), driftLimit))
     }
 
     /// The weight with which the other coordinates of a row add to a coordinate's curvature. It grows from 0 for 2
@@ -200,20 +213,22 @@ final class MergePeriod: Sendable {
     /// The longest period in rows, for a step size of `stepSize` per row. `costlyRows` is the period below which
     /// merging costs more than it gains.
     func rows(stepSize: Double, costlyRows: Double = 0) -> Int {
-        let most = max(Double(mostRows), min(costlyRows, Double(mostCostlyRows)))
-        return max(leastRows, Int(min(mostSteps / max(1e-30, stepSize), most)))
+        let costLimit = max(Double(longestIfCheap), min(costlyRows, Double(longestIfCostly)))
+        let driftLimit = largestStepSum / max(Self.smallestDivisor, stepSize)
+        return max(shortestPeriod, Int(min(driftLimit, costLimit)))
     }
 
     /// The number of rows after which a replica must be merged regardless of the cost, in a run of `epochs` epochs.
     func latestRows(epochs: Int) -> Int {
         guard isStableAtAnyPeriod else { return .max }
-        let spread = mostRows.multiplied(by: Self.mergesPerEpoch).multiplied(by: epochs) / Self.dampedMergesPerRun
-        return max(leastRows, mostRows, min(spread, mostCostlyRows))
+        let rowsPerRun = longestIfCheap.multiplied(by: Self.mergesPerEpoch).multiplied(by: epochs)
+        return max(shortestPeriod, longestIfCheap, min(rowsPerRun / Self.dampedMergesPerRun, longestIfCostly))
     }
 
-    /// The most rows between two merges of the common coordinates.
+    /// The most rows between two merges of the common coordinates: three quarters of the 1 / (gamma h) above.
     func commonRows(stepSize: Double) -> Int {
-        max(Self.fewestRows, Int(min(0.75 / max(1e-30, stepSize * commonCurvature), Double(mostRows))))
+        let adaptationLimit = 0.75 / max(Self.smallestDivisor, stepSize * commonCurvature)
+        return max(Self.fewestRows, Int(min(adaptationLimit, Double(longestIfCheap))))
     }
 }
 
@@ -229,13 +244,14 @@ extension SparseDataset {
                 unsafe occurrences[rows.indices[k], default: 0] += 1
             }
         }
-        return occurrences.filter { 10 * $0.value >= 9 * count }.map { Int($0.key) }.sorted().prefix(32).map(\.self)
+        let common = occurrences.filter { 10 * $0.value >= 9 * count }.map { Int($0.key) }
+        return Array(common.sorted().prefix(32))
     }
 }
 
 extension MergePeriod {
     /// The approximate number of floats in the sample of rows.
-    private static let floatsSeen = 1 << 18
+    private static let sampledFloats = 1 << 18
 
     /// The period for a model whose `outputs` predictions are linear in dense rows. The mean curvature of the loss
     /// along each prediction is `curvature`. The parameters are the weights of each output, one output after the other,
@@ -253,7 +269,7 @@ extension MergePeriod {
     ) throws(InputError) {
         // The last column is 1, for the intercept.
         let width = data.columnCount + 1
-        let sampledRows = min(data.rowCount, max(16, Self.floatsSeen / width))
+        let sampledRows = min(data.rowCount, max(16, Self.sampledFloats / width))
         let sample = try PageBuffer<Float>(count: sampledRows * width)
         for i in 0..<sampledRows {
             let row = unsafe sample.pointer + i * width
@@ -277,8 +293,9 @@ extension MergePeriod {
             unsafe target[outputs * (width - 1) + k] = sums[width - 1]
         }
         let largest = Double(curvature) * largestEigenvalue + Double(l2)
+        let limitOnGammaHR: Double = replicas > 2 ? 2 / Double(replicas) : 7.5
         try self.init(
-            curvatures: curvatures, common: [],
-            mostSteps: (replicas > 2 ? 2 / Double(replicas) : 7.5) / max(1e-30, largest), leastRows: 1, rows: rows)
+            curvatures: curvatures, common: [], mostSteps: limitOnGammaHR / max(Self.smallestDivisor, largest),
+            leastRows: 1, rows: rows)
     }
 }

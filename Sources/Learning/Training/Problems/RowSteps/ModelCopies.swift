@@ -5,7 +5,7 @@ internal import Kernels
 internal import Measurement
 internal import Platform
 
-/// All copies of a run. The coordinator uses them between segments.
+/// All copies of a run. The coordinator uses them between segments, the stretches in which the workers train.
 protocol ModelCopies: Sendable {
     /// Whether workers see their own changes of the frequent features at once, and merges are damped. Only the rare
     /// features are then stale. Default: false.
@@ -29,7 +29,7 @@ protocol WorkerCopy: AnyObject {
     var lineMarks: LineMarks? { get }
     var updatesUntilMerge: Int { get }
     var tally: MergeTally { get }
-    /// The merge delay of the worker's updates.
+    /// The staleness that the worker's updates have because they wait for a merge.
     var staleness: StalenessRecorder { get }
     /// For each rank, how many of its updates this worker's updates have missed; nil if that is not known.
     var delayedBy: [UInt64]? { get }

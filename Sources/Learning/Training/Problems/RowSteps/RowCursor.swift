@@ -1,6 +1,6 @@
 // Walks through one worker's rows, and prefetches the next ones. That worker's thread uses this code.
 
-/// The rows of a range of blocks, in the order of an epoch.
+/// The rows of a range of blocks, in the order of an epoch. A block is a range of adjacent rows.
 @safe struct RowCursor {
     private let starts: UnsafePointer<UInt32>
     private let blockLength: Int
@@ -21,7 +21,7 @@
         endBlock = blocks.upperBound
     }
 
-    /// Leaves only these rows of the first block, counted from its start.
+    /// Restricts the cursor to these rows of its first block, counted from the block's start.
     @inline(__always) mutating func keep(_ part: Range<Int>) {
         let first = unsafe Int(starts[block])
         row = first + part.lowerBound
@@ -53,11 +53,14 @@
     /// Prefetches the first rows of later blocks, whose addresses the hardware cannot predict. Within a block, the
     /// hardware prefetcher takes over.
     @inline(__always) private func prefetch(_ step: some RowStep, rows: Int) {
-        if block &+ 8 < endBlock { unsafe step.prefetchRowOffset(of: Int(starts[block &+ 8])) }
-        let ahead = blockLength == 1 ? block &+ 3 : block
-        if ahead < endBlock {
-            let later = unsafe Int(starts[ahead])
-            step.prefetch(later..<min(later &+ min(blockLength, rows), rowEnd))
+        // Prefetching a row reads its offset, so the offset is prefetched earlier.
+        let distantBlock = block &+ 8
+        if distantBlock < endBlock { unsafe step.prefetchRowOffset(of: Int(starts[distantBlock])) }
+        // `block` is already the next block. Blocks of a single row pass quickly, so they look further ahead.
+        let comingBlock = blockLength == 1 ? block &+ 3 : block
+        if comingBlock < endBlock {
+            let first = unsafe Int(starts[comingBlock])
+            step.prefetch(first..<min(first &+ min(blockLength, rows), rowEnd))
         }
     }
 }

@@ -25,7 +25,7 @@ protocol RowStep {
     /// Applies x -= stepSize * (the gradient that follows from `derivatives` + the row's share of the penalty).
     func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float)
 
-    /// Marks the cache lines that `apply` changes.
+    /// Marks the cache lines that `apply` changes, so that a merge of replicas can skip the others.
     func mark(_ row: Int, in marks: LineMarks)
     /// Multiplies the penalised parameters by 1 - `share`. Call it only if a single thread writes to the model.
     func shrink(by share: Float)
@@ -64,7 +64,7 @@ extension RowStep {
     case weighted(WeightedStep)
     case adagrad(AdagradStep)
 
-    /// The step, if its model is a table.
+    /// The step, if its model has several weights for each sparse feature.
     var table: (any TableStep)? {
         switch self {
         case .softmax(let step): step

@@ -4,6 +4,7 @@ internal import Kernels
 internal import Synchronization
 
 /// A step on a model of floats, which can also be written atomically, or be replaced by a count of its writes.
+/// Counting measures how many writes racing workers lose: each adds a constant, and a lost one is missing from the sum.
 protocol SharedRowStep: RowStep {
     /// Like `apply`, but changes each coordinate with one atomic operation, so that no worker's change is lost.
     func applyAtomically(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float)

@@ -28,7 +28,7 @@ internal import SwitchModel
     var updates: UInt64 = 0
     /// The staleness of this worker's updates.
     let staleness = StalenessRecorder()
-    /// For each stamped update, how many updates other workers made while this worker read the model.
+    /// For each update with time stamps, how many updates other workers made while this worker read the model.
     let readSpan = StalenessRecorder()
     /// Further results from this worker's log of time stamps, such as which other workers delayed its updates.
     var logResult: UpdateMerge.Result
@@ -51,7 +51,7 @@ internal import SwitchModel
     var step: ProblemStep!
     /// The step on a whole minibatch; nil if the worker applies `step` to each of its rows.
     var batchStep: (any BatchStep)?
-    /// While the worker counts its writes: the ones that `SharedRowStep.addCountedWrites` needs. Otherwise nil.
+    /// While the worker measures lost writes: the vector of 1s that `SharedRowStep.addCountedWrites` needs. Else nil.
     private(set) var ones: UnsafePointer<Float>?
     /// The number of writes to single coordinates that the worker has counted.
     var countedWrites: UInt64 = 0
@@ -69,7 +69,7 @@ internal import SwitchModel
     var pendingRows = 0
     /// Whether the current blocks are the last of the epoch, whose last minibatch may be smaller.
     var isAtEpochEnd = false
-    /// The rows to train on if the current piece is only a part of one block, counted from its start.
+    /// The rows to train on next, counted from the start of their block; nil if the worker trains on whole blocks.
     var partOfBlock: Range<Int>?
     /// The random state for rounding the penalty, one word.
     let dither: PageBuffer<UInt64>
@@ -111,14 +111,16 @@ internal import SwitchModel
     /// Chooses how this worker's steps prefetch weights, for a model with `outputs` floats for each of `features`.
     func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {
         guard CoreCache.isExceeded(byParameters: features * outputs) else { return WeightPrefetch() }
-        guard schedule.blockLength > 1 || schedule.order == .sequential else { return .byRow }
+        let visitsAdjacentRows = schedule.blockLength > 1 || schedule.order == .sequential
+        guard visitsAdjacentRows else { return .byRow }
         let nonzeros = unsafe rows.rowOffsets[rows.rowCount]
         if outputs > 1 { return .inStorageOrder(nonzeros: nonzeros, distance: 16) }
         // Prefetching in storage order has two requirements, because a linear step issues half of its prefetches while
         // it applies a row. Each row must be applied before the next is read, and the prefetch distance must exceed the
         // length of most rows.
         guard batchSize == 1 else { return .byRow }
-        return unsafe .inStorageOrder(nonzeros: nonzeros, distance: max(64, 2 * nonzeros / max(1, rows.rowCount)))
+        let twiceMeanRowLength = unsafe 2 * nonzeros / max(1, rows.rowCount)
+        return .inStorageOrder(nonzeros: nonzeros, distance: max(64, twiceMeanRowLength))
     }
 
     /// The share by which an L2 penalty shrinks dense weights now; nil for none. `decay` is the step size times the
@@ -127,8 +129,10 @@ internal import SwitchModel
     @inline(__always) func dueShrinkage(adding decay: Double) -> Float? {
         guard decay > 0 else { return nil }
         pendingShrinkage += decay
+        // A float's relative rounding error, 2^-24, is less than 1 percent of 2^-17.
         guard pendingShrinkage >= 0x1p-17 else { return nil }
         defer { pendingShrinkage = 0 }
+        // The implicit step divides the weights by 1 + d, and so removes the share d / (1 + d).
         return Float(pendingShrinkage / (1 + pendingShrinkage))
     }
 

@@ -2,8 +2,8 @@
 
 internal import Platform
 
-/// Replaces each 0 at a parameter of the rows by a tiny value. A lazy optimizer then steps the same coordinates as with
-/// a sparse gradient, such as those of an inactive unit.
+/// Replaces each 0 at a parameter of the rows by a tiny value, because a lazy optimizer skips zeros. It then steps the
+/// same coordinates as with a sparse gradient, including those of an inactive unit, whose gradient is 0.
 final class MarkedGradients: MinibatchGradients, @unchecked Sendable {
     // Sendable: only one thread at a time uses a worker's gradients.
 

@@ -6,14 +6,17 @@ internal import Losses
 internal import Platform
 
 /// A row's share of the penalty: see `SparsePenalty`. Each worker has its own instance.
+/// It works run by run. A run is a range of adjacent parameters: those of one feature, or those that every row has.
 @safe final class RowPenalty {
     /// Keeps the memory of `shares` alive.
     private let owner: SparsePenalty
+    /// M / n_j for each feature j that n_j of the M rows have.
     private let shares: UnsafePointer<Float>
     private let l2: Float
     /// The number of parameters that belong to features. They come first in the model.
     private let tableCount: Int
-    /// The weights among the other parameters, counted from the first of those. Every row has their whole penalty.
+    /// The penalised ranges of the other parameters, counted from `tableCount`. Every row has their whole penalty,
+    /// times `denseShare`.
     private let denseWeights: [Range<Int>]
     private let denseShare: Float
     /// The state of the random rounding.
@@ -31,7 +34,7 @@ internal import Platform
         self.denseShare = denseShare
     }
 
-    /// Adds `weight` times the gradient for one run of a row. `x` and `gradient` begin at that run.
+    /// Adds `weight` times the penalty's gradient for one run. `x` and `gradient` begin at that run.
     ///
     /// The share of a rare feature is large. So for features, this suits only optimizers whose steps are bounded.
     @inline(__always)
@@ -62,6 +65,7 @@ internal import Platform
         for i in 0..<runs.count { unsafe prefetchForReading(shares + Self.feature(of: runs[i])) }
     }
 
+    /// All features have runs of the same length. The test only saves a division by 1.
     @inline(__always) private static func feature(of run: ParameterRun) -> Int {
         run.count > 1 ? run.first / run.count : run.first
     }

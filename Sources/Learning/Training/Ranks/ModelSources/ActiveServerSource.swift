@@ -7,6 +7,7 @@ final class ActiveServerSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.server
     private let server: RankWorker
 
+    /// The server's rank follows those of the N workers.
     init(_ ranks: LocalRanks) { server = ranks.workers[ranks.plan.run.workers] }
 
     var steps: UInt64 { server.ended }

@@ -15,7 +15,7 @@ protocol EvaluatedModelSource: AnyObject, SendableMetatype {
     /// Sets the model's windows to x_0. Default: does nothing.
     func fill(with start: [Float])
 
-    /// The number of steps of the model.
+    /// The number of steps that the model has taken.
     var steps: UInt64 { get }
 
     /// Collects the workers' own models: at the end of `segment` or, if that is nil, as they are now. Default: nil,
@@ -42,7 +42,9 @@ struct OwnModels {
     init(_ all: [[Float]], present ranks: [Int], weights: ModelWeights?, team: WorkerTeam) {
         self.all = all
         present = ranks.map { all[$0] }
-        mean = ModelMean(of: present, weights: weights.map { weights in ranks.map { weights.values[$0] } }, team: team)
+        var presentWeights: [Double]?
+        if let weights { presentWeights = ranks.map { weights.values[$0] } }
+        mean = ModelMean(of: present, weights: presentWeights, team: team)
     }
 
     /// Frees the workers' models, and keeps only their mean.

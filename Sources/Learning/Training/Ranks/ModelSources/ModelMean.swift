@@ -29,11 +29,11 @@ struct ModelMean {
     /// The consensus distance (1/N) sum_n norm(x_n - mean)^2. Returns 0 if the models differ only by float32 rounding.
     func consensusDistance(of models: [[Float]], team: WorkerTeam) -> Double {
         var distances = [Double](repeating: 0, count: models.count)
-        var squares = 0.0
+        var meanNormSquared = 0.0
         for block in Self.blocks(of: models) {
             let mean = mean(of: models, in: block, team)
-            squares = mean.reduce(squares) { $0 + $1 * $1 }
-            distances = unsafe Self.inShares(of: models.indices, for: models, team) { [distances] ranks, sums in
+            meanNormSquared = mean.reduce(meanNormSquared) { $0 + $1 * $1 }
+            distances = unsafe Self.inParallel(of: models.indices, for: models, team) { [distances] ranks, sums in
                 for rank in ranks {
                     let model = models[rank]
                     var sum = distances[rank]
@@ -46,12 +46,14 @@ struct ModelMean {
             }
         }
         let distance = distances.reduce(0, +) / Double(models.count)
-        return distance < squares * 0x1p-44 ? 0 : distance
+        // 2^-44 is the square of a relative difference of 2^-22, which is a few units in the last place of a float.
+        let roundingNoise = meanNormSquared * 0x1p-44
+        return distance < roundingNoise ? 0 : distance
     }
 
     private func mean(of models: [[Float]], in block: Range<Int>, _ team: WorkerTeam) -> [Double] {
         let total = weights.reduce(0, +)
-        return unsafe Self.inShares(of: block, for: models, team) { [weights] range, sums in
+        return unsafe Self.inParallel(of: block, for: models, team) { [weights] range, sums in
             // Without checks of the bounds, these loops become vector code.
             for (model, weight) in zip(models, weights) {
                 unsafe model[range].withUnsafeBufferPointer { part in
@@ -69,18 +71,20 @@ struct ModelMean {
 
     /// Returns a result for each element of `whole`, which the team's threads split among them. `body` gets a part, and
     /// the part's results, which begin as 0.
-    private static func inShares(
+    private static func inParallel(
         of whole: Range<Int>, for models: [[Float]], _ team: WorkerTeam,
         _ body: @Sendable (Range<Int>, UnsafeMutablePointer<Double>) -> Void
     ) -> [Double] {
         var results = [Double](repeating: 0, count: whole.count)
         unsafe results.withUnsafeMutableBufferPointer { results in
             guard let base = results.baseAddress else { return }
-            if models.count * (models.first?.count ?? 0) < fewestForTeam { return unsafe body(whole, base) }
+            let totalFloats = models.count * (models.first?.count ?? 0)
+            if totalFloats < fewestForTeam { return unsafe body(whole, base) }
             // Each thread writes only its own part, and `run` returns after all have ended.
             nonisolated(unsafe) let first = unsafe base
-            team.run { rank in
-                let (start, end) = (whole.count * rank / team.count, whole.count * (rank + 1) / team.count)
+            team.run { thread in
+                let start = whole.count * thread / team.count
+                let end = whole.count * (thread + 1) / team.count
                 unsafe body(whole.lowerBound + start..<whole.lowerBound + end, first + start)
             }
         }

@@ -20,9 +20,10 @@ struct StartSpread {
                 mean[j] += Double(x[j]) / Double(models.count)
             }
         }
+        // Centre the random offsets, scale them to the radius R, and add x_0.
         for x in models { for j in mean.indices { x[j] -= Float(mean[j]) } }
-        let squares = models.reduce(0) { $0 + $1.sumOfSquares } / Double(models.count)
-        let factor = Float(radius / squares.squareRoot())
+        let meanNormSquared = models.reduce(0) { $0 + $1.sumOfSquares } / Double(models.count)
+        let factor = Float(radius / meanNormSquared.squareRoot())
         for x in models { for j in start.indices { x[j] = start[j] + factor * x[j] } }
     }
 }

@@ -7,6 +7,7 @@ final class WorkerMeanSource: EvaluatedModelSource {
 
     init(_ ranks: LocalRanks) { workers = ranks.computing }
 
+    /// The steps that the slowest worker has finished.
     var steps: UInt64 { workers.reduce(.max) { min($0, $1.ended) } }
 
     func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels? {

@@ -21,8 +21,8 @@ struct MemoryBudget {
             try MemoryCount.add(all.bytes)
             return try layOut()
         } catch  where error.place == "memory" {
-            // Counting stopped at the first buffer that did not fit. Estimate the rest, so that the error gives the
-            // total.
+            // Counting stopped at the first buffer that did not fit. Take that count back, and count an estimate of all
+            // buffers instead, so that the error gives the total.
             MemoryCount.note(before - MemoryCount.bytes)
             let workers = plan.localRanks.clamped(to: 0..<plan.run.workers).count
             if let bytes = try? bytesOfWorker() { all.add(bytes, times: workers) }
@@ -45,47 +45,56 @@ struct MemoryBudget {
 
     private func estimate(evaluators: Int) -> MemoryEstimate {
         let options = plan.run.options
-        let exchange = plan.exchange
-        let ranks = plan.rankCount
         let d = plan.run.problem.parameterCount
         let isVirtual = options.clock.kind.isVirtual
         var all = MemoryEstimate()
-        all.add(WorkerTeam.threadBytes, times: (isVirtual ? 0 : ranks) + evaluators)
-        // The workers' traces together hold one entry for each update of a segment. Their memory is capped at
-        // `UpdateOrder.mostBytes`.
+        all.add(WorkerTeam.threadBytes, times: (isVirtual ? 0 : plan.rankCount) + evaluators)
+        // The workers' traces together hold an entry of 8 bytes for each update between two pauses. Their memory is
+        // capped at `UpdateOrder.mostBytes`.
         let traced = plan.recording.traceCapacity.multiplied(by: 8 * plan.run.workers)
         all.add(min(traced, UpdateOrder.mostBytes))
         // Three vectors of floats: the initial model x_0, the kept model and its copy. If the gradient norm is
         // evaluated, add a gradient in double precision.
-        all.add(options.gradientNorm == .never ? 12 : 20, times: d)
+        let gradientBytes = options.gradientNorm == .never ? 0 : MemoryLayout<Double>.stride
+        all.add(3 * MemoryLayout<Float>.stride + gradientBytes, times: d)
         if options.algorithm.facts.evaluates.isMean && options.clock.evaluatesHere {
-            // The mean, and a copy of each worker's model. In virtual time, fast workers keep one such copy for each
-            // evaluation that the slowest worker has not reached yet. Processes exchange sums in double precision.
-            let segments = max(1, options.evaluationsPerEpoch)
-            let segment = max(1, plan.steps.segmentLength(perEpoch: segments))
-            let stepsApart =
-                if case .none = options.clock.straggler { 1 } else {
-                    Int(min(plan.algorithm.stopLatency ?? 1, 1 << 20))
-                }
-            let keepsCopies = isVirtual && options.algorithm.facts.evaluates == .mean
-            let copiesAhead =
-                keepsCopies
-                ? min(stepsApart / segment + 1, plan.steps.total / segment + 1)
-                    + min(stepsApart, plan.steps.probes.count) : 0
-            all.add(options.clock.processes == nil ? 4 : 16, times: d)
-            all.add((4 * d).multiplied(by: max(1, copiesAhead)), times: plan.run.workers)
+            // The mean in floats, and copies of each worker's model. Processes also exchange sums in double precision.
+            let meanBytesPerParameter = options.clock.processes == nil ? 4 : 16
+            all.add(meanBytesPerParameter, times: d)
+            all.add((MemoryLayout<Float>.stride * d).multiplied(by: modelCopiesPerWorker), times: plan.run.workers)
         }
+        all.add(messageBytes)
+        return all
+    }
+
+    /// In virtual time, a fast worker keeps a copy of its model for each evaluation that the slowest worker has not
+    /// reached yet. Otherwise it has one copy.
+    private var modelCopiesPerWorker: Int {
+        let options = plan.run.options
+        guard options.clock.kind.isVirtual && options.algorithm.facts.evaluates == .mean else { return 1 }
+        let stepsPerEvaluation = max(1, plan.steps.segmentLength(perEpoch: max(1, options.evaluationsPerEpoch)))
+        // With stragglers, a worker can lead by as many steps as a stop request needs to reach every rank.
+        let stepsAhead =
+            if case .none = options.clock.straggler { 1 } else { Int(min(plan.algorithm.stopLatency ?? 1, 1 << 20)) }
+        let regularEvaluations = min(stepsAhead, plan.steps.total) / stepsPerEvaluation + 1
+        let extraEvaluations = min(stepsAhead, plan.steps.probes.count)
+        return regularEvaluations + extraEvaluations
+    }
+
+    /// The bytes of the mailboxes and of the messages in flight.
+    private var messageBytes: Int {
+        let exchange = plan.exchange
         // Asynchronous workers access windows without mailboxes.
         let pattern = exchange.isAsynchronous ? nil : exchange.pattern
+        // Without a pattern, the counts that the algorithm states apply.
         let statedPairs = exchange.pairs ?? 0
         let statedInFlight = exchange.mostUnderWay ?? statedPairs
         let (messages, vectors) = pattern?.mostUnderWay(workers: plan.run.workers) ?? (statedInFlight, statedInFlight)
-        all.add(
-            Fabric.memoryBytes(
-                ranks: ranks, clock: options.clock.kind,
-                pairs: pattern?.pairCount(workers: plan.run.workers) ?? statedPairs, messages: messages,
-                bytes: min(1 << 61, vectors.multiplied(by: exchange.bytes))))
-        return all
+        let overflowCap = 1 << 61
+        return Fabric.memoryBytes(
+            ranks: plan.rankCount, clock: plan.run.options.clock.kind,
+            pairs: pattern?.pairCount(workers: plan.run.workers) ?? statedPairs, messages: messages,
+            bytes: min(overflowCap, vectors.multiplied(by: exchange.bytes)))
     }
 
     /// Counts the memory of the requested logs, which keep an entry for every update or computation until the run ends.
@@ -94,35 +103,34 @@ struct MemoryBudget {
         let options = plan.run.options
         let updates = plan.steps.total
         var logs = MemoryEstimate()
-        let isWindow = plan.steps.areUpdates
-        let entry = MemoryLayout<UpdateLogEntry>.stride
+        let stepsAreUpdates = plan.steps.areUpdates
+        let entryBytes = MemoryLayout<UpdateLogEntry>.stride
         if let order = options.replay {
-            // The indices of each worker's updates, in growing arrays.
-            logs.add(12 + (options.keepsUpdateLog ? entry : 0), times: order.updates.count)
-        } else if isWindow && (options.keepsUpdateLog || options.recordsOrder) {
+            // The indices of each worker's updates: 8 bytes each, and half as much again as spare capacity.
+            logs.add(12 + (options.keepsUpdateLog ? entryBytes : 0), times: order.updates.count)
+        } else if stepsAreUpdates && (options.keepsUpdateLog || options.recordsOrder) {
             let windows = max(1, plan.chunks.count)
             let entries = updates.multiplied(by: windows * plan.steps.gradients)
             // The log exists three times: split by worker, merged, and sorted. The spare capacity of growing arrays
             // adds half a copy.
-            logs.add(entry * 7 / 2, times: entries)
-            // A recorded order is stored three ways: as entries, as encoded bytes, and as lines of text.
+            logs.add(entryBytes * 7 / 2, times: entries)
+            // A recorded order takes 24 bytes per entry in all: as entries, as encoded bytes, and as lines of text.
             if options.recordsOrder { logs.add(24, times: entries) }
-            if options.keepsUpdateLog { logs.add(entry + 24, times: entries) }
+            if options.keepsUpdateLog { logs.add(entryBytes + 24, times: entries) }
         }
         if options.keepsComputeTrace {
             let gradients =
-                if isWindow {
+                if stepsAreUpdates {
                     plan.steps.gradients
                 } else if options.algorithm.facts.isSerial {
                     1
                 } else {
                     plan.run.workers
                 }
-            let all = updates.multiplied(by: gradients)
-            // The computation times in a growing array, and their lines of text.
-            logs.add(
-                MemoryLayout<Double>.stride * 3 / 2 + 48,
-                times: min(all, ComputeTrace.mostPerRank(of: plan.run.workers).multiplied(by: plan.run.workers)))
+            let computations = updates.multiplied(by: gradients)
+            let mostKept = ComputeTrace.mostPerRank(of: plan.run.workers).multiplied(by: plan.run.workers)
+            // The computation times in a growing array, and 48 bytes for the line of text of each.
+            logs.add(MemoryLayout<Double>.stride * 3 / 2 + 48, times: min(computations, mostKept))
         }
         if logs.bytes == 0 { return }
         let logOptions = [

@@ -33,7 +33,8 @@ struct RankClock: Sendable {
             }
     }
 
-    /// Creates the fabric that connects `count` ranks. The last `passive` ranks run no program.
+    /// Creates the fabric that connects `count` ranks. The last `passive` ranks run no program. Each of the others can
+    /// run `lanes` tasks concurrently. `keptEvents` is the number of events that are kept for a timeline.
     func fabric(count: Int, passive: Int, placement: Placement?, keptEvents: Int, lanes: Int) throws(InputError)
         -> Fabric
     {
@@ -62,8 +63,11 @@ extension ClockOptions {
     func checkWait(_ shape: ExchangeShape, workers: Int, ranks: Int) throws(InputError) {
         guard case .wall(let network) = kind else { return }
         let cost = network.slowest
-        let turns = Double((workers + min(ranks, workers) - 1) / min(ranks, workers))
-        let compute = (straggler.isTrace ? 1 : computeSeconds ?? 0) * straggler.meanFactor * turns
+        let computingRanks = min(ranks, workers)
+        let turns = Double((workers + computingRanks - 1) / computingRanks)
+        // The factors of a trace are times in seconds.
+        let baseSeconds: Double = straggler.isTrace ? 1 : computeSeconds ?? 0
+        let compute = baseSeconds * straggler.meanFactor * turns
         let megabytes = shape.varies ? 0 : Double(shape.bytes) / 1e6
         let exchange =
             workers == 1

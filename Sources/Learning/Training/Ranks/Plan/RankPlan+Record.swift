@@ -17,7 +17,7 @@ extension RankPlan {
         let clock = run.options.clock
         let rule = run.options.stepRule
         let cost = clock.kind.cost
-        var figures = RunRecord.Exchange(
+        var record = RunRecord.Exchange(
             collective: exchange.name, codec: exchange.codec, errorFeedback: coding.first?.hasFeedback ?? false,
             momentum: rule.appliedMomentum.mu, nesterov: rule.appliedMomentum.isNesterov,
             weightDecay: rule.appliedWeightDecay, clipNorm: rule.clipNorm,
@@ -25,24 +25,26 @@ extension RankPlan {
             secondsPerMegabyte: cost.map { $0.secondsPerMegabyte / clock.messageScale }, ports: cost?.ports.rawValue,
             straggler: clock.straggler == .none ? nil : clock.straggler.text,
             computeSeconds: clock.straggler.isTrace ? nil : compute.seconds, computeWasMeasured: compute.wasMeasured)
-        if cost != nil && !coding.isEmpty { figures.codecTime = run.codecTime(of: exchange.coding?.codec).description }
-        figures.network = cost?.links?.name
-        figures.links = cost?.links?.lines
-        if case .wall = clock.kind { figures.modelledSeconds = modelledSeconds }
-        figures.pricedParameters = clock.pricedParameters
+        if cost != nil && !coding.isEmpty { record.codecTime = run.codecTime(of: exchange.coding?.codec).description }
+        record.network = cost?.links?.name
+        record.links = cost?.links?.lines
+        if case .wall = clock.kind { record.modelledSeconds = modelledSeconds }
+        record.pricedParameters = clock.pricedParameters
+        // There is no prediction if the computation times can differ between steps.
         if let seconds = compute.seconds, !clock.straggler.isDrawn {
             var pricing = run.pricing(exchange, ranks: rankCount, computeSeconds: seconds, coding: coding)
             pricing?.worker = worker
-            figures.predictedSecondsPerIteration = pricing?.seconds(steps: max(1, steps))
+            record.predictedSecondsPerIteration = pricing?.seconds(steps: max(1, steps))
         }
-        return figures
+        return record
     }
 
-    /// Why runs with the same seed differ, and whether the seed determines their timing.
+    /// Why runs with the same seed differ (nil if they do not), and whether the seed determines their timing.
     func variation(_ exchange: RunRecord.Exchange) -> (variesBy: RunRecord.Variation?, hasExactTime: Bool) {
         let wasMeasured = exchange.computeWasMeasured || exchange.codecTime == CodecTime.measured.description
         let isExact = !clock.hasThreads && !wasMeasured
-        let isRacing = run.workers > 1 && run.options.algorithm.facts.isRacing || counting?.count.hasRaced == true
+        let sawRace = counting?.count.hasRaced ?? false
+        let isRacing = (run.workers > 1 && run.options.algorithm.facts.isRacing) || sawRace
         if isExact || !isRacing { return (nil, isExact) }
         return (clock.hasThreads ? .threads : .measuredTime, false)
     }
@@ -55,7 +57,9 @@ extension RankPlan {
         let options = run.options
         let rows = run.problem.rowCount
         let heldOut = run.problem.summary.test?.rows
-        let affordable = options.epochs.multiplied(by: rows) / 5 / (heldOut ?? rows)
+        // Together, the evaluations may visit a fifth as many rows as the training.
+        let affordableRows = options.epochs.multiplied(by: rows) / 5
+        let affordable = affordableRows / (heldOut ?? rows)
         return (options.limitsEvaluation ? max(2, affordable) : 64, heldOut == nil ? .training : .heldOut)
     }
 }
@@ -67,12 +71,14 @@ extension RunPlan {
         _ shape: ExchangeShape, ranks: Int, computeSeconds: Double, coding: [CodingTotals] = []
     ) -> StepPricing? {
         guard let cost = options.clock.kind.cost else { return nil }
-        let (seconds, floats) = coding.reduce((0.0, 0)) { ($0.0 + $1.codecSeconds, $0.1 + $1.codedFloats) }
+        let measuredSeconds = coding.reduce(0.0) { $0 + $1.codecSeconds }
+        let floats = coding.reduce(0) { $0 + $1.codedFloats }
+        let megabytes = Double(floats) * Double(MemoryLayout<Float>.size) / 1e6
         let perMegabyte: Double =
             switch codecTime(of: shape.coding?.codec) {
             case .none, .declared: 0
             case .perMegabyte(let seconds): seconds
-            case .measured: floats > 0 ? seconds / (Double(floats) * 4 / 1e6) : 0
+            case .measured: floats > 0 ? measuredSeconds / megabytes : 0
             }
         return StepPricing(
             shape: shape, workers: workers, rankCount: ranks, cost: cost,

@@ -1,4 +1,4 @@
-// Tells the user how a run of ranks could make sparse steps or send fewer bytes.
+// Tells the user how a run could send fewer bytes, or make sparse steps, which touch only the parameters of their rows.
 
 internal import Measurement
 internal import Platform
@@ -18,17 +18,20 @@ extension RankPlan {
         if options.exchange.sendsZeros { return "\(Setting.denseMessages) causes the passes" }
         if let obstacle { return run.noteOnDenseSteps(causedBy: obstacle) }
         let hasPeriod = listedRows != nil && options.algorithm.facts.hasSetting("period")
-        return hasPeriod
-            ? "\(options.algorithm.facts.name):period=\(max(32, exchange.period.multiplied(by: 4))) makes fewer passes"
-            : "a larger \(Setting.batchSize) makes fewer passes"
+        guard hasPeriod else { return "a larger \(Setting.batchSize) makes fewer passes" }
+        let suggestedPeriod = max(32, exchange.period.multiplied(by: 4))
+        return "\(options.algorithm.facts.name):period=\(suggestedPeriod) makes fewer passes"
     }
 
-    /// The option without which this algorithm could take sparse steps.
+    /// The option that keeps this algorithm from taking sparse steps; nil if no option is to blame.
     private var obstacle: Setting? {
         let rule = run.options.stepRule
-        guard store != nil || algorithm is any StepsSparsely else { return nil }
+        let storesGradients = store != nil
+        guard storesGradients || algorithm is any StepsSparsely else { return nil }
         if let obstacle = run.obstacleToSparseSteps { return obstacle }
-        guard listedRows == nil, store != nil || federation != nil else { return nil }
+        // The remaining options only hinder algorithms that store gradients or are federated.
+        let takesSparseSteps = listedRows != nil
+        guard !takesSparseSteps, storesGradients || federation != nil else { return nil }
         if let penalty = run.capabilities.listedRows?.listShape.penalty, penalty > 0 { return .l2 }
         if rule.weightDecay != 0 { return .weightDecay }
         return rule.clipNorm != nil && federation == nil ? .clipGradient : nil

@@ -75,9 +75,10 @@ final class RankPlan: Sendable {
         steps = run.steps(of: algorithm, federation: federation).probed(for: run)
         clock = RankClock(options.clock)
         let isVirtual = options.clock.kind.isVirtual
+        // In virtual time one thread runs all ranks, so one rank can pause them all. So can a server that all wait for.
+        let hasSinglePauser = isVirtual || modelSource.pauser == .server
         pauses = PauseRule(
-            pauser: isVirtual || modelSource.pauser == .server ? modelSource.pauser : .everyRank,
-
+            pauser: hasSinglePauser ? modelSource.pauser : .everyRank,
             isAtEverySegment: isVirtual || (evaluates == .window && federation == nil),
             canBeMissed: !isVirtual || options.replay != nil)
         recording = RankRecording(
@@ -101,21 +102,26 @@ final class RankPlan: Sendable {
 
     /// The row counts of this process.
     var ownWork: Work {
-        guard let count = counting?.count else { return (0, Int(federation?.visitedRows ?? 0)) }
+        // Only a `CountingAlgorithm` counts the gradients that it begins.
+        guard let count = counting?.count else { return (begun: 0, visited: Int(federation?.visitedRows ?? 0)) }
         return (count.begun * run.options.batchSize, count.evaluated * run.options.batchSize)
     }
 
     /// The row counts of all processes together.
-    var work: Work { workElsewhere.withLock { $0.values.reduce(ownWork) { ($0.0 + $1.0, $0.1 + $1.1) } } }
+    var work: Work {
+        workElsewhere.withLock { all in all.values.reduce(ownWork) { ($0.begun + $1.begun, $0.visited + $1.visited) } }
+    }
 
     /// The number of rows that have contributed to the model after `count` steps.
     func visitedRows(after count: UInt64) -> Double {
-        counting == nil && federation == nil ? Double(count) * steps.rows : Double(work.visited)
+        let stepsHaveEqualRows = counting == nil && federation == nil
+        return stepsHaveEqualRows ? Double(count) * steps.rows : Double(work.visited)
     }
 
     /// Scales `bytes` to the model size that `--as-parameters` simulates; nil without that option.
     func priced(_ bytes: Int) -> Double? {
         let clock = run.options.clock
+        // Messages whose size does not depend on the model are not scaled.
         let fixed = counting?.count.fixedBytes ?? 0
         return clock.pricedParameters.map { _ in Double(bytes - fixed) * clock.messageScale + Double(fixed) }
     }

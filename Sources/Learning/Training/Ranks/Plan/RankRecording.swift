@@ -26,7 +26,8 @@ struct RankRecording: Sendable {
     let keepsLog: Bool
     let returnsLog: Bool
     let returnsOrder: Bool
-    /// Whether the ranks list their dropped minibatches, so that a twin can skip them.
+    /// Whether the ranks list their dropped minibatches, so that a twin can skip them. A twin repeats the run on one
+    /// thread, without staleness.
     let listsDropped: Bool
     /// How many messages and computations are kept for a timeline.
     let keptEvents: Int
@@ -34,8 +35,8 @@ struct RankRecording: Sendable {
     let timedComputations: Int
     /// Whether steps are discarded if their modelled delay was cut short.
     let discardsSteps: Bool
-    /// How many updates a worker can record per segment and window, to reconstruct the order of all updates. It is 0 if
-    /// no update can be stale, or if staleness cannot be attributed to single workers.
+    /// How many updates of each window a worker can record between two pauses, to reconstruct the order of all updates.
+    /// It is 0 if no update can be stale, or if staleness cannot be attributed to single workers.
     let traceCapacity: Int
     /// Whether no gradient can be stale, because there is only one worker and it does not delay its gradients.
     let isAlone: Bool
@@ -53,7 +54,8 @@ struct RankRecording: Sendable {
         let options = run.options
         let clock = run.options.clock
         let facts = options.algorithm.facts
-        let holdsBack = (exchange.servers?.pipelined ?? 1) > 1
+        let gradientsInFlight = exchange.servers?.pipelined ?? 1
+        let delaysOwnGradients = gradientsInFlight > 1
         isOn = options.staleness != .off
         detectsInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
         samplesLockWaits = detectsInterruptions && !clock.sendsMessages
@@ -63,22 +65,24 @@ struct RankRecording: Sendable {
         returnsLog = options.keepsUpdateLog
         returnsOrder = options.recordsOrder
         keepsLog = returnsLog || returnsOrder
-        listsDropped = options.attached.appliedOrder != nil
+        let hasTwin = options.attached.appliedOrder != nil
+        listsDropped = hasTwin
         keptEvents = options.keptEvents
         // The limit keeps the trace short enough to be read back. A replay wraps around when it reaches the end of the
         // trace.
         timedComputations = options.keepsComputeTrace ? ComputeTrace.mostPerRank(of: run.workers) : 0
         discardsSteps = clock.kind.isModel && !clock.kind.isVirtual && !steps.areUpdates
-        isAlone = run.workers == 1 && !facts.isSerial && !holdsBack
-        hasCauses = !facts.evaluates.isMean && !holdsBack && !facts.isSerial
-        // Each gradient of an update is recorded.
-        let gradients = (steps.segmentLength(perEpoch: max(1, options.evaluationsPerEpoch)) + 1).multiplied(
-            by: steps.gradients)
-        let hasTraces = windows > 0 && !isFederated && isOn && (run.workers > 1 || holdsBack)
+        // Among the serial algorithms, `delayed-sgd` makes gradients stale on purpose.
+        isAlone = run.workers == 1 && !facts.isSerial && !delaysOwnGradients
+        hasCauses = !facts.evaluates.isMean && !delaysOwnGradients && !facts.isSerial
+        // Each gradient of an update is recorded. `segmentLength` rounds down, so a segment can have one step more.
+        let stepsBetweenPauses = steps.segmentLength(perEpoch: max(1, options.evaluationsPerEpoch)) + 1
+        let overflowCap = 1 << 40
+        let gradients = min(overflowCap, stepsBetweenPauses.multiplied(by: steps.gradients))
+        let hasTraces = windows > 0 && !isFederated && isOn && (run.workers > 1 || delaysOwnGradients)
         traceCapacity =
             hasTraces
             ? WindowObserver.capacity(
-                steps: min(1 << 40, gradients), workers: run.workers, windows: windows,
-                needsAll: options.attached.appliedOrder != nil) : 0
+                steps: gradients, workers: run.workers, windows: windows, needsAll: hasTwin) : 0
     }
 }

@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// The number and size of a run's steps, and the segments between its evaluations.
+/// The number and size of a run's steps, and its segments. A segment is the steps between two pauses for evaluations.
 struct StepCounts: Sendable {
     /// Whether a step is one update of a window; otherwise it is an iteration of all workers, or a round of clients.
     let areUpdates: Bool
@@ -25,22 +25,24 @@ struct StepCounts: Sendable {
 
     /// The number of segments in the run, counting a partial last one. `segments` is the number per epoch, at most
     /// `perEpoch`.
-    func segmentCount(perEpoch segments: Int) -> Int { usualCount(perEpoch: segments) + probes.count }
+    func segmentCount(perEpoch segments: Int) -> Int { regularCount(perEpoch: segments) + probes.count }
 
     /// The number of regular segments, which are those that do not end with a probe.
-    private func usualCount(perEpoch segments: Int) -> Int {
+    private func regularCount(perEpoch segments: Int) -> Int {
         if let perEvaluation {
             let count = max(1, Int(Double(total) / perEvaluation))
-            return end(ofUsual: count - 1, perEpoch: segments) < total ? count + 1 : count
+            return end(ofRegular: count - 1, perEpoch: segments) < total ? count + 1 : count
         }
         let stepsInLastEpoch = total - (epochs - 1) * perEpoch
-        return (epochs - 1) * segments + (stepsInLastEpoch * segments - 1) / perEpoch + 1
+        // The division rounds up.
+        let segmentsInLastEpoch = (stepsInLastEpoch * segments - 1) / perEpoch + 1
+        return (epochs - 1) * segments + segmentsInLastEpoch
     }
 
     /// The first step after a segment. Segments are counted from 0 at the beginning of the run.
     func end(ofSegment segment: Int, perEpoch segments: Int) -> Int {
-        let (usual, probe) = probes.place(of: segment)
-        return probe ?? end(ofUsual: usual, perEpoch: segments)
+        let (regular, probeStep) = probes.place(of: segment)
+        return probeStep ?? end(ofRegular: regular, perEpoch: segments)
     }
 
     /// The same steps with the probes of `run`.
@@ -48,13 +50,13 @@ struct StepCounts: Sendable {
         var steps = self
         let segments = min(max(1, run.options.evaluationsPerEpoch), perEpoch)
         steps.probes = Probes(
-            at: run.probedSteps(total: total, firstSegment: end(ofUsual: 0, perEpoch: segments)),
-            among: usualCount(perEpoch: segments)
-        ) { end(ofUsual: $0, perEpoch: segments) }
+            at: run.probedSteps(total: total, firstSegment: end(ofRegular: 0, perEpoch: segments)),
+            among: regularCount(perEpoch: segments)
+        ) { end(ofRegular: $0, perEpoch: segments) }
         return steps
     }
 
-    private func end(ofUsual segment: Int, perEpoch segments: Int) -> Int {
+    private func end(ofRegular segment: Int, perEpoch segments: Int) -> Int {
         if let perEvaluation { return Int(min(Double(total), (Double(segment + 1) * perEvaluation).rounded())) }
         let (epoch, part) = segment.quotientAndRemainder(dividingBy: segments)
         return min(total, epoch * perEpoch + perEpoch * (part + 1) / segments)
@@ -73,19 +75,18 @@ extension RunPlan {
         let gradientsPerRound = federation?.clientsPerRound ?? (algorithm as? any RoundLeader)?.minibatchesPerRound
         let gradients = gradientsPerRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)
         let rows = federation?.rowsPerRound ?? Double(gradients) * Double(options.batchSize)
-        func steps(epochs: Int) -> Int {
-            max(1, Int(min(0x1p60, (Double(epochs) * rowsPerEpoch / rows).rounded())))
-        }
-        let minibatches = federation?.minibatchesPerRound ?? Double(algorithm.gradientsTaken ?? gradients)
-        let perMinibatch = Double(workers) / minibatches
+        // This cap on the number of steps prevents an overflow.
+        let mostSteps = 1 << 60
+        func wholeSteps(_ count: Double) -> Int { max(1, Int(min(Double(mostSteps), count.rounded()))) }
+        func steps(epochs: Int) -> Int { wholeSteps(Double(epochs) * rowsPerEpoch / rows) }
+        var stepsPerRound: Int { (algorithm as? any CountingAlgorithm)?.stepsPerRound ?? algorithm.exchange.period }
+        let minibatchesPerStep = federation?.minibatchesPerRound ?? Double(algorithm.gradientsTaken ?? gradients)
+        let perMinibatch = Double(workers) / minibatchesPerStep
         let total =
             if let count = options.steps {
-                max(1, Int(min(0x1p60, (Double(count) * perMinibatch).rounded())))
+                wholeSteps(Double(count) * perMinibatch)
             } else if let rounds = options.rounds, facts.takesRounds {
-                min(
-                    1 << 60,
-                    rounds.multiplied(
-                        by: (algorithm as? any CountingAlgorithm)?.stepsPerRound ?? algorithm.exchange.period))
+                min(mostSteps, rounds.multiplied(by: stepsPerRound))
             } else if gradientsPerRound != nil {
                 // A round can be longer than an epoch.
                 steps(epochs: options.epochs)
@@ -102,7 +103,7 @@ extension RunPlan {
     /// because they drop them per round and not per epoch.
     var rowsPerEpoch: Double {
         guard dropsLastRows, !options.algorithm.kind.isFederated else { return Double(rowCount) }
-        let rowsOfAll = workers.multiplied(by: options.batchSize)
-        return Double(rowCount < rowsOfAll ? rowCount : rowCount - rowCount % rowsOfAll)
+        let rowsPerIteration = workers.multiplied(by: options.batchSize)
+        return Double(rowCount < rowsPerIteration ? rowCount : rowCount - rowCount % rowsPerIteration)
     }
 }
