@@ -2,6 +2,9 @@
 
 import Platform
 
+/// The most arguments that a command line may have.
+let mostCommandWords = 1 << 20
+
 /// Throws if `pointer` is null, or not aligned for its type.
 func checked<Value>(_ pointer: UnsafePointer<Value>?, _ name: String) throws(InputError) -> UnsafePointer<Value> {
     guard let pointer = unsafe pointer else { throw InputError(at: name, "is a null pointer") }
@@ -27,7 +30,8 @@ func checked(_ value: some BinaryInteger, in range: ClosedRange<Int>, _ name: St
 func buffer<Value>(
     _ pointer: UnsafePointer<Value>?, count: some BinaryInteger, _ name: String
 ) throws(InputError) -> UnsafeBufferPointer<Value> {
-    let count = try checked(count, in: 0...1 << 48, "the length of \(name)")
+    let mostElements = 1 << 48
+    let count = try checked(count, in: 0...mostElements, "the length of \(name)")
     // Some methods of the standard library trap on a null address, even if there are no elements.
     let danglingPointer = unsafe UnsafePointer<Value>(bitPattern: MemoryLayout<Value>.alignment)
     return unsafe UnsafeBufferPointer(start: count == 0 ? danglingPointer : try checked(pointer, name), count: count)
@@ -66,5 +70,8 @@ func copy(
 /// The time of the monotonic clock after `seconds`, which may be infinite.
 func deadline(after seconds: Double) throws(InputError) -> UInt64 {
     guard seconds >= 0 else { throw InputError(at: "seconds", found: "\(seconds)", expected: "at least 0") }
-    return seconds > 1e9 ? .max : monotonicNanoseconds() + UInt64(seconds * 1e9)
+    // A longer wait counts as endless, so that the nanoseconds cannot overflow.
+    let longestSeconds = 1e9
+    let nanosecondsPerSecond = 1e9
+    return seconds > longestSeconds ? .max : monotonicNanoseconds() + UInt64(seconds * nanosecondsPerSecond)
 }

@@ -4,14 +4,15 @@ import CRelaxed
 import Platform
 import Synchronization
 
-/// Handles are never reused, so a closed handle or a handle of another kind never finds an object.
+/// Handles are never reused, so a closed handle or a handle of another kind never finds an object. They
+/// start at a large number, so that no small integer is a valid handle.
 private let lastHandle = Atomic<UInt64>(0x5E1A_0000_0000)
 
 /// The open objects of one kind.
 final class Handles<Object: Sendable>: Sendable {
     private let kind: String
     /// After a fork, the parent's objects stay in this table. They must not be destroyed, because their threads do not
-    /// exist in the child.
+    /// exist in the child. `forks` is the process's fork count when the object was added.
     private let objects = Locked<[UInt64: (object: Object, forks: UInt64)]>([:])
 
     init(_ kind: String) { self.kind = kind }

@@ -77,6 +77,7 @@ final class Job: Sendable {
 
     /// Waits until the job's thread has ended. Returns false if `deadline` comes first.
     func join(deadline: UInt64) -> Bool {
+        // The bell rings only once, so wait until its count of rings is no longer 0.
         guard ended.wait(after: 0, deadline: deadline) else { return false }
         thread.withLock { if let thread = $0.take() { pthread_join(thread, nil) } }
         return true

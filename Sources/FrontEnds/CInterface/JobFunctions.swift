@@ -8,9 +8,10 @@ import Training
 
 @_cdecl("relaxed_command")
 public func runCommand(_ count: Int32, _ words: UnsafePointer<UnsafePointer<CChar>?>?) -> Int32 {
+    // The exit code stays 2 if the command cannot start.
     var code: Int32 = 2
     let result = perform {
-        code = runCommandLine(unsafe try texts(words, count: checked(count, in: 1...1 << 20, "argc"), "argv"))
+        code = runCommandLine(unsafe try texts(words, count: checked(count, in: 1...mostCommandWords, "argc"), "argv"))
     }
     if result != RELAXED_OK.rawValue {
         try? AtomicFile.write("error: \(unsafe String(cString: relaxed_last_error()))\n", to: "/dev/stderr")
@@ -41,7 +42,7 @@ public func startJob(
     perform {
         let job = unsafe try checked(job, "job")
         unsafe job.pointee = 0
-        let words = unsafe try texts(words, count: checked(count, in: 1...1 << 20, "count"), "words")
+        let words = unsafe try texts(words, count: checked(count, in: 1...mostCommandWords, "count"), "words")
         var facts = unsafe try problem.map { unsafe try HostedProblem.Facts($0) }
         let added = unsafe try additions.map { unsafe try read($0, into: &facts) }
         unsafe job.pointee = Job.open.add(try Job(words, problem: facts, additions: added))
@@ -64,7 +65,8 @@ public func cancelJob(_ handle: UInt64) -> Int32 { perform { try Job.open[handle
 @_cdecl("relaxed_job_close")
 public func closeJob(_ handle: UInt64) -> Int32 {
     perform {
-        guard try Job.open[handle].cancel(releasing: pthread_self()) == 0 else {
+        let unansweredRequests = try Job.open[handle].cancel(releasing: pthread_self())
+        guard unansweredRequests == 0 else {
             throw CallError(RELAXED_BUSY, "another thread has a request of the job, and has not replied")
         }
         _ = try Job.open.remove(handle).join(deadline: .max)

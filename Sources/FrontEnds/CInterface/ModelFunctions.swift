@@ -52,7 +52,7 @@ public func predict(
         let result = unsafe try checked(result, "predictions")
         unsafe result.pointee = relaxed_predictions()
         let form = PredictionForm.allCases[try checked(form, in: 0...PredictionForm.allCases.count - 1, "form")]
-        let words = unsafe try texts(words, count: checked(count, in: 0...1 << 20, "count"), "words")
+        let words = unsafe try texts(words, count: checked(count, in: 0...mostCommandWords, "count"), "words")
         do {
             let (values, notes) = unsafe try openModels[model].predict(text(path, "path"), as: form, words: words)
             unsafe result.pointee = relaxed_predictions(

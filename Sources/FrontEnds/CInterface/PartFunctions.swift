@@ -49,11 +49,11 @@ public func replyWithText(_ handle: UInt64, _ id: UInt64, _ given: UnsafePointer
     perform { unsafe try Job.open[handle].queue.reply(to: id, with: .answer(HostAnswer(text: text(given, "text")))) }
 }
 
-/// Validates and copies the caller's `relaxed_additions`. The fields about rows and evaluation points are stored in
-/// `problem`.
+/// Validates and copies the caller's `relaxed_additions`. The fields about rows and evaluations go into `problem`.
 func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout HostedProblem.Facts?) throws(InputError)
     -> Job.Additions
 {
+    // The struct begins with its own size. Check that before reading the other fields.
     let size = unsafe UnsafeRawPointer(try checked(pointer, "additions")).load(as: UInt.self)
     guard unsafe size == MemoryLayout<relaxed_additions>.size else {
         throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_additions)")
@@ -99,7 +99,9 @@ private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[I
         shapes.append(try extents.map { extent throws(InputError) in try checked(extent, in: 1...count, "shapes") })
         unread.removeFirst(extents.count)
     }
-    let sum = shapes.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1) } }
+    // Count in doubles, which cannot trap on an overflow.
+    let elementCounts = shapes.map { shape in shape.reduce(1.0) { $0 * Double($1) } }
+    let sum = elementCounts.reduce(0.0, +)
     if sum == Double(count) { return shapes }
     throw InputError(at: "shapes", found: "\(sum) elements", expected: "\(count) parameters")
 }
@@ -140,17 +142,19 @@ extension HostedPart {
             let error = unsafe try checked(given.largest_error, "largest_error")
             let isUnbiased = unsafe given.is_unbiased != 0
             let hasMemory = unsafe given.has_memory != 0
+            // An error of 0 means that the codec states no bound.
             self.init(name, .codec(isUnbiased: isUnbiased, hasMemory: hasMemory, largestError: error > 0 ? error : nil))
         case RELAXED_SCHEDULE: self.init(name, .schedule)
         case RELAXED_ALGORITHM:
-            let homes = HostedModelLocation.allCases
-            let home = unsafe homes[try checked(given.home, in: 0...homes.count - 1, "home")]
+            let locations = HostedModelLocation.allCases
+            let location = unsafe locations[try checked(given.home, in: 0...locations.count - 1, "home")]
+            // Each line of the settings is `KEY=DEFAULT`.
             let lines = unsafe given.settings == nil ? "" : try text(given.settings, "settings")
             let settings = lines.split(separator: "\n").map { line in
                 let key = line.prefix { $0 != "=" }
                 return SettingFacts(String(key), default: String(line.dropFirst(key.count + 1)), "")
             }
-            self.init(name, .algorithm(home, settings: settings))
+            self.init(name, .algorithm(location, settings: settings))
         default: throw InputError(at: "kind", found: "\(unsafe given.kind)", expected: "a relaxed_part_kind")
         }
     }

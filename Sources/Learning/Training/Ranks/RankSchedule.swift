@@ -4,32 +4,32 @@ internal import Messaging
 internal import Platform
 internal import Synchronization
 
-/// The schedule that `RankWorker.nextStep` follows. Steps are iterations or, if the parameters are in a window, updates
-/// of that window.
+/// The schedule that `RankWorker.nextStep` follows. A step is an iteration of all workers. But if the parameters are in
+/// a window (a vector that the ranks read and update remotely), a step is one update of that window.
 final class RankSchedule: Sendable {
     let stepsPerEpoch: Int
     let epochs: Int
     /// The steps of the whole run, whose last epoch may be incomplete.
     let stepCount: UInt64
+    /// The segments of the whole run. A segment is the steps between two possible evaluations.
     let segmentCount: Int
-    /// The number of segments per epoch. The run can be evaluated at the end of each segment.
-    let segments: Int
+    private let segmentsPerEpoch: Int
     private let run: RunPlan
     private let steps: StepCounts
     private let stepSize: StepSize
     private let annealing: StepSize.Annealing.Shape?
-    /// See `MessageAlgorithm.countsOwnSteps`.
+    /// Whether the step size schedule advances with each worker's own steps, instead of the updates of the model.
     let countsOwnSteps: Bool
     /// The initial `WorkerPace`; nil unless the step size schedule counts each worker's own steps.
     let pace: WorkerPace?
     /// The number of steps per epoch, as the step size schedule counts them.
-    private let scheduledSteps: Int
+    private let scheduledStepsPerEpoch: Int
     /// The number of warm-up steps, during which the step size grows to its scheduled value.
     private let warmUpSteps: Double
     /// The number of steps after the warm-up, over which `StepSize.annealing` lowers the step size.
     private let annealedSteps: Double
     /// Factors on the step size from a schedule written in C or Python, and the number of steps for which each applies.
-    private let hosted: (factors: HostedSchedule.Values, steps: Double)?
+    private let hosted: (factors: HostedSchedule.Values, stepsPerFactor: Double)?
     /// Modelled seconds for one minibatch.
     let computeSeconds: Double?
     /// The user's time limit, in seconds of training.
@@ -37,11 +37,11 @@ final class RankSchedule: Sendable {
     /// The user's stop request.
     let stop: StopRequest
     let pauses: PauseRule
-    /// See `StepCounts.areUpdates`.
+    /// Whether a step is one update of a window.
     let countsUpdates: Bool
-    /// See `MessageAlgorithm.stopLatency`.
+    /// The most steps until a stop request has reached every rank: see `MessageAlgorithm.stopLatency`.
     let stopLatency: UInt64?
-    /// See `MessageAlgorithm.serverEnds`.
+    /// Whether the server alone decides when the run ends.
     let serverEnds: Bool
     /// The number of workers, N.
     let workers: Int
@@ -57,8 +57,8 @@ final class RankSchedule: Sendable {
     /// The number of segments at whose ends the run has already paused.
     private let evaluated = Atomic(0)
     private let serverHasEnded = Atomic(false)
-    /// The bit patterns of the longest times that any rank has reached. They have no lock, because all ranks report at
-    /// the same instant, and would wake each other one by one.
+    /// The bit patterns of `reachedSeconds` and `modelledSeconds`, each a maximum over the ranks. They have no lock,
+    /// because all ranks report at the same instant, and would wake each other one by one.
     private let reached = PaddedCounter()
     private let modelled = PaddedCounter()
 
@@ -66,7 +66,7 @@ final class RankSchedule: Sendable {
         self.workerRows = workerRows
         let algorithm = plan.algorithm
         let options = plan.run.options
-        self.segments = segments
+        segmentsPerEpoch = segments
         self.computeSeconds = computeSeconds
         self.stop = stop
         run = plan.run
@@ -86,13 +86,15 @@ final class RankSchedule: Sendable {
         pace =
             countsOwnSteps && countsUpdates
             ? WorkerPace(stepsPerUpdate: algorithm.gradientsPerUpdate, workers: workers) : nil
-        scheduledSteps = countsOwnSteps ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / workers) : stepsPerEpoch
+        scheduledStepsPerEpoch =
+            countsOwnSteps ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / workers) : stepsPerEpoch
         steps = plan.steps
         let rule = options.stepRule
+        // The scheduled steps in which each worker computes one minibatch. The user's step counts have this unit.
         let perMinibatch = countsOwnSteps ? 1 : steps.perMinibatch
-        warmUpSteps = rule.warmUpEpochs * Double(scheduledSteps) + Double(rule.warmUpSteps) * perMinibatch
-        let length = Double(steps.total) * options.attached.annealedShare
-        annealedSteps = max(1, length / (countsOwnSteps ? steps.perMinibatch : 1) - warmUpSteps)
+        warmUpSteps = rule.warmUpEpochs * Double(scheduledStepsPerEpoch) + Double(rule.warmUpSteps) * perMinibatch
+        let annealingEnd = Double(steps.total) * options.attached.annealedShare
+        annealedSteps = max(1, annealingEnd / (countsOwnSteps ? steps.perMinibatch : 1) - warmUpSteps)
         // Here and in `stepSize`, 1e-9 keeps a rounding error from moving a whole quotient to the next integer.
         let minibatches = max(1, Int((Double(plan.steps.total) / plan.steps.perMinibatch - 1e-9).rounded(.up)))
         hosted = plan.stepSize.annealing?.hosted.map { ($0.values(steps: minibatches), perMinibatch) }
@@ -103,10 +105,10 @@ final class RankSchedule: Sendable {
 
     /// The first step after segment `segment`. Segments are counted from 0 at the beginning of the run.
     func end(ofSegment segment: Int) -> UInt64 {
-        let end = UInt64(steps.end(ofSegment: segment, perEpoch: segments))
-        guard let replay else { return end }
+        let plannedEnd = UInt64(steps.end(ofSegment: segment, perEpoch: segmentsPerEpoch))
+        guard let replay else { return plannedEnd }
         if segment + 1 == segmentCount { return replay.updateCount }
-        return segment < replay.ends.count ? replay.ends[segment] : min(end, replay.updateCount)
+        return segment < replay.ends.count ? replay.ends[segment] : min(plannedEnd, replay.updateCount)
     }
 
     /// Whether the server drives the run, and all other ranks only wait for its messages. The run then ends when the
@@ -119,25 +121,26 @@ final class RankSchedule: Sendable {
 
     /// Whether the run ends at the instant of its last update: under the virtual clock, everything that other workers
     /// do later is discarded.
-    var isCutShort: Bool { pauses.pauser == .firstWorker }
+    var endsAtLastUpdate: Bool { pauses.pauser == .firstWorker }
 
     // Relaxed: a rank that continues after a pause has already acquired what the coordinator wrote during it.
     func note(evaluated segments: Int) { evaluated.store(segments, ordering: .relaxed) }
 
     /// Whether the ranks pause at the end of `segment`.
-    func standsStill(atEndOf segment: Int) -> Bool {
+    func hasPause(atEndOf segment: Int) -> Bool {
         if pauses.isAtEverySegment || segment + 1 == segmentCount { return true }
-        let (usual, probe) = steps.probes.place(of: segment)
-        return probe != nil || run.options.isEvaluated(afterSegments: usual + 1)
+        // A probe is an extra evaluation of the loss, which splits a regular segment in two.
+        let (regularSegment, probeStep) = steps.probes.place(of: segment)
+        return probeStep != nil || run.options.isEvaluated(afterSegments: regularSegment + 1)
     }
 
     /// Whether this rank can skip the pause at the end of `segment`: there is none, or the rank has missed it.
-    func hasPassed(endOf segment: Int) -> Bool {
-        !standsStill(atEndOf: segment) || pauses.canBeMissed && segment < evaluated.load(ordering: .relaxed)
+    func canSkipPause(atEndOf segment: Int) -> Bool {
+        !hasPause(atEndOf: segment) || (pauses.canBeMissed && segment < evaluated.load(ordering: .relaxed))
     }
 
     /// Records that a worker has reached the end of `segment`. Returns how many workers have.
-    func arrivals(atEndOf segment: Int) -> Int {
+    func noteArrival(atEndOf segment: Int) -> Int {
         arrived.withLock { arrived in
             let count = arrived[segment, default: 0] + 1
             arrived[segment] = count == workers ? nil : count
@@ -147,8 +150,7 @@ final class RankSchedule: Sendable {
 
     /// Seconds of training until the last pause or the end of the run.
     var reachedSeconds: Double { reached.longestSeconds }
-    /// The seconds of training according to the model alone, as if this machine had always kept up with the `wall`
-    /// clock.
+    /// The seconds of training by the modelled delays alone, as if this machine had kept up with the `wall` clock.
     var modelledSeconds: Double { modelled.longestSeconds }
 
     func note(reached: Double, modelled: Double) {
@@ -156,10 +158,11 @@ final class RankSchedule: Sendable {
         self.modelled.note(seconds: modelled)
     }
 
-    /// The step size schedule of the epoch that contains step t, and the first step after that epoch.
+    /// The step size schedule of the epoch that contains step t, and the first step after it (`.max` if none).
     func schedule(at t: UInt64) -> (EpochStepSize, end: UInt64) {
-        let epoch = min(epochs - 1, Int(t) / scheduledSteps)
-        return (stepSize.during(epoch: epoch), epoch + 1 < epochs ? UInt64((epoch + 1) * scheduledSteps) : .max)
+        let epoch = min(epochs - 1, Int(t) / scheduledStepsPerEpoch)
+        let end = epoch + 1 < epochs ? UInt64((epoch + 1) * scheduledStepsPerEpoch) : UInt64.max
+        return (stepSize.during(epoch: epoch), end)
     }
 
     /// gamma_t of update t, whichever epoch it belongs to.
@@ -175,10 +178,10 @@ final class RankSchedule: Sendable {
     @inline(__always) func stepSize(_ t: UInt64, _ schedule: EpochStepSize) -> Float {
         // A signed number converts with one instruction.
         let step = Double(Int(truncatingIfNeeded: t))
-        var share = warmUpSteps > 1 ? min(1, (step + 1) / warmUpSteps) : 1
-        if let annealing { share *= annealing.factor(at: (step - warmUpSteps) / annealedSteps) }
-        if let hosted { share *= Double(hosted.factors[Int(step / hosted.steps + 1e-9)]) }
-        let size = schedule.value(t) * Float(share)
+        var factor = warmUpSteps > 1 ? min(1, (step + 1) / warmUpSteps) : 1
+        if let annealing { factor *= annealing.factor(at: (step - warmUpSteps) / annealedSteps) }
+        if let hosted { factor *= Double(hosted.factors[Int(step / hosted.stepsPerFactor + 1e-9)]) }
+        let size = schedule.value(t) * Float(factor)
         return countsUpdates ? size : min(max(size, .leastNormalMagnitude), .greatestFiniteMagnitude)
     }
 }

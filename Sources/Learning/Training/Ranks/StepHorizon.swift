@@ -8,19 +8,20 @@ internal import Synchronization
 struct StepHorizon: ~Copyable, Sendable {
     /// The horizon moves this many steps at a time, so that ranks rarely touch it.
     static let stride: UInt64 = 4
-    /// The horizon times 2, plus 1 once it can no longer move. Relaxed: all ranks see the changes of one word in the
-    /// same order.
+    /// The horizon times 2, plus 1 once it is frozen. Relaxed: all ranks see the changes of one word in the same order.
     private let word = PaddedCounter()
 
     /// Returns the horizon for a rank that is about to begin `step`. The result is greater than `step`, unless the run
-    /// ends before that step.
+    /// ends before that step. A rank that `isStopping` freezes the horizon.
     func extend(beyond step: UInt64, isStopping: Bool) -> UInt64 {
         var current = word.value.load(ordering: .relaxed)
-        while current & 1 == 0 && (isStopping || current / 2 <= step) {
+        while true {
+            let horizon = current / 2
+            let isFrozen = current & 1 == 1
+            if isFrozen || (horizon > step && !isStopping) { return horizon }
             let next = isStopping ? current | 1 : 2 * (step + Self.stride)
             let result = word.value.compareExchange(expected: current, desired: next, ordering: .relaxed)
             current = result.exchanged ? next : result.original
         }
-        return current / 2
     }
 }

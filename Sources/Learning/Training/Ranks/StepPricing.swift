@@ -1,4 +1,5 @@
-// Predicts with the switch model how long a step takes, for comparison with runs and for forecasts.
+// Predicts how long a step takes, for comparison with runs and for forecasts. It uses the switch model, in which a
+// message occupies a port at its sender and at its receiver.
 
 internal import Collectives
 internal import Messaging
@@ -21,16 +22,20 @@ struct StepPricing {
     /// The slowdown factor of each worker at step 0. It applies to all steps unless factors are random.
     private var factors: [Double] { (0..<workers).map { straggler.factor(rank: $0, step: 0) } }
     /// Whether all workers are equally fast in all steps.
-    private var isEven: Bool { !straggler.isDrawn && factors.allSatisfy { $0 == factors[0] } }
+    private var areEquallyFast: Bool { !straggler.isDrawn && factors.allSatisfy { $0 == factors[0] } }
     /// Whether asynchronous workers update in round-robin order. The formulas for their time assume that.
-    private var isRoundRobin: Bool { isEven && cost.links == nil }
+    private var isRoundRobin: Bool { areEquallyFast && cost.links == nil }
 
     /// The seconds that a worker is busy in one step, unless it is a straggler.
     private var busySeconds: Double { computeSeconds + shape.stageSeconds }
 
+    /// Seconds for a step of a single rank, which computes the gradients of all N workers in turn.
+    private var serialStepSeconds: Double { Double(workers) * factors[0] * busySeconds }
+
     /// Seconds of computation from one exchange to the next, if all workers are alike.
     private var secondsBetweenExchanges: Double { factors[0] * busySeconds * Double(shape.period) }
 
+    /// The sends and receives of one exchange; nil if the algorithm does not describe them.
     private func programs(_ factors: [Double]) -> [any RankPrograms]? {
         shape.programs?(
             worker, ExchangeShape.CodingPrice(secondsPerMegabyte: codecSecondsPerMegabyte, factors: factors))
@@ -41,7 +46,7 @@ struct StepPricing {
         IterationPrograms(exchange, workers: workers, shares: shape.computeShares, computeSeconds: computation)
     }
 
-    /// The seconds that a rank computes between two exchanges.
+    /// The seconds that a rank computes between two exchanges, which are `shape.period` steps apart.
     private var computation: @Sendable (_ rank: Int, _ iteration: Int) -> Double {
         let period = shape.period
         let straggler = straggler
@@ -61,19 +66,17 @@ struct StepPricing {
     func seconds(steps: Int) -> Double? {
         let factors = factors
         if shape.isAsynchronous {
-            return isRoundRobin ? seconds(updates: steps, gradientSeconds: secondsBetweenExchanges) : nil
+            return isRoundRobin ? secondsPerUpdate(updates: steps, gradientSeconds: secondsBetweenExchanges) : nil
         }
-        guard let programs = programs(factors) else {
-            return rankCount == 1 ? Double(workers) * factors[0] * busySeconds : nil
-        }
-        let (rounds, stepsAfterLastExchange) = steps.quotientAndRemainder(dividingBy: shape.period)
+        guard let programs = programs(factors) else { return rankCount == 1 ? serialStepSeconds : nil }
+        let (exchanges, stepsAfterLastExchange) = steps.quotientAndRemainder(dividingBy: shape.period)
         let trailingSeconds = Double(stepsAfterLastExchange) * (factors.max() ?? 1) * busySeconds
-        if rounds == 0 { return trailingSeconds / Double(steps) }
-        return (iterations(programs).seconds(iterations: rounds, over: cost) + trailingSeconds) / Double(steps)
+        if exchanges == 0 { return trailingSeconds / Double(steps) }
+        return (iterations(programs).seconds(iterations: exchanges, over: cost) + trailingSeconds) / Double(steps)
     }
 
-    /// Seconds per update, for asynchronous workers that are all alike.
-    private func seconds(updates: Int, gradientSeconds: Double) -> Double? {
+    /// For asynchronous workers that are all equally fast.
+    private func secondsPerUpdate(updates: Int, gradientSeconds: Double) -> Double? {
         guard let servers = shape.servers else {
             return shape.pattern.map {
                 $0.closedForm(
@@ -83,24 +86,24 @@ struct StepPricing {
             }
         }
         if servers.isEven || updates <= Self.simulatedRounds * workers {
-            return seconds(updates: updates, at: servers, gradientSeconds) / Double(updates)
+            return totalSeconds(updates: updates, at: servers, gradientSeconds) / Double(updates)
         }
         return steadyPace(of: servers, gradientSeconds).seconds(of: updates) / Double(updates)
     }
 
-    /// The number of rounds to simulate for servers with unequal chunks. After this many rounds, the workers reach the
-    /// servers in a steady order.
+    /// The rounds of N updates to simulate for servers with unequal chunks of the model. After this many rounds, the
+    /// workers reach the servers in a steady order.
     private static let simulatedRounds = 60
 
     private func steadyPace(of servers: ServerLoads, _ gradientSeconds: Double) -> SteadyPace {
         // The closed form has no warm-up phase, so two rounds suffice for equal chunks.
         SteadyPace(of: (servers.isEven ? 2 : Self.simulatedRounds) * workers) {
-            seconds(updates: $0, at: servers, gradientSeconds)
+            totalSeconds(updates: $0, at: servers, gradientSeconds)
         }
     }
 
     /// Seconds for all updates together. If chunks are unequal, only a simulation shows which worker waits for which.
-    private func seconds(updates: Int, at servers: ServerLoads, _ gradientSeconds: Double) -> Double {
+    private func totalSeconds(updates: Int, at servers: ServerLoads, _ gradientSeconds: Double) -> Double {
         let closed = servers.closedForm(
             workers: workers, over: cost, updates: updates, computeSeconds: gradientSeconds)
         if let closed { return closed.seconds }
@@ -116,29 +119,33 @@ struct StepPricing {
     /// All chunks are assumed to have the same length; they differ by one float at most.
     func forecast() -> (seconds: Double, megabytes: Double)? {
         let factors = factors
-        if shape.isAsynchronous && rankCount > 1 { return isRoundRobin ? forecast(secondsBetweenExchanges) : nil }
-        guard let programs = programs(factors) else {
-            return rankCount == 1 ? (Double(workers) * factors[0] * busySeconds, 0) : nil
-        }
+        if shape.isAsynchronous && rankCount > 1 { return isRoundRobin ? forecastOfUpdate() : nil }
+        guard let programs = programs(factors) else { return rankCount == 1 ? (serialStepSeconds, 0) : nil }
         let period = Double(shape.period)
         let compressed = programs.first as? CompressedPrograms
-        if isEven, programs.count == 1, let exchange = closedForm(compressed) {
+        if areEquallyFast, programs.count == 1, let exchange = closedForm(compressed) {
             return (factors[0] * busySeconds + exchange.seconds / period, exchange.megabytes / period)
         }
-        // Sometimes two messages reach a port at the same time. Rounding then decides which one is first, and the other
-        // is a whole message later. The mean over many iterations evens this out.
-        let count = if straggler.isDrawn { 1_000 } else if isEven { max(48, 4_096 / workers) } else { 512 }
         let all = iterations(programs)
         let computation = computation
-        // In an exchange between neighbours, a rank does not wait for the slowest rank overall.
+        func slowest(_ iteration: Int) -> Double { (0..<workers).reduce(0) { max($0, computation($1, iteration)) } }
+        // Neighbours that exchange models in step with each other do not wait for the slowest rank overall.
         let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || compressed != nil)
         let (seconds, megabytes) =
             straggler.isDrawn && waitsForAll
-            ? all.steady(over: cost, iterations: count) { t in (0..<workers).reduce(0) { max($0, computation($1, t)) } }
-            : all.steady(over: cost, iterations: count, areAlike: isEven)
+            ? all.steady(over: cost, iterations: averagedIterations, slowest: slowest)
+            : all.steady(over: cost, iterations: averagedIterations, areAlike: areEquallyFast)
         return (seconds / period, megabytes / period)
     }
 
+    /// The number of iterations over which a forecast averages. Even equally fast workers need many: if two messages
+    /// reach a port at the same time, rounding decides which one is first, and the other is a whole message later.
+    private var averagedIterations: Int {
+        if straggler.isDrawn { return 1_000 }
+        return areEquallyFast ? max(48, 4_096 / workers) : 512
+    }
+
+    /// One exchange by a formula; nil if there is none, as for a network whose links differ.
     private func closedForm(_ compressed: CompressedPrograms?) -> (seconds: Double, megabytes: Double)? {
         guard cost.links == nil else { return nil }
         if let compressed {
@@ -153,8 +160,9 @@ struct StepPricing {
     }
 
     /// Seconds and megabytes per update, for asynchronous workers that are all alike.
-    private func forecast(_ gradientSeconds: Double) -> (seconds: Double, megabytes: Double)? {
+    private func forecastOfUpdate() -> (seconds: Double, megabytes: Double)? {
         guard let servers = shape.servers else { return nil }
-        return (steadyPace(of: servers, gradientSeconds).step, 2 * servers.megabytes.reduce(0, +))
+        // An update has one push and one pull at each server.
+        return (steadyPace(of: servers, secondsBetweenExchanges).step, 2 * servers.megabytes.reduce(0, +))
     }
 }

@@ -1,5 +1,4 @@
-// Defines what malicious workers send instead of their gradients (`--byzantine`). The server's thread forges the
-// vectors.
+// Defines what malicious workers send instead of their gradients (`--byzantine`). The server's thread forges it.
 
 internal import Glibc
 internal import Kernels
@@ -25,7 +24,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         /// True gradients for wrong labels: class K - 1 - y instead of y, or -y if labels are numbers or signs.
         case labelFlip
 
-        fileprivate var words: (name: String, number: Double?) {
+        fileprivate var spelling: (name: String, number: Double?) {
             switch self {
             case .signFlip(let factor): ("sign-flip", factor)
             case .gaussian(let deviation): ("gaussian", deviation)
@@ -46,7 +45,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
     public init(liars: Int, _ kind: Kind) {
         self.liars = liars
         self.kind = kind
-        description = "\(liars):\(kind.words.name)" + (kind.words.number.map { ":\($0)" } ?? "")
+        description = "\(liars):\(kind.spelling.name)" + (kind.spelling.number.map { ":\($0)" } ?? "")
     }
 
     /// Reads `COUNT:ATTACK` or `COUNT:ATTACK:NUMBER`. The run checks the numbers.
@@ -55,15 +54,16 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         guard (2...3).contains(words.count), let liars = Int(words[0]) else {
             throw Self.refusal(of: text, "COUNT:ATTACK, such as 2:sign-flip or 2:gaussian:10")
         }
+        // An unreadable number becomes NaN, which `check` rejects.
         let number = words.count == 3 ? Double(words[2]) ?? .nan : nil
         let kinds: [Kind] = [
             .signFlip(factor: number ?? 1), .gaussian(deviation: number ?? 1), .zero, .littleIsEnough(z: number),
             .labelFlip,
         ]
-        guard let kind = kinds.first(where: { $0.words.name == words[1] }) else {
-            throw InputError(at: Setting.byzantine.description, unknown: words[1], expected: kinds.map(\.words.name))
+        guard let kind = kinds.first(where: { $0.spelling.name == words[1] }) else {
+            throw InputError(at: Setting.byzantine.description, unknown: words[1], expected: kinds.map(\.spelling.name))
         }
-        if number != nil && kind.words.number == nil { throw Self.refusal(of: text, "\(words[1]) without a number") }
+        if number != nil && kind.spelling.number == nil { throw Self.refusal(of: text, "\(words[1]) without a number") }
         self.liars = liars
         self.kind = kind
         description = text
@@ -78,7 +78,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
         guard (0..<workers).contains(liars) else {
             throw Self.refusal(of: description, "0 to \(workers - 1) liars of \(workers) workers")
         }
-        if let number = kind.words.number, !(number > 0 && number <= 1e9) {
+        if let number = kind.spelling.number, !(number > 0 && number <= 1e9) {
             throw Self.refusal(of: description, "a number above 0 and at most 1e9 at the end")
         }
         if kind == .littleIsEnough() && Self.largestHiddenShift(workers: workers, liars: liars) == nil {
@@ -92,9 +92,10 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
     /// majority anyway, or if z would not be positive, because they would then just send the honest mean.
     private static func largestHiddenShift(workers: Int, liars: Int) -> Double? {
         let honest = workers - liars
-        let needed = workers / 2 + 1 - liars
-        guard needed > 0 else { return nil }
-        let share = Double(honest - needed) / Double(honest)
+        let neededForMajority = workers / 2 + 1 - liars
+        guard neededForMajority > 0 else { return nil }
+        // The share of the honest workers that lie below z. Half of them lie below z = 0.
+        let share = Double(honest - neededForMajority) / Double(honest)
         guard share > 0.5 else { return nil }
         // Find by bisection the z at which the standard normal distribution function equals `share`.
         var (low, high) = (0.0, 10.0)
@@ -118,6 +119,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
             case .zero: forged.fill(with: 0)
             // This attack is computed from the honest gradients, so it does nothing if there are none.
             case .littleIsEnough where honestCount == 0: break
+            // All Byzantine workers send the same vector, so only the first one's is computed.
             case .littleIsEnough where rank > honestCount: forged.copy(from: gradients[honestCount])
             case .littleIsEnough(let given):
                 let z = given ?? Self.largestHiddenShift(workers: gradients.count, liars: liars) ?? 0
@@ -130,6 +132,7 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
                     }
                     forged[j] = Float(mean - z * (squares / Double(max(1, honestCount - 1))).squareRoot())
                 }
+            // These gradients are already wrong: see `poisoned`.
             case .labelFlip: break
             }
         }

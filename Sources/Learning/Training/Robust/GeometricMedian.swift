@@ -17,20 +17,22 @@ struct GeometricMedian {
         var point = result.elements.map { Double($0) }
         defer { for j in point.indices { result[j] = Float(point[j]) } }
         let limit = Self.tolerance * Double(vectors.count)
-        var tried: Set<Int> = []
+        var testedVectors: Set<Int> = []
         for _ in 0..<mostIterations {
             let here = pull(at: point)
             if here.excess <= limit { return true }
             // If one of the vectors is itself the median, the iteration would only approach it. So test the nearest
             // vector directly.
-            if let nearest = here.nearest, tried.insert(nearest).inserted {
+            if let nearest = here.nearest, testedVectors.insert(nearest).inserted {
                 let candidate = vectors[nearest].elements.map { Double($0) }
                 if pull(at: candidate).excess <= limit {
                     point = candidate
                     return true
                 }
             }
-            let step = here.excess / here.length / here.weight
+            // Weiszfeld's step is sum / inverseDistanceSum. Vardi and Zhang shorten it by the factor excess / length,
+            // which is 1 unless the point equals a vector.
+            let step = here.excess / here.length / here.inverseDistanceSum
             for j in point.indices { point[j] += step * here.sum[j] }
         }
         return false
@@ -42,8 +44,8 @@ struct GeometricMedian {
         var length = 0.0
         /// `length` minus the number of vectors that equal the point. It is at most 0 at the median.
         var excess = 0.0
-        /// The sum of the reciprocal distances from the point to the vectors.
-        var weight = 0.0
+        /// The sum of 1 / distance from the point to each vector.
+        var inverseDistanceSum = 0.0
         /// The index of the nearest vector that differs from the point.
         var nearest: Int?
     }
@@ -64,7 +66,7 @@ struct GeometricMedian {
                 guard distance > 0, distance.isFinite else { return }
                 let weight = 1 / distance
                 for j in point.indices { pull.sum[j] += weight * (Double(values[j]) - point[j]) }
-                pull.weight += weight
+                pull.inverseDistanceSum += weight
                 if distance < leastDistance {
                     leastDistance = distance
                     pull.nearest = index

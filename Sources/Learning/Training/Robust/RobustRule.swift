@@ -19,6 +19,7 @@ protocol RobustRule: Sendable {
 struct RuleRequest {
     let text: String
     let workers: Int
+    /// The number of Byzantine workers.
     let liars: Int
 
     private var name: Substring { text.prefix { $0 != ":" } }
@@ -35,10 +36,10 @@ struct RuleRequest {
         if 2 * liars >= workers { throw refusal("more honest workers than liars") }
     }
 
-    /// The number f of Byzantine workers to tolerate, by default as many as the run has. Throws unless N > 2 f +
-    /// `spare`.
+    /// The number f of Byzantine workers to tolerate. Default: `liars`. Throws unless N > 2 f + `spare`.
     func tolerated(spare: Int) throws(InputError) -> Int {
-        guard let f = number.map({ Int($0) }) ?? liars, f >= liars else {
+        let requested: Int? = if let number { Int(number) } else { liars }
+        guard let f = requested, f >= liars else {
             throw refusal("\(name):F, where F is a whole number and at least the number of liars")
         }
         guard f < workers, workers > 2 * f + spare else {

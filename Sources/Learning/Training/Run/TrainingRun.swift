@@ -139,13 +139,13 @@ public final class TrainingRun {
         do {
             return try run(&state, progress)
         } catch  where plan.run.capabilities.host?.queue.isCancelled == true {
+            // The host program computes the losses, so the model can no longer be evaluated.
             if runner.isFinite && state.appendUnevaluated() { runner.keep() }
             throw AbandonedRun(result: try finish(state, .interrupted))
         }
     }
 
-    /// Trains, and returns only the final test loss, and the initial one if it is known. Returns nil if the run
-    /// diverges.
+    /// Trains, and returns only the final test loss, and the initial one if it is known. Nil if the run diverges.
     ///
     /// In shared memory, it evaluates only once and never copies the model.
     package func runAsTrial() throws -> (start: Double?, end: Double)? {
@@ -153,6 +153,7 @@ public final class TrainingRun {
             let record = try run().record
             return record.status == .diverged ? nil : record.points.last.map { (record.points[0].loss, $0.loss) }
         }
+        // The empty metrics skip the initial evaluation.
         var state = try TrainingState(options: plan.run.options, hasHeldOutRows: true) { _, _ in
             ModelFigures(penalty: 0)
         }
@@ -169,17 +170,17 @@ public final class TrainingRun {
         try Stage.evaluating.time { () throws(InputError) in try runner.figures(wanted, ofKept: ofKept) }
     }
 
-    /// Trains from the first evaluation to the end.
+    /// Trains from the first evaluation to the end, one segment at a time. An evaluation may follow each segment.
     private func run(_ state: inout TrainingState, _ progress: (TrainingProgress) -> Void) throws -> TrainingResult {
         let options = plan.run.options
         let host = plan.run.capabilities.host
         progress(state.progressWithPoint)
-        let segments = runner.segmentsPerEpoch(evaluations: max(1, options.evaluationsPerEpoch))
-        let count = runner.segmentCount(perEpoch: segments, options)
+        let segmentsPerEpoch = runner.segmentsPerEpoch(evaluations: max(1, options.evaluationsPerEpoch))
+        let segmentCount = runner.segmentCount(perEpoch: segmentsPerEpoch, options)
         saveCheckpoint(state)
         var status = state.hasReachedTarget ? RunStatus.targetReached : nil
         var segment = 0
-        while status == nil && segment < count {
+        while status == nil && segment < segmentCount {
             if host?.endsRun == true {
                 try state.complete(evaluated)
                 status = .stoppedEarly
@@ -187,22 +188,23 @@ public final class TrainingRun {
             }
             timing?(true)
             let end = try Stage.training.time {
-                try runner.trainAwake(plan.run, segment: segment, of: segments, &state, progress)
+                try runner.trainAwake(plan.run, segment: segment, of: segmentsPerEpoch, &state, progress)
             }
             timing?(false)
             segment += 1
             let pointsBefore = state.points.count
-            let isLast = segment == count || end == .over
+            let isLast = segment == segmentCount || end == .over
             status = try state.append(
                 finite: end != .notFinite, isModelFinite: { runner.isFinite }, isLast: isLast,
                 isProbe: runner.isProbe(segment - 1), stop: stop,
                 keep: runner.keep, evaluated)
-            progress(state.points.count > pointsBefore ? state.progressWithPoint : state.progress)
+            let hasNewPoint = state.points.count > pointsBefore
+            progress(hasNewPoint ? state.progressWithPoint : state.progress)
             if end == .over { status = status ?? .completed }
-            if state.points.count > pointsBefore { saveCheckpoint(state) }
+            if hasNewPoint { saveCheckpoint(state) }
         }
-        let end = try state.status(status ?? .completed, changed: runner.hasChanged, evaluated)
-        return try finish(state, end)
+        let finalStatus = try state.status(status ?? .completed, changed: runner.hasChanged, evaluated)
+        return try finish(state, finalStatus)
     }
 
     /// Ends the workers, and returns the result with all that a saved model needs.
@@ -229,18 +231,25 @@ public final class TrainingRun {
         checkpoint(result(state, .interrupted, soFar).record)
     }
 
-    private func result(_ state: TrainingState, _ status: RunStatus, _ result: RunnerResult) -> TrainingResult {
+    private func recordedSettings(_ result: RunnerResult, _ step: ResolvedStepSize) -> RunRecord.Settings {
         let options = plan.run.options
         let summary = plan.run.problem.summary
-        let step = result.step ?? plan.step
         var settings = RunRecord.Settings(
             algorithm: options.algorithm.description, objective: summary.objective, l2: summary.l2,
             intercept: summary.intercept, workers: result.workers, placement: result.placement.policy,
             cpus: result.placement.cpus, order: options.orderVariant?.rawValue ?? plan.run.order.rawValue,
-            batchSize: result.batchSize,
-            stepSize: step.size.description, epochs: options.epochs, seed: options.seed, targetLoss: options.targetLoss,
-            maxSeconds: options.maxSeconds, patience: options.patience)
-        settings.algorithmSettings = options.algorithm.values.merging(plan.chosenSettings) { $1 }
+            batchSize: result.batchSize, stepSize: step.size.description, epochs: options.epochs, seed: options.seed,
+            targetLoss: options.targetLoss, maxSeconds: options.maxSeconds, patience: options.patience)
+        settings.algorithmSettings = options.algorithm.values.merging(plan.chosenSettings) { _, chosen in chosen }
+        return settings
+    }
+
+    /// Makes the record from the plan, the evaluations in `state`, and the runner's `result`.
+    private func result(_ state: TrainingState, _ status: RunStatus, _ result: RunnerResult) -> TrainingResult {
+        let options = plan.run.options
+        let summary = plan.run.problem.summary
+        let step = result.step ?? plan.step
+        let settings = recordedSettings(result, step)
         // If a signal or a real-time limit ended the run, the seed does not determine its length.
         let variationOfEnd: RunRecord.Variation? =
             if status == .interrupted {
@@ -277,13 +286,7 @@ public final class TrainingRun {
         record.evaluationSeconds += result.evaluationSeconds
         record.staleness.fitLaw()
         record.staleness.note(result.places, cpuCount: Affinity.processCPUCount)
-        let limit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
-        let passes = plan.run.capabilities.host?.figureOfPasses
-        for figure in result.figures + [limit, passes].compactMap(\.self) { record.add(figure) }
-        for figure in plan.run.capabilities.figures { record.add(figure) }
-        if let shares = result.timeline?.activities?.shares {
-            record.add(AlgorithmFigure(TimeShares.key, Array(shares.prefix(result.workers))))
-        }
+        addFigures(of: result, step, to: &record)
         // If each process has its own file, no process knows all labels, so there is no constant baseline.
         if options.attached.files == nil, let loss = plan.run.capabilities.constantLoss?(false), loss.isFinite {
             record.constantLoss = loss
@@ -292,5 +295,16 @@ public final class TrainingRun {
         return TrainingResult(
             record: record, parameters: result.parameters, updateLog: result.updateLog, order: result.order,
             computeTrace: result.computeTrace, timeline: result.timeline)
+    }
+
+    /// Adds the named values that only some algorithms and problems report.
+    private func addFigures(of result: RunnerResult, _ step: ResolvedStepSize, to record: inout RunRecord) {
+        let stepLimit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
+        let hostPasses = plan.run.capabilities.host?.figureOfPasses
+        for figure in result.figures + [stepLimit, hostPasses].compactMap(\.self) { record.add(figure) }
+        for figure in plan.run.capabilities.figures { record.add(figure) }
+        if let shares = result.timeline?.activities?.shares {
+            record.add(AlgorithmFigure(TimeShares.key, Array(shares.prefix(result.workers))))
+        }
     }
 }

@@ -6,7 +6,7 @@ internal import Measurement
 internal import Platform
 internal import SwitchModel
 
-/// The workers of one algorithm, which train from one evaluation to the next.
+/// The workers of one algorithm. They train in segments, each of which lasts until the next possible evaluation.
 protocol Runner: AnyObject {
     /// Initialises the buffers. Call this once, before anything else. Initialisers only reserve the buffers and do not
     /// touch them, so that a run that is too large is rejected before it uses any memory.
@@ -21,11 +21,9 @@ protocol Runner: AnyObject {
     /// Whether this segment ends with a probe, which evaluates only the loss. Default: false.
     func isProbe(_ segment: Int) -> Bool
 
-    /// Trains on segment `segment` of a run with `count` segments per epoch, and updates the counts and times in
-    /// `state`.
+    /// Trains on one segment of a run with `count` segments per epoch, and updates the counts and times in `state`.
     ///
-    /// Calls `progress` from time to time. Throws if a worker fails for a reason other than numbers that are not
-    /// finite.
+    /// Calls `progress` from time to time. Throws if a worker fails for a reason other than NaN or infinite values.
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd
@@ -61,7 +59,7 @@ extension Runner {
     func segmentCount(perEpoch: Int, _ options: TrainingOptions) -> Int {
         let all = segmentCount(perEpoch: perEpoch, epochs: options.epochs)
         guard options.derived.epochParts != nil else { return all }
-        // The run is only a part of an epoch, so it ends with its first regular segment.
+        // The run is only a part of an epoch, so it ends with its first regular segment, after any probes.
         return 1 + (0..<all).prefix(while: isProbe).count
     }
 
@@ -79,9 +77,11 @@ extension Runner {
             progress($0)
         }
         suspensions.note()
-        let counted = state.seconds - before
-        // A runner also does work that it does not count, and the suspension may have fallen into that.
-        if counted > suspensions.seconds / 2 { state.suspendedSeconds += min(counted, suspensions.seconds) }
+        let countedSeconds = state.seconds - before
+        // A runner also does work that it does not count. If the counted time is far too short to contain the
+        // suspension, the suspension fell into that work.
+        let containsSuspension = countedSeconds > suspensions.seconds / 2
+        if containsSuspension { state.suspendedSeconds += min(countedSeconds, suspensions.seconds) }
         return end
     }
 

@@ -15,6 +15,7 @@ struct ModelFigures {
     var consensusDistance: Double?
     /// Bytes sent by all ranks since the start, if they exchange messages.
     var bytesSent: Int?
+    /// `bytesSent`, scaled to the model size that `--as-parameters` simulates.
     var pricedBytesSent: Double?
 }
 
@@ -25,12 +26,13 @@ struct TrainingState {
 
     private let options: TrainingOptions
     private let hasHeldOutRows: Bool
+    /// One point for each evaluation. The first is the initial model.
     private(set) var points: [TrainingPoint]
     /// The probes: extra evaluations of the loss between the regular points. None of them met the target.
     private(set) var probes: [TrainingPoint] = []
     /// Whether probes are recorded as regular points.
     var showsProbes = false
-    /// The index in `points` of the kept model.
+    /// The index in `points` of the kept model, which the run returns.
     private(set) var keptPoint = 0
     /// The initial loss plus penalty, on the test rows if there are any. `hasDiverged` compares later values with it.
     private var valueAtStart = 0.0
@@ -39,6 +41,7 @@ struct TrainingState {
     /// The part of it in which the process was suspended. No reported time includes that.
     var suspendedSeconds = 0.0
     var awakeSeconds: Double { seconds - suspendedSeconds }
+    /// The part of `seconds` in which workers ordered their rows.
     var orderSeconds = 0.0
     /// Seconds of evaluations, which `seconds` does not include.
     private(set) var evaluationSeconds = 0.0
@@ -56,8 +59,8 @@ struct TrainingState {
         self.options = options
         self.hasHeldOutRows = hasHeldOutRows
         points = []
-        let figures = try timed(figures(isEnd: true), ofKept: false, evaluate)
-        valueAtStart = value(figures)
+        let figures = try timed(wantedFigures(isEnd: true), ofKept: false, evaluate)
+        valueAtStart = lossPlusPenalty(figures)
         points.append(point(figures))
         if options.targetAccuracy != nil && points[0].accuracy == nil {
             throw InputError(at: Setting("target-accuracy"), "needs a model that predicts classes")
@@ -103,22 +106,24 @@ struct TrainingState {
     ///   finite.
     mutating func append(
         finite: Bool, isModelFinite: () -> Bool, isLast: Bool, isProbe: Bool = false, stop: StopRequest,
-        keep: () -> Void,
-        _ evaluate: Evaluate
+        keep: () -> Void, _ evaluate: Evaluate
     ) throws(InputError) -> RunStatus? {
         if !isProbe { segments += 1 }
         // Without updates since the last evaluation, the metrics would not change.
         let isDue =
             (isProbe || options.isEvaluated(afterSegments: segments)) && updates > points[points.count - 1].updates
+        // The last segment, and one whose gradients were not finite, are always evaluated.
         if !isLast && finite {
             if !isDue { return nil }
             if isProbe && !showsProbes, try !probeMeetsTarget(evaluate) { return nil }
         }
-        let finite = finite && isModelFinite()
-        let figures = try timed(figures(isEnd: isLast && options.patience == nil), ofKept: false, evaluate)
+        let isAllFinite = finite && isModelFinite()
+        // With early stopping, the last model need not be the kept one.
+        let isFinalModel = isLast && options.patience == nil
+        let figures = try timed(wantedFigures(isEnd: isFinalModel), ofKept: false, evaluate)
         points.append(point(figures))
-        let isSound = finite ? try !hasDiverged(figures, evaluate) : false
-        let status = status(finite: isSound, isLast: isLast, stop: stop, keep: keep)
+        let isSound = isAllFinite ? try !hasDiverged(figures, evaluate) : false
+        let status = stopStatus(isSound: isSound, isLast: isLast, stop: stop, keep: keep)
         if status != nil || isLast { try complete(evaluate) }
         return status
     }
@@ -126,7 +131,7 @@ struct TrainingState {
     private mutating func probeMeetsTarget(_ evaluate: Evaluate) throws(InputError) -> Bool {
         let updatesAtLastProbe = probes.last?.updates ?? 0
         guard updates > updatesAtLastProbe else { return false }
-        let wanted = hasHeldOutRows ? .heldOut : figures(isEnd: false).intersection([.training, .sample])
+        let wanted = hasHeldOutRows ? .heldOut : wantedFigures(isEnd: false).intersection([.training, .sample])
         let probe = point(try timed(wanted, ofKept: false, evaluate))
         if options.isTarget(probe) { return true }
         probes.append(probe)
@@ -141,8 +146,9 @@ struct TrainingState {
         return options.patience == nil
     }
 
-    private mutating func status(finite: Bool, isLast: Bool, stop: StopRequest, keep: () -> Void) -> RunStatus? {
-        if !finite { return .diverged }
+    /// Keeps the model of the newest point if it qualifies. Returns the status with which the run stops, if it does.
+    private mutating func stopStatus(isSound: Bool, isLast: Bool, stop: StopRequest, keep: () -> Void) -> RunStatus? {
+        if !isSound { return .diverged }
         let last = points.count - 1
         if options.patience == nil || points[last].loss < points[keptPoint].loss {
             keep()
@@ -165,45 +171,50 @@ struct TrainingState {
         switch status {
         case .completed, .stoppedEarly, .timeLimit:
             if changed || epochs < 1 { return status }
-            return try evaluate(.gradient, true).gradientNormSquared == 0 ? status : .unchanged
+            let isKeptModelStationary = try evaluate(.gradient, true).gradientNormSquared == 0
+            return isKeptModelStationary ? status : .unchanged
         case .targetReached, .interrupted, .diverged, .unchanged: return status
         }
     }
 
     /// Whether the loss is not finite, or so far above the initial one that the run will not recover.
     private mutating func hasDiverged(_ figures: ModelFigures, _ evaluate: Evaluate) throws(InputError) -> Bool {
-        let loss = value(figures)
+        let loss = lossPlusPenalty(figures)
         guard Self.hasDiverged(to: loss, from: valueAtStart) else { return false }
         guard hasHeldOutRows, loss.isFinite else { return true }
         // One outlier among the test rows can cause such a loss. It must not end a run that fits its training rows.
         let trainLoss = try timed(.training, ofKept: false, evaluate).train?.loss ?? .nan
+        // The negation makes NaN count as diverged.
         return !(trainLoss + figures.penalty <= valueAtStart)
     }
 
     static func hasDiverged(to loss: Double, from start: Double) -> Bool {
-        !loss.isFinite || loss > 1e6 * max(start, 1e-3)
+        let mostGrowth = 1e6
+        // Without this floor, any positive loss would diverge from a start at 0.
+        let leastStart = 1e-3
+        return !loss.isFinite || loss > mostGrowth * max(start, leastStart)
     }
 
-    /// The loss plus the penalty, on the test rows if there are any.
-    private func value(_ figures: ModelFigures) -> Double {
+    private func lossPlusPenalty(_ figures: ModelFigures) -> Double {
         ((hasHeldOutRows ? figures.test : figures.train)?.loss ?? .nan) + figures.penalty
     }
 
     // MARK: Figures to compute
 
     /// The metrics to compute in an evaluation. `isEnd` is true at the start and at the end of the run.
-    private func figures(isEnd: Bool) -> EvaluationFigures {
+    private func wantedFigures(isEnd: Bool) -> EvaluationFigures {
+        let isStart = points.isEmpty
         func isDue(_ times: EvaluationTimes) -> Bool {
             switch times {
             case .every: true
-            case .ends: isEnd
-            case .end: isEnd && !points.isEmpty
+            case .ends: isEnd  // the start and the end
+            case .end: isEnd && !isStart
             case .never: false
             }
         }
         var figures: EvaluationFigures = hasHeldOutRows ? .heldOut : .training
         // The final evaluation always uses all rows, never a sample.
-        if options.samplesTrainingRows && (!isEnd || points.isEmpty) { figures.insert(.sample) }
+        if options.samplesTrainingRows && (!isEnd || isStart) { figures.insert(.sample) }
         if isDue(options.trainLoss) { figures.insert(.training) }
         if isDue(options.gradientNorm) { figures.insert(.gradient) }
         if isEnd || options.trainLoss == .every { figures.insert(.auc) }
@@ -213,21 +224,16 @@ struct TrainingState {
     /// Adds the end-of-run metrics to the kept point. They are missing if the point was evaluated before it was known
     /// to be the final one.
     mutating func complete(_ evaluate: Evaluate) throws(InputError) {
-        var missing = figures(isEnd: true)
+        var missing = wantedFigures(isEnd: true)
         if points[keptPoint].sampledRows != nil {
-            let old = points[keptPoint]
-            let whole = try timed(missing.union(.training), ofKept: true, evaluate)
-            var new = point(whole)
-            new.epoch = old.epoch
-            new.updates = old.updates
-            new.seconds = old.seconds
-            new.consensusDistance = old.consensusDistance
-            new.bytesSent = old.bytesSent
-            new.pricedBytesSent = old.pricedBytesSent
-            points[keptPoint] = new
+            // The point covers only a sample of the training rows, so evaluate it again on all.
+            let onAllRows = try timed(missing.union(.training), ofKept: true, evaluate)
+            replaceKeptPoint(with: onAllRows)
             return
         }
-        if points[0].auc == nil || points[keptPoint].auc != nil { missing.subtract([.auc, .heldOut]) }
+        // The first point has an AUC if the problem has one at all.
+        let lacksAUC = points[0].auc != nil && points[keptPoint].auc == nil
+        if !lacksAUC { missing.subtract([.auc, .heldOut]) }
         let needsTrainingAUC = missing.contains(.auc) && !hasHeldOutRows
         if points[keptPoint].objective != nil && !needsTrainingAUC { missing.remove(.training) }
         if points[keptPoint].gradientNormSquared != nil { missing.remove(.gradient) }
@@ -239,6 +245,19 @@ struct TrainingState {
         }
         points[keptPoint].auc = (hasHeldOutRows ? figures.test : figures.train)?.auc ?? points[keptPoint].auc
         points[keptPoint].gradientNormSquared = figures.gradientNormSquared ?? points[keptPoint].gradientNormSquared
+    }
+
+    /// Replaces the metrics of the kept point. Its position in the run, and what it says of the workers, stay.
+    private mutating func replaceKeptPoint(with figures: ModelFigures) {
+        let old = points[keptPoint]
+        var new = point(figures)
+        new.epoch = old.epoch
+        new.updates = old.updates
+        new.seconds = old.seconds
+        new.consensusDistance = old.consensusDistance
+        new.bytesSent = old.bytesSent
+        new.pricedBytesSent = old.pricedBytesSent
+        points[keptPoint] = new
     }
 
     private mutating func timed(

@@ -9,7 +9,8 @@ internal import Platform
 /// Makes the steps of `delayed-sgd`, without ranks, a clock or any recording. For sparse rows, these would take most of
 /// the time, and a study makes hundreds of such runs.
 ///
-/// A step mostly waits for its row. So runs that differ only in their step sizes share one pass, in the lanes of a vector.
+/// A step mostly waits for its row to arrive from memory. So runs that differ only in their step sizes share one pass,
+/// each in one lane of a SIMD vector.
 struct LinearReplay {
     typealias Lanes = SIMD4<Float>
 
@@ -22,7 +23,7 @@ struct LinearReplay {
     let steps: Int
     private let run: RunPlan
     private let problem: LinearProblem
-    private let law: DelayLaw
+    private let delayLaw: DelayLaw
 
     /// Nil unless `run` replays delays on shuffled rows, with plain steps that fall linearly to 0.
     init?(_ run: RunPlan) {
@@ -36,10 +37,10 @@ struct LinearReplay {
         self.steps = steps
         self.run = run
         self.problem = problem
-        law = DelayLaw(histogram: delays)
+        delayLaw = DelayLaw(histogram: delays)
     }
 
-    /// The final models, with a lane for each first step size. Throws `CancellationError` if a stop is requested.
+    /// The final models, with a lane for each initial step size. Throws `CancellationError` if a stop is requested.
     func models(firstSteps: [Double], stop: StopRequest) throws -> PageBuffer<Lanes> {
         var order = QuickShuffle(count: problem.rowCount, seed: run.options.seed)
         let batch = run.options.batchSize
@@ -53,28 +54,30 @@ struct LinearReplay {
         let models = try PageBuffer<Lanes>(count: problem.parameterCount, hugePages: true)
         let x = unsafe models.pointer
         for (j, start) in try run.startParameters().enumerated() { unsafe x[j] = Lanes(repeating: start) }
-        var firstRowSteps = Lanes.zero
-        for (lane, first) in firstSteps.enumerated() { firstRowSteps[lane] = Float(first / Double(batch)) }
+        var initialSizePerRow = Lanes.zero
+        for (lane, first) in firstSteps.enumerated() { initialSizePerRow[lane] = Float(first / Double(batch)) }
         let rows = unsafe problem.train.rows
         let loss = problem.objective.loss
         let intercept = unsafe problem.objective.intercept ? x + problem.train.featureCount : nil
-        let slotCount = 1 + min(law.largest, steps) + Self.lookAhead
+        // A step gets its slot early enough for the longest delay, and for prefetching its rows.
+        let slotCount = 1 + min(delayLaw.largest, steps) + Self.lookAhead
         // The minibatches of the pending steps, with their derivatives once they have read the model.
-        var held = Array(repeating: (row: 0, derivatives: Lanes.zero), count: slotCount * batch)
-        let delays = (0..<min(steps, Self.drawnDelays)).map { law.delay(UInt64($0), seed: run.options.seed) }
+        var pendingRows = Array(repeating: (row: 0, derivatives: Lanes.zero), count: slotCount * batch)
+        let delays = (0..<min(steps, Self.drawnDelays)).map { delayLaw.delay(UInt64($0), seed: run.options.seed) }
+        // A ring of the next rows, whose positions are being prefetched. The earliest is at `head`.
         var upcomingRows = (0..<Self.lookAhead).map { _ in nextRow() }
-        var next = 0
+        var head = 0
         var pending = PendingSteps(count: slotCount)
         var chosenSteps = 0
         for t in 0..<steps {
-            // Choose the rows and the delays of later steps.
+            // Choose the rows and the delays of later steps. `pending.last` is the slot that is filled next.
             while chosenSteps < min(steps, t + slotCount) {
                 for i in 0..<batch {
-                    held[pending.last * batch + i].row = upcomingRows[next]
-                    unsafe rows.prefetch(upcomingRows[next]..<upcomingRows[next] + 1)
-                    upcomingRows[next] = nextRow()
-                    unsafe prefetchForReading(rows.rowOffsets + upcomingRows[next])
-                    next = (next + 1) % Self.lookAhead
+                    pendingRows[pending.last * batch + i].row = upcomingRows[head]
+                    unsafe rows.prefetch(upcomingRows[head]..<upcomingRows[head] + 1)
+                    upcomingRows[head] = nextRow()
+                    unsafe prefetchForReading(rows.rowOffsets + upcomingRows[head])
+                    head = (head + 1) % Self.lookAhead
                 }
                 pending.add(delay: min(chosenSteps, delays[chosenSteps % Self.drawnDelays]))
                 chosenSteps += 1
@@ -83,22 +86,23 @@ struct LinearReplay {
             while let reader = pending.takeReader() {
                 for i in 0..<batch {
                     let place = reader * batch + i
-                    let row = held[place].row
+                    let row = pendingRows[place].row
+                    // z is the row's score in each lane's model.
                     var z = unsafe intercept?.pointee ?? .zero
                     for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
                         unsafe z += rows.values[k] * x[Int(rows.indices[k])]
                     }
                     let label = unsafe rows.labels[row]
                     // Unlike a loop over the lanes, this becomes vector code.
-                    held[place].derivatives = Lanes(
+                    pendingRows[place].derivatives = Lanes(
                         loss.derivative(z.x, label), loss.derivative(z.y, label),
                         loss.derivative(z.z, label), loss.derivative(z.w, label))
                 }
             }
-            // Apply step t.
-            let sizes = Float(steps - t) / Float(steps) * firstRowSteps
+            // Apply step t, whose size falls linearly to 0.
+            let sizes = Float(steps - t) / Float(steps) * initialSizePerRow
             for i in 0..<batch {
-                let (row, derivatives) = held[pending.now * batch + i]
+                let (row, derivatives) = pendingRows[pending.now * batch + i]
                 let change = sizes * derivatives
                 for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
                     unsafe x[Int(rows.indices[k])] -= rows.values[k] * change
@@ -121,9 +125,10 @@ extension PageBuffer<LinearReplay.Lanes> {
     }
 }
 
-/// Takes each row once in each epoch, and shuffles only as far as it is asked. The usual shuffle would take a third of a
-/// replay's time.
+/// Takes each row once in each epoch, and shuffles only as far as it is asked. The usual shuffle would take a third of
+/// a replay's time.
 struct QuickShuffle {
+    /// The first `shuffled` rows are in their final order for this epoch, and the first `taken` have been returned.
     private var rows: [UInt32]
     private var taken = 0
     private var shuffled = 0
@@ -141,10 +146,11 @@ struct QuickShuffle {
         return Int(rows[taken - 1])
     }
 
-    /// Shuffles several rows, so that their cache misses overlap.
+    /// Shuffles 256 rows at a time, so that their cache misses overlap.
     private mutating func shuffleMore() {
         if taken == rows.count { taken = 0 }
         shuffled = min(rows.count, taken + 256)
+        // A copy of the generator makes the same draws first, to prefetch the rows that will be swapped.
         var ahead = state
         unsafe rows.withUnsafeBufferPointer { [taken, shuffled] rows in
             for place in taken..<shuffled {

@@ -32,6 +32,7 @@ package final class RunExplainer {
     @discardableResult package func explain(_ record: inout RunRecord, _ scope: StudyScope) -> [Note] {
         guard record.updates > 0, !passes.stop.isRequested else { return [] }
         let run = runToRepeat(record)
+        // If stragglers slowed a run of one worker, time that worker without them.
         if plan.isDisturbedBaseline && record.undisturbedRowsPerSecond == nil {
             record.undisturbedRowsPerSecond = try? passes.make(asLong(run, as: record).alone).rowsPerSecond
         }
@@ -58,7 +59,8 @@ package final class RunExplainer {
         let name = options.algorithm.name
         do {
             let maker = try RepeatMaker(run, repeating: plan, record, scope, passes: passes)
-            while case let count = record.repeats.count, count < scope.repeatCount {
+            while record.repeats.count < scope.repeatCount {
+                let count = record.repeats.count
                 let repeats = try maker.make(count..<min(scope.repeatCount, count + maker.mostAtOnce))
                 record.repeats += repeats
                 record.addDelays(ofRepeats: maker.histograms.suffix(repeats.count))
@@ -75,14 +77,17 @@ package final class RunExplainer {
         // The rows are moved once for all passes, and the probe must have them in the same order. An order variant may
         // wrap the problem, so each of its passes orders the rows itself.
         let run = run.options.orderVariant == nil ? try run.movingRows(team: passes.team) : run
+        // The gradient error gets a third of the time. The control runs take four times their `mostSeconds`, which
+        // makes the other two thirds.
         let error = try? gradientError(of: run.changing { $0.use(plan.step.size) }, record, mostSeconds: seconds / 3)
         let controls = try? controls(of: run, record, mostSeconds: seconds / 6)
-        // A resumed study could not tell that a part is missing.
+        // After a stop, store neither: a resumed study could not tell that one is missing.
         if passes.stop.isRequested { return }
         record.gradientError = error
         record.controls = controls
     }
 
+    /// Repeats one epoch with a `GradientProbe`, which compares stale gradients with fresh ones.
     private func gradientError(of run: RunPlan, _ record: RunRecord, mostSeconds: Double) throws
         -> RunRecord.GradientError?
     {
@@ -90,15 +95,16 @@ package final class RunExplainer {
         // A run that diverged within its first epoch is followed only as far as it came.
         let epochsReached = record.points.last?.epoch ?? 0
         let hasEndedEarly = record.status == .diverged && epochsReached < 1 && record.seconds > 0
-        let budget = run.hasThreads && mostSeconds.isFinite ? max(0.1, mostSeconds) : nil
-        let limits = [run.options.maxSeconds, hasEndedEarly ? record.seconds : nil, budget]
+        let leastSeconds = 0.1
+        let budget = run.hasThreads && mostSeconds.isFinite ? max(leastSeconds, mostSeconds) : nil
+        let timeLimits = [run.options.maxSeconds, hasEndedEarly ? record.seconds : nil, budget]
         let mayOverlap = run.hasThreads && run.workers > 1 && passes.team.placement.oversubscription <= 1
         return try GradientProbe.error(needsOverlap: mayOverlap) {
             let probe = try checkedRun.fitting { () throws(InputError) in try GradientProbe(for: checkedRun) }.made
             let probed = run.changing {
                 $0.attached.gradientProbe = probe
                 $0.staleness = .off
-                $0.maxSeconds = limits.compactMap(\.self).min()
+                $0.maxSeconds = timeLimits.compactMap(\.self).min()
             }
             return try passes.make(probed, epochs: 1).end == .notFinite ? nil : probe
         }

@@ -7,13 +7,17 @@ internal import Platform
 /// The control runs of one finished run. Each comparison is repeated, and its two sides take turns, so that a change in
 /// the machine's speed affects both.
 struct SpeedControls {
-    /// The fewest repetitions whose errors are of use.
+    /// The repetitions of each comparison: the fewest that give a useful estimate of its error.
     private static let rounds = 3
     private static let controlEpochs = 3
     /// The minimum length of a control run. A shorter one would mostly measure the start of its threads.
     private static let shortestSeconds = 0.002
-    /// Causes and remedies are tried if sharing takes at least this share of the time. Below it, there is little to
-    /// gain.
+    private static let longestControlSeconds = 0.05
+    /// The time limits of a control run, of a trial, and of a remedy's trial, as shares of the finished run's time.
+    private static let controlShare = 0.07
+    private static let trialShare = 0.15
+    private static let remedyShare = 0.67
+    /// Causes and remedies are tried if sharing takes at least this part of the time. Below it, little can be gained.
     private static let costlyShare = 0.25
 
     let passes: StudyPasses
@@ -22,6 +26,7 @@ struct SpeedControls {
     /// The step size of that run. `auto` would depend on N and on the row order.
     let stepSize: StepSize
     let record: RunRecord
+    /// Variants of the algorithm whose workers share less, in the order in which they are tried.
     let remedies: [SharingRemedy]
     /// The passes are as short as if the finished run had taken at most this long. Together, they take four times as
     /// long.
@@ -53,7 +58,7 @@ struct SpeedControls {
                 $0.attached.isTrial = true
                 $0.attached.controlModels = models
                 $0.epochs = max($0.epochs, Self.controlEpochs)
-                $0.maxSeconds = min(0.05, limit(shareOfRun: 0.07))
+                $0.maxSeconds = min(Self.longestControlSeconds, limit(shareOfRun: Self.controlShare))
                 if !measuresTau { $0.staleness = .off }
             }
             return try Double(run.workers) * passes.make(control, epochs: Self.controlEpochs).warmSecondsPerUpdate
@@ -73,11 +78,13 @@ struct SpeedControls {
         let seconds: Double
         /// The final loss, if it was requested and the trial had time for all epochs.
         let loss: Double?
+        /// Whether the workers used several replicas. Without them, a remedy has changed nothing.
         let hasCopies: Bool
     }
 
     /// Compares one shared model with the same model without an intercept, and with the first remedy that can run.
     func addTrials(to controls: inout RunRecord.Controls) throws {
+        // A remedy without an `unshared` part gives each worker a whole model, which must fit into memory.
         var candidates = remedies.filter { $0.unshared != nil || affordsPrivateModels }[...]
         let withoutIntercept = try run.capabilities.withoutIntercept?()
         if candidates.isEmpty && withoutIntercept == nil { return }
@@ -95,6 +102,7 @@ struct SpeedControls {
                 interceptFree.append(
                     try trial(RunPlan(problem: withoutIntercept, workers: run.workers, options: options)))
             }
+            // If a remedy fails, drop it and its earlier trials, and try the next.
             while let remedy = candidates.first {
                 let attempt = try? trial(run.changing { $0.algorithm = remedy.algorithm }, needsLoss: true)
                 if let attempt, attempt.hasCopies {
@@ -120,7 +128,8 @@ struct SpeedControls {
             losses: losses.count == Self.rounds ? losses : nil)
     }
 
-    /// Nil if there are no trials, or if N workers do not always take longer for an update than one.
+    /// A suspected cause of the slowdown, with the share of the lost time that the `trials` without it have saved. Nil
+    /// if there are no trials, or if N workers do not always take longer for an update than one.
     private func suspect(_ name: String, _ trials: [Trial], against shared: [Trial], _ aloneSeconds: Double)
         -> RunRecord.Controls.Suspect?
     {
@@ -138,10 +147,12 @@ struct SpeedControls {
         let trial = run.changing {
             $0.attached.isTrial = true
             $0.staleness = .off
-            $0.maxSeconds = limit(shareOfRun: needsLoss ? 0.67 : 0.15)
+            $0.maxSeconds = limit(shareOfRun: needsLoss ? Self.remedyShare : Self.trialShare)
         }
+        // A pass that the time limit cuts short ends with `.over`, and gets no loss.
         let pass = try passes.make(trial) { needsLoss && $0 != .over }
-        guard pass.end != .notFinite, pass.loss?.isFinite != false else { throw CancellationError() }
+        let hasNonFiniteLoss = pass.loss.map { !$0.isFinite } ?? false
+        if pass.end == .notFinite || hasNonFiniteLoss { throw CancellationError() }
         // A whole run fills its copies only once, so that time is spread over the updates of a whole run.
         let setUp = pass.setUpSeconds / Double(max(pass.updates, record.updates))
         let seconds = (pass.seconds - pass.setUpSeconds) / Double(pass.updates) + setUp

@@ -4,7 +4,7 @@ internal import Losses
 internal import Measurement
 internal import Platform
 
-/// A twin that is to be trained.
+/// A twin that is to be trained: it makes the updates of `run` in this `order`, on one thread and without delays.
 struct TwinJob {
     let run: RunPlan
     let order: AppliedOrder
@@ -25,8 +25,9 @@ extension StudyPasses {
         var losses: [Double?] = []
         while losses.count < jobs.count {
             let first = try makeTwin(of: jobs[losses.count].run)
-            let width = min(mostAtOnce, team.count, max(1, run.spareModelBytes / max(1, first.bytes)))
-            let group = Array(jobs.dropFirst(losses.count).prefix(width))
+            // The size of the first twin shows how many fit into memory.
+            let affordable = max(1, run.spareModelBytes / max(1, first.bytes))
+            let group = Array(jobs.dropFirst(losses.count).prefix(min(mostAtOnce, team.count, affordable)))
             let twins = try [first.twin] + group.dropFirst().map { try makeTwin(of: $0.run).twin }
             let areFinite = Locked(group.map { _ in false })
             team.run { [orders = group.map(\.order), stop] rank in

@@ -5,7 +5,7 @@ internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// Trains variations of one run, on its threads and without evaluations.
+/// Trains variations of one run on its threads. Each such pass makes no record, and evaluates at most its final model.
 struct StudyPasses {
     /// The evaluating threads, which are also the workers in shared memory.
     let team: WorkerTeam
@@ -17,9 +17,8 @@ struct StudyPasses {
     struct Pass {
         /// The updates and the seconds until the end of each epoch, or until the time limit.
         let totals: [(updates: UInt64, seconds: Double)]
-        /// The passes over the rows that have reached the model.
+        /// The epochs, and the rows, whose gradients have reached the model.
         let epochs: Double
-        /// The rows that have reached it.
         let rows: Double
         /// The part of the time in which workers ordered their rows, or filled their copies of the model.
         let setUpSeconds: Double
@@ -34,8 +33,8 @@ struct StudyPasses {
         var seconds: Double { totals.last?.seconds ?? 0 }
         var rowsPerSecond: Double? { seconds > 0 ? rows / seconds : nil }
 
-        /// The time of an update without the first epoch, which warms the caches. If too few updates followed that
-        /// epoch, all of them count.
+        /// The time of an update without the first epoch, which warms the caches. That epoch counts, too, unless
+        /// all updates together are more than 6/5 of its own.
         var warmSecondsPerUpdate: Double {
             guard let first = totals.first, 5 * updates > 6 * first.updates else {
                 return (seconds - setUpSeconds) / Double(updates)
@@ -55,9 +54,11 @@ struct StudyPasses {
         let runner = try plan.layOut(team: threads.team, ranks: threads.ranks, stop: stop).runner
         try runner.fill()
         plan.announceBeginning()
+        // The empty metrics skip the initial evaluation.
         var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
         var end = SegmentEnd.goesOn
         var totals: [(updates: UInt64, seconds: Double)] = []
+        // A segment is an epoch, or the one part of an epoch on which the run trains.
         let perEpoch = runner.segmentsPerEpoch(evaluations: run.options.derived.epochParts ?? 1)
         for segment in 0..<min(epochs, runner.segmentCount(perEpoch: perEpoch, plan.run.options)) {
             if end != .goesOn { break }
@@ -67,6 +68,7 @@ struct StudyPasses {
         let needsLoss = end != .notFinite && evaluates(end) && !stop.isRequested
         let figures = needsLoss ? try runner.figures(wanted ?? run.rowsOfLoss, ofKept: false) : nil
         runner.keep()
+        // With the status `interrupted`, the runner does not evaluate the workers' own models.
         let result = try runner.finish(state.withoutSuspensions, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
         let rows = min(Double(result.samples), (state.epochs * Double(run.rowCount)).rounded())
@@ -84,8 +86,7 @@ struct StudyPasses {
 }
 
 extension WorkerTeam {
-    /// A new team on the CPUs of this team's first `count` threads. It is not pinned if these have no CPUs of their
-    /// own.
+    /// A new team on the CPUs of this team's first `count` threads. It is only pinned if each has a CPU of its own.
     fileprivate func firstThreads(_ count: Int) throws(InputError) -> WorkerTeam {
         let cpus = placement.workers.prefix(count).compactMap(\.cpu)
         guard Set(cpus).count == count else { return try WorkerTeam(placement: .unpinned(workers: count)) }
@@ -114,6 +115,8 @@ extension RunPlan {
     /// Repetition `number` of the run. Number 0 is the run itself. The other seeds are far from those that people
     /// choose, so that the repetitions of different runs differ, too.
     func repetition(_ number: Int) -> RunPlan {
-        changing { $0.reseed($0.seed &+ UInt64(number) &* 0x9E37_79B9_7F4A_7C15) }
+        // 2^64 divided by the golden ratio, whose multiples spread evenly.
+        let seedStride: UInt64 = 0x9E37_79B9_7F4A_7C15
+        return changing { $0.reseed($0.seed &+ UInt64(number) &* seedStride) }
     }
 }

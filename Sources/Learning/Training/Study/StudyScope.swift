@@ -6,13 +6,13 @@ package struct StudyScope: Sendable {
     package var repeatCount = 0
     /// Whether to measure the gradient error, and to time the control runs.
     package var explainsRun = false
-    /// About the time that these two may take.
+    /// The approximate time limit for the gradient error and the control runs together.
     package var secondsOfControls = Double.infinity
     /// If a search or a theorem has chosen the run's step size: the options that it has chosen for one worker.
     package var searchedWithOneWorker: TrainingOptions?
     /// Whether the runs call the code of a host program, which can serve only one run at a time.
     package var callsHost = false
-    /// The most updates whose order twins can keep in memory. With 0, repeats have no twins.
+    /// The most updates whose order is stored, so that a twin can repeat them without delays. 0 means no twins.
     package var mostOrderedUpdates = Int.max
 
     package init() {}

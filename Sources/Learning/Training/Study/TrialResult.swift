@@ -32,6 +32,7 @@ package struct TrialResult: Sendable {
     ) throws -> [TrialResult] {
         let run = RunPlan(problem: problem, workers: workers, options: runs[0])
         guard !wanted.isEmpty, let replay = LinearReplay(run) else {
+            // Without the fast replay for linear models, train the runs one after the other.
             let passes = StudyPasses(team: team, ranks: ranks, stop: stop)
             return try runs.map { try TrialResult(passes.make(run.with($0), figures: wanted) { _ in !wanted.isEmpty }) }
         }

@@ -15,6 +15,7 @@ struct FreshUpdate {
         let steps = try samplers.indices.map { rank throws(InputError) in
             try SparseSteps(problem, run, samplers[rank], rank: rank, chunks: whole, pipelined: 1)
         }
+        // The whole model is one chunk, number 0.
         for worker in steps { worker.bind(to: x, chunk: 0) }
         apply = { rank, stepSize in
             let worker = steps[rank]
@@ -26,7 +27,7 @@ struct FreshUpdate {
         }
     }
 
-    /// With sparse gradients. `make` creates those of a worker, with one slot.
+    /// With sparse gradients. `make` creates a worker's store for one pending gradient, which is in slot 0.
     init(
         of x: Vector, _ samplers: [RowSampler], make: (RowSampler) throws(InputError) -> any PendingGradients
     ) throws(InputError) {

@@ -39,6 +39,7 @@ final class InPlaceTwin: Twin, @unchecked Sendable {
     private func update(as rank: Int) -> Bool {
         let worker = trainer.workers[rank]
         if let epoch = epochs[rank], step(worker, epoch.stepSize) { return !worker.sawNonFinite }
+        // The worker has no epoch yet, or no rows left in it. So begin its next epoch.
         let number = epochs[rank].map { $0.number + 1 } ?? 0
         let stepSize = trainer.run.steps(of: trainer.run.stepSize, epoch: number)
         epochs[rank] = (number, stepSize)

@@ -11,8 +11,9 @@ final class RankTwin: Twin, @unchecked Sendable {
     private let x: Vector
     private let samplers: [RowSampler]
     private let fresh: FreshUpdate
+    /// How the step size depends on the staleness that the update had in the run.
     private let delayed: DelayedStep
-    /// `stepSizes` does not keep its schedule alive.
+    /// Stored only because `stepSizes` does not keep its schedule alive.
     private let schedule: RankSchedule
     private var stepSizes: StepSizes
 
@@ -33,6 +34,7 @@ final class RankTwin: Twin, @unchecked Sendable {
         var dropped = order.droppedMinibatches.map { $0[...] }
         var nextMinibatch = [UInt64](repeating: 0, count: samplers.count)
         for (t, rank) in order.ranks.lazy.map(Int.init).enumerated() {
+            // Skip the minibatches whose gradients the run has dropped. The lists are missing if it records none.
             while rank < dropped.count && dropped[rank].first == nextMinibatch[rank] {
                 dropped[rank].removeFirst()
                 samplers[rank].advance()

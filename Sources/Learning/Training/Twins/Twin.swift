@@ -47,6 +47,7 @@ extension TwinnedByRanks {
 extension TwinnedByRanks where Self: GradientServerAlgorithm {
     /// The server's plain step. A correction for the delay has nothing to correct in a fresh gradient.
     func freshUpdate(of x: Vector, _ samplers: [RowSampler], _ ranks: RankPlan) throws(InputError) -> FreshUpdate {
+        // `store` is the form in which the algorithm keeps a gradient, and `plan` is its `RunPlan`.
         switch store {
         case .derivatives(let problem): return try FreshUpdate(of: x, samplers, problem, plan)
         case .coordinates(let problem):

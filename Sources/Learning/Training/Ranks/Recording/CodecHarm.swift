@@ -1,10 +1,10 @@
-// Finds out whether a run's codec has done harm that its compression ratio hides. Runs on the coordinator's thread while
-// the ranks are paused.
+// Finds out whether a run's codec has done harm that its compression ratio hides. Runs on the coordinator's thread
+// while the ranks are paused.
 
 internal import Measurement
 internal import Platform
 
-/// What a record says about a codec that sent nothing, or more than no codec would.
+/// Detects a codec that sent nothing, or that sent more bytes than plain lists of nonzeros would take.
 struct CodecHarm {
     /// The size of lists of nonzeros is an estimate, so the codec's messages must exceed it by this factor.
     private static let listMargin = 1.1
@@ -21,10 +21,11 @@ struct CodecHarm {
 
     func figures(bytesPerIteration: Double) -> [AlgorithmFigure] {
         if sentNothing { return [AlgorithmFigure("sentNothing", true, in: .exchange)] }
-        guard plan.exchange.coding?.omitsZeros == false, !plan.hasRounds, plan.federation == nil,
-            let bytes = GradientNonzeros(of: plan.run)?.bytesOfRing, Self.listMargin * bytes < bytesPerIteration
+        // A codec that only omits zeros sends such lists itself.
+        guard let coding = plan.exchange.coding, !coding.omitsZeros, !plan.hasRounds, plan.federation == nil,
+            let listBytes = GradientNonzeros(of: plan.run)?.bytesOfRing, Self.listMargin * listBytes < bytesPerIteration
         else { return [] }
-        let text = plan.remarkOnLists(shorterBy: bytesPerIteration / bytes)
-        return [AlgorithmFigure("listBytesPerIteration", bytes, in: .exchange, text: text, isRemark: true)]
+        let text = plan.remarkOnLists(shorterBy: bytesPerIteration / listBytes)
+        return [AlgorithmFigure("listBytesPerIteration", listBytes, in: .exchange, text: text, isRemark: true)]
     }
 }

@@ -12,37 +12,39 @@ struct ExchangeTally {
     /// Creates the record of the run's exchanges. `models` are the workers' own models, if they have any.
     func record(of state: TrainingState, models: [[Float]]) -> RunRecord.Exchange {
         let coded = workers.compactMap(group.coding)
-        var figures = plan.exchangeRecord(
+        var exchange = plan.exchangeRecord(
             steps: Int(state.updates), compute: group.local.compute, coding: coded,
             modelledSeconds: group.local.schedule?.modelledSeconds, worker: workers[0])
-        figures.note = plan.algorithm.warning(about: models) ?? plan.exchange.note
-        if case let steps = workers.reduce(0, { $0 + $1.unconvergedSteps }), steps > 0 {
-            let warning = "the aggregate had not converged in \(steps) of \(state.updates) steps"
-            figures.note = figures.note.map { "\($0); \(warning)" } ?? warning
+        exchange.note = plan.algorithm.warning(about: models) ?? plan.exchange.note
+        let unconvergedSteps = workers.reduce(0) { $0 + $1.unconvergedSteps }
+        if unconvergedSteps > 0 {
+            let warning = "the aggregate had not converged in \(unconvergedSteps) of \(state.updates) steps"
+            exchange.note = exchange.note.map { "\($0); \(warning)" } ?? warning
         }
-        guard state.updates > 0 else { return figures }
+        guard state.updates > 0 else { return exchange }
         let iterations = Double(state.updates)
-        figures.secondsPerIteration = state.seconds / iterations
+        exchange.secondsPerIteration = state.seconds / iterations
         let dropped = dropped(in: state.updates)
         if plan.exchange.mayDrop || (plan.counting != nil && dropped > 0) {
+            // A `CountingAlgorithm` counts the rows that have reached the model. For others, the updates imply them.
             let used =
                 plan.counting == nil
                 ? usedGradients(in: state.updates) : Double(plan.work.visited / plan.run.options.batchSize)
-            figures.droppedGradients = dropped
-            figures.droppedShare = Double(dropped) / (Double(dropped) + used)
+            exchange.droppedGradients = dropped
+            exchange.droppedShare = Double(dropped) / (Double(dropped) + used)
         }
-        figures.faults = faultFigures
+        exchange.faults = faultFigures
         let traffic = traffic
-        figures.bytesPerIteration = Double(traffic.bytes) / iterations
-        figures.messagesPerIteration = Double(traffic.messages) / iterations
-        let (plain, encoded) = coded.reduce((0, 0)) { ($0.0 + $1.uncompressedBytes, $0.1 + $1.encodedBytes) }
-        if encoded > 0 {
-            figures.compressionRatio = Double(plain) / Double(encoded)
-            figures.codecSecondsPerIteration = coded.filter { $0.codedFloats > 0 }.map(\.codecSeconds).max().map {
-                $0 / iterations
-            }
+        exchange.bytesPerIteration = Double(traffic.bytes) / iterations
+        exchange.messagesPerIteration = Double(traffic.messages) / iterations
+        let uncompressedBytes = coded.reduce(0) { $0 + $1.uncompressedBytes }
+        let encodedBytes = coded.reduce(0) { $0 + $1.encodedBytes }
+        if encodedBytes > 0 {
+            exchange.compressionRatio = Double(uncompressedBytes) / Double(encodedBytes)
+            let slowestCodecSeconds = coded.filter { $0.codedFloats > 0 }.map(\.codecSeconds).max()
+            exchange.codecSecondsPerIteration = slowestCodecSeconds.map { $0 / iterations }
         }
-        return figures
+        return exchange
     }
 
     /// The rows whose gradients have gone into the first `updates` updates. For a `CountingAlgorithm`, these are the
@@ -53,16 +55,18 @@ struct ExchangeTally {
         return UInt64(usedGradients(in: updates) * Double(plan.run.options.batchSize))
     }
 
+    /// The gradients that went into no update, including those that were collected for an unfinished one.
     private func dropped(in updates: UInt64) -> UInt64 {
         workers.reduce(0) { $0 + $1.recorder.dropped + $1.recorder.collected(at: updates) }
     }
 
+    /// The gradients that the first `updates` steps have averaged.
     private func usedGradients(in updates: UInt64) -> Double {
-        // A step of all workers lacks the gradients that it drops. An update of a window waits for others instead.
+        // A synchronous step lacks the gradients that it drops. An update of a window waits for others instead.
         let missing = workers.reduce(0) { $0 + $1.stoppedSteps } + (plan.steps.areUpdates ? 0 : dropped(in: updates))
-        let taken = plan.algorithm.gradientsTaken ?? plan.steps.gradients
+        let mostPerStep = plan.algorithm.gradientsTaken ?? plan.steps.gradients
         let arrived = Double(updates) * Double(plan.steps.gradients) - Double(missing)
-        return max(0, min(arrived, Double(updates) * Double(taken)))
+        return max(0, min(arrived, Double(updates) * Double(mostPerStep)))
     }
 
     /// The effects of the injected faults; nil if the run injects none.
@@ -79,11 +83,14 @@ struct ExchangeTally {
 
     /// The total bytes and messages that all ranks have sent.
     var traffic: (bytes: Int, messages: Int) {
-        (0..<plan.rankCount).reduce((0, 0)) { sum, rank in
-            guard let traffic = group.traffic(of: rank) else { return sum }
+        var total = (bytes: 0, messages: 0)
+        for rank in 0..<plan.rankCount {
+            guard let traffic = group.traffic(of: rank) else { continue }
             // In shared memory workers access a window in place, so nothing is sent.
-            let all = [traffic.sent] + (plan.clock.sendsWindows ? [traffic.pushed, traffic.pulled] : [])
-            return (sum.0 + all.reduce(0) { $0 + $1.bytes }, sum.1 + all.reduce(0) { $0 + $1.messages })
+            let transfers = [traffic.sent] + (plan.clock.sendsWindows ? [traffic.pushed, traffic.pulled] : [])
+            total.bytes += transfers.reduce(0) { $0 + $1.bytes }
+            total.messages += transfers.reduce(0) { $0 + $1.messages }
         }
+        return total
     }
 }

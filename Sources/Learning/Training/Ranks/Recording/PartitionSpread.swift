@@ -6,8 +6,10 @@ internal import Losses
 internal import Measurement
 internal import Platform
 
-/// The rows that `--partition` has given the workers, and buffers for their gradients.
+/// Measures the spread varsigma^2: the mean squared distance of the workers' gradients from the full gradient.
 struct PartitionSpread {
+    private static let fewestSampledRows = 128
+
     private let name: String
     private let partitions: RowPartitions
     private let evaluators: WorkerTeam
@@ -26,8 +28,9 @@ struct PartitionSpread {
         let mostRows = partitions.counts.max() ?? 1
         try MemoryCount.add(RowPartitions.memoryBytes(rowCount: run.problem.rowCount))
         for _ in 0..<min(evaluators.count, partitions.counts.count) {
-            // Count the memory for one partition's row indices and for its gradient.
-            try MemoryCount.add(8 * mostRows + 4 * run.problem.parameterCount)
+            // Each thread holds one partition's row indices and its gradient.
+            let indexBytes = MemoryLayout<Int>.stride * mostRows
+            try MemoryCount.add(indexBytes + MemoryLayout<Float>.stride * run.problem.parameterCount)
             sources.append(try run.makeGradients(batchSize: mostRows))
         }
     }
@@ -37,8 +40,9 @@ struct PartitionSpread {
     func add(to result: inout RunnerResult, start: [Float], in group: any RankGroup) throws(InputError) {
         let host = run.capabilities.host
         if host?.queue.isCancelled == true { return }
-        let rows = max(128, Int(result.samples / 10))
+        let rows = max(Self.fewestSampledRows, Int(result.samples / 10))
         let sample = host == nil ? nil : SampledSpread(partitions, rows: rows, seed: run.options.seed)
+        // The spread at the initial model, and at the model that the run has kept.
         let spreads = try [start, result.parameters].map { x throws(InputError) in
             if let sample { sample.varsigmaSquared(at: x, by: sources[0]) } else { try varsigmaSquared(at: x, group) }
         }
@@ -66,6 +70,7 @@ struct PartitionSpread {
                 let rows = partitions.rows(of: worker).map { Int($0) }
                 var gradient = buffer.mutableSpan
                 _ = sources[thread].gradient(at: x.span, chosen: rows.span, into: &gradient)
+                // f_n is scaled by the worker's rows over the mean number of rows, so that f is the mean of all f_n.
                 let weight = partitions.relativeSize(of: worker)
                 var sum = 0.0
                 for i in mean.indices {

@@ -1,5 +1,4 @@
-// Makes the result of a run whose workers exchange messages. Runs on the coordinator's thread while the ranks are
-// paused.
+// Makes the result of a run whose workers exchange messages. Runs on the coordinator's thread while the ranks pause.
 
 internal import Losses
 internal import Measurement
@@ -28,20 +27,21 @@ final class RankRecorder {
         if hasSteps { staleness.note(updates: updates) }
     }
 
-    /// The part of the result that is known in every pause.
+    /// The part of the result that is known in every pause. `kept` is the model that the run returns, and `own` has the
+    /// workers' own models, if they have any.
     func result(_ state: TrainingState, kept: [Float], own: OwnModels?) -> RunnerResult {
         let ranks = group.local
         let plan = group.local.plan
-        let figures = exchange.record(of: state, models: own?.all ?? [])
+        let exchangeRecord = exchange.record(of: state, models: own?.all ?? [])
         let batchSize = plan.run.options.batchSize
-        let (variesBy, hasExactTime) = plan.variation(figures)
+        let (variesBy, hasExactTime) = plan.variation(exchangeRecord)
         let policy = (ranks.threads ?? ranks.evaluators).placement.rule
         return RunnerResult(
             parameters: kept, placement: (policy.description, Array(repeating: nil, count: plan.rankCount)),
             workers: plan.run.workers, batchSize: batchSize,
             samples: exchange.samples(in: state.updates), variesBy: variesBy,
             hasExactTime: hasExactTime, staleness: staleness.summary(updates: state.updates, isMean: own != nil),
-            exchange: figures, updateLog: [])
+            exchange: exchangeRecord, updateLog: [])
     }
 
     /// The whole result, after the ranks have ended.
@@ -55,7 +55,8 @@ final class RankRecorder {
         let evaluationStart = monotonicNanoseconds()
         let bytesPerIteration = state.updates == 0 ? 0 : Double(exchange.traffic.bytes) / Double(state.updates)
         result.figures += CodecHarm(group).figures(bytesPerIteration: bytesPerIteration)
-        if status != .diverged, status != .interrupted, let passes = ModelPasses(plan, workers).figure {
+        let hasEndedNormally = status != .diverged && status != .interrupted
+        if hasEndedNormally, let passes = ModelPasses(plan, workers).figure {
             result.figures.append(passes)
         }
         if plan.exchange.sendsLists {
@@ -67,7 +68,7 @@ final class RankRecorder {
         }
         try partitions?.add(to: &result, start: start, in: group)
         // Skip these evaluations if the run diverged, or after a signal, when the user wants it to end quickly.
-        if status != .diverged && status != .interrupted { result.workerLosses = try losses(of: own?.present ?? []) }
+        if hasEndedNormally { result.workerLosses = try losses(of: own?.present ?? []) }
         result.evaluationSeconds = Double(monotonicNanoseconds() - evaluationStart) / 1e9
         if plan.recording.returnsLog {
             // Exclude gradients that were collected for an unfinished update.
@@ -83,12 +84,11 @@ final class RankRecorder {
     /// The losses of some of the workers' own models, which show how much the models differ.
     private func losses(of models: [[Float]]) throws(InputError) -> RunRecord.WorkerLosses? {
         guard models.count > 1 else { return nil }
-        let (most, figures) = group.local.plan.ownModelEvaluations
-        let count = min(models.count, most)
+        let (mostModels, wanted) = group.local.plan.ownModelEvaluations
+        let count = min(models.count, mostModels)
         let losses = try (0..<count).map { k throws(InputError) in
-            // Pick evenly spaced workers. They include the first and the last, whose models differ most if the rows are
-            // sorted.
-            let evaluation = try group.evaluate(models[k * (models.count - 1) / (count - 1)], figures)
+            // Pick evenly spaced workers, including the first and the last, whose models differ most on sorted rows.
+            let evaluation = try group.evaluate(models[k * (models.count - 1) / (count - 1)], wanted)
             return (evaluation.test ?? evaluation.train)?.loss ?? .nan
         }
         return RunRecord.WorkerLosses(losses)

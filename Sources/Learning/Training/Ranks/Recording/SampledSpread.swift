@@ -3,8 +3,7 @@
 internal import DataRows
 internal import Kernels
 
-/// An unbiased estimate of (1/N) sum_n norm(f_n'(x) - f'(x))^2, for gradients that are too slow for a pass over all
-/// rows.
+/// An unbiased estimate of (1/N) sum_n norm(f_n'(x) - f'(x))^2, for gradients that are too slow for a full pass.
 ///
 /// Sampling noise would inflate the estimate. So each worker's sample is split into two halves, whose difference
 /// measures the noise that has to be subtracted.
@@ -13,8 +12,7 @@ struct SampledSpread {
     private let samples: [[[Int]]]
     private let partitions: RowPartitions
 
-    /// Samples about `rows` rows in total, and at least four from each worker. Returns nil if the sample would contain
-    /// all rows.
+    /// Samples about `rows` rows in total, and at least four from each worker. Returns nil if that would be all rows.
     init?(_ partitions: RowPartitions, rows: Int, seed: UInt64) {
         let counts = partitions.counts
         let half = max(2, rows / partitions.counts.count / 2)
@@ -24,6 +22,7 @@ struct SampledSpread {
         samples = counts.indices.map { worker in
             var shuffled = partitions.rows(of: worker).map { Int($0) }
             if shuffled.count <= 2 * half { return [shuffled] }
+            // The first steps of a Fisher-Yates shuffle draw the sample.
             for i in 0..<2 * half { shuffled.swapAt(i, i + Int(stream.next(upperBound: UInt64(shuffled.count - i)))) }
             return [Array(shuffled[..<half]), Array(shuffled[half..<2 * half])]
         }
@@ -32,8 +31,11 @@ struct SampledSpread {
     var rowCount: Int { samples.joined().reduce(0) { $0 + $1.count } }
 
     /// The estimate of varsigma^2 at x. A negative estimate is raised to 0.
+    ///
+    /// It is the mean of norm(g_n)^2 minus norm(mean of g_n)^2, for the samples' gradients g_n. Noise of variance v in
+    /// g_n adds v/N to the first term and v/N^2 to the second. So (1 - 1/N) v/N is subtracted.
     func varsigmaSquared(at x: [Float], by source: any MinibatchGradients) -> Double {
-        let share = 1 / Double(samples.count)
+        let oneOverN = 1 / Double(samples.count)
         var mean = [Double](repeating: 0, count: x.count)
         var squares = 0.0
         for (worker, parts) in samples.enumerated() {
@@ -43,17 +45,17 @@ struct SampledSpread {
                 _ = source.gradient(at: x.span, chosen: rows.span, into: &span)
                 return gradient
             }
+            // The gradients of the two halves. With all rows in one part, a equals b and there is no noise.
             let a = gradients[0]
             let b = gradients[parts.count - 1]
             let weight = partitions.relativeSize(of: worker)
-            // The variance of the sample's mean gradient is `noise` times E norm(a - b)^2, because rows are drawn
-            // without replacement.
+            // For halves of h rows, drawn from n without replacement, v = E norm(a - b)^2 (1 - 2h/n) / 4.
             let noise = 0.25 - 0.5 * Double(parts[0].count) / Double(partitions.counts[worker])
             for i in mean.indices {
                 let sampleMean = weight * Double(a[i] + b[i]) / 2
                 let difference = weight * Double(a[i] - b[i])
-                mean[i] += share * sampleMean
-                squares += share * (sampleMean * sampleMean - (1 - share) * noise * difference * difference)
+                mean[i] += oneOverN * sampleMean
+                squares += oneOverN * (sampleMean * sampleMean - (1 - oneOverN) * noise * difference * difference)
             }
         }
         let estimate = squares - mean.reduce(0) { $0 + $1 * $1 }

@@ -6,6 +6,8 @@ internal import Messaging
 internal import Platform
 
 /// Records the updates of one rank: their staleness and its causes, their order, and the update log.
+///
+/// A window holds the model, or a part of it, at a server. Its version is the number of its updates so far.
 final class UpdateRecorder: @unchecked Sendable {
     // Sendable: the recorder belongs to one `RankWorker`. The rank's thread and the coordinator use it, but never at
     // the same time.
@@ -21,12 +23,13 @@ final class UpdateRecorder: @unchecked Sendable {
     private(set) var lags: [Int: NeighbourLag] = [:]
     /// Under the native clock: how long a sample of the updates waited for the lock.
     private(set) var lockWaits = LockWaits()
+    /// Measures how the staleness of successive updates is correlated.
     private(set) var successive: SuccessiveDelays
     /// Updates that became stale while this rank had no core.
     private(set) var interrupted: InterruptedUpdates
     /// The number of dropped gradients. Excludes gradients that were still waiting for an update when the run ended.
     private(set) var dropped: UInt64 = 0
-    /// The numbers of their minibatches; nil unless a twin needs them.
+    /// The numbers of their minibatches; nil unless a `Twin` has to skip them.
     private(set) var droppedMinibatches: [UInt64]?
     /// For updates that take several gradients: the latest update to which this rank has contributed, and the number of
     /// its gradients in it.
@@ -41,7 +44,7 @@ final class UpdateRecorder: @unchecked Sendable {
     private let keepsEvents: Bool
     /// Whether steps are discarded if their modelled delay was cut short.
     private let discardsSteps: Bool
-    /// Updates until the next wait for the lock is sampled.
+    /// Updates until the next wait for the lock is sampled; `.max` if none is.
     private var updatesUntilWaitSample: Int
     /// How long the current update waited for the lock; 0 if this wait is not sampled.
     private var waitedTicks: UInt64 = 0
@@ -62,8 +65,9 @@ final class UpdateRecorder: @unchecked Sendable {
         keepsLog = recording.keepsLog
         droppedMinibatches = recording.listsDropped ? [] : nil
         // Stagger the workers' first samples, so that even a short run has some.
-        updatesUntilWaitSample =
-            recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
+        let updatesBetweenRanks = 37
+        let firstWaitSample = 1 + (LockWaits.period / 2 + updatesBetweenRanks * rank) % LockWaits.period
+        updatesUntilWaitSample = recording.samplesLockWaits ? firstWaitSample : .max
         keepsEvents = recording.keptEvents > 0
         recordsTimes = recording.hasModelledTimes || keepsLog
         let traceCapacity = isServer ? 0 : recording.traceCapacity
@@ -72,6 +76,7 @@ final class UpdateRecorder: @unchecked Sendable {
             observers.append(
                 try WindowObserver(capacity: traceCapacity, staleness: recording.unused ?? StalenessRecorder()))
         }
+        // This is the memory of `readSpan`.
         if windows > 1 { try MemoryCount.add(StalenessRecorder.memoryBytes) }
         self.observers = observers
         staleness = observers[0].staleness
@@ -84,7 +89,7 @@ final class UpdateRecorder: @unchecked Sendable {
         if detectsInterruptions { interrupted.begin() }
     }
 
-    /// See `RankWorker.readsFollowUpdates`.
+    /// Declares that the rank reads the model right after each of its updates, and first at version `read`.
     func readsFollowUpdates(from read: UInt64) { trace?.firstRead = read }
 
     // MARK: Staleness
@@ -100,6 +105,7 @@ final class UpdateRecorder: @unchecked Sendable {
         lags[neighbour, default: NeighbourLag()].record(steps)
     }
 
+    /// Records the `readSpan` of one read, which saw the windows at these `versions`.
     func record(read versions: [UInt64]) {
         if !recordsStaleness { return }
         var oldest = UInt64.max
@@ -166,7 +172,7 @@ final class UpdateRecorder: @unchecked Sendable {
 
     // MARK: Waits for locks
 
-    /// See `RankWorker.beginWait`.
+    /// Returns a time stamp for `endWait` if this wait is sampled, otherwise 0.
     @inline(__always) func beginWait(for window: () -> Window) -> UInt64 {
         updatesUntilWaitSample &-= 1
         return updatesUntilWaitSample == 0 ? beginSampledWait(for: window()) : 0

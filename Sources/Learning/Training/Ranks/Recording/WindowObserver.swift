@@ -1,5 +1,5 @@
-// Records one worker's updates of one window of the model. The thread that applies an update records it, and the
-// coordinator reads the record while the run pauses.
+// Records one worker's updates of one window (a server's part of the model). The thread that applies an update records
+// it, and the coordinator reads the record while the run pauses.
 
 internal import Measurement
 internal import Platform
@@ -26,16 +26,17 @@ final class WindowObserver: @unchecked Sendable {
         trace = capacity > 0 ? try UpdateTrace(capacity: capacity) : nil
     }
 
-    /// The trace capacity for each worker and window, if a segment has `steps` updates. With `needsAll`, the traces
-    /// must hold all updates, so only their addresses are limited: to 16 GiB together.
+    /// The trace capacity for each worker and window, if a segment has `steps` updates; 0 for no trace. With
+    /// `needsAll`, the traces must hold all updates, so only the address space that they reserve is limited.
     static func capacity(steps: Int, workers: Int, windows: Int, needsAll: Bool = false) -> Int {
+        let entryBytes = 8
+        let entriesPerWindow = UpdateOrder.mostBytes / entryBytes / windows
+        let mostReservedEntries = (16 << 30) / entryBytes
+        let stepsWithMargin = steps + 2 * workers + 64
+        if needsAll { return min(stepsWithMargin, mostReservedEntries / workers / windows) }
+        guard workers <= UpdateOrder.mostWorkers else { return 0 }
         // If possible, give each worker room for all updates, because a few workers may make nearly all of them. Unused
         // room takes no memory.
-        // An entry of a trace has 8 bytes.
-        let room = UpdateOrder.mostBytes / 8 / windows
-        let all = steps + 2 * workers + 64
-        if needsAll { return min(all, (1 << 31) / workers / windows) }
-        guard workers <= UpdateOrder.mostWorkers else { return 0 }
-        return all <= room ? all : room / workers
+        return stepsWithMargin <= entriesPerWindow ? stepsWithMargin : entriesPerWindow / workers
     }
 }

@@ -10,13 +10,13 @@ extension RecordedOrder {
         _ log: [UpdateLogEntry], _ server: GradientServerFacts, _ plan: RunPlan, _ stepSize: StepSize,
         evaluations: [UInt64]
     ) throws(InputError) {
-        let group = server.gradientsPerUpdate
+        let perUpdate = server.gradientsPerUpdate
         var sorted = log.sorted { ($0.writeVersion, $0.part) < ($1.writeVersion, $1.part) }
         // Removes gradients that were collected for an update that the run did not complete.
-        sorted.removeLast(sorted.count % group)
+        sorted.removeLast(sorted.count % perUpdate)
         precondition(
             sorted.enumerated().allSatisfy {
-                $0.element.writeVersion == UInt64($0.offset / group) && $0.element.part == $0.offset % group
+                $0.element.writeVersion == UInt64($0.offset / perUpdate) && $0.element.part == $0.offset % perUpdate
             }, "updates are missing")
         self.init(
             facts: try Self.facts(of: plan, server, stepSize),
@@ -37,11 +37,12 @@ extension RecordedOrder {
         let summary = plan.problem.summary
         let isSparse = plan.capabilities.linear != nil && plan.hasLockedWindows
         let start = try plan.startParameters()
-        let startSum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }
-        let table = server.delayed.tableChecksum
+        let startChecksum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }
+        let stepTableChecksum = server.delayed.tableChecksum
         // These facts are optional, because most runs do not have them, and older files of format 2 lack them.
         var optional: [Fact] = options.steps.map { [Fact(key: "steps", value: "\($0)")] } ?? []
-        if case let rule = options.stepRule, rule.needsOptimizer {
+        let rule = options.stepRule
+        if rule.needsOptimizer {
             let momentum = "\(rule.isNesterov ? "Nesterov " : "")momentum \(rule.momentum)"
             optional.append(
                 Fact(key: "optimizer", value: "\(rule.optimizer), \(momentum), weight decay \(rule.weightDecay)"))
@@ -51,7 +52,7 @@ extension RecordedOrder {
         }
         return [
             Fact(key: "algorithm", value: options.algorithm.description),
-            Fact(key: "stepTable", value: table.map { String($0, radix: 16) } ?? "none"),
+            Fact(key: "stepTable", value: stepTableChecksum.map { String($0, radix: 16) } ?? "none"),
             Fact(key: "workers", value: "\(plan.workers)"),
             Fact(key: groupKey, value: "\(server.gradientsPerUpdate)"),
             Fact(key: underWayKey, value: "\(server.pipelined)"),
@@ -66,7 +67,7 @@ extension RecordedOrder {
             Fact(key: "rows", value: "\(plan.problem.rowCount)"),
             Fact(key: "parameters", value: "\(plan.problem.parameterCount)"),
             Fact(key: "data", value: String(plan.dataChecksum, radix: 16)),
-            Fact(key: "start", value: String(startSum, radix: 16)),
+            Fact(key: "start", value: String(startChecksum, radix: 16)),
             Fact(key: "gradients", value: isSparse ? "coordinates" : "vectors"),
             Fact(key: "stepSize", value: stepSize.description),
             Fact(key: "epochs", value: "\(options.epochs)"),
@@ -78,7 +79,7 @@ extension RecordedOrder {
             + (options.attached.hasPilotedStep ? [Fact(key: pilotKey, value: "true")] : [])
     }
 
-    /// The settings for which format 2 has facts of its own, with their own keys and spellings.
+    /// The settings that `facts(of:_:_:)` lists itself, with the keys and spellings of format 2 of the file.
     private static let settingsOfFormat: Set<Setting> = [
         .algorithm, .batchSize, .order, .partition, .modelIn, .optimizer, .momentum, .nesterov, .weightDecay,
         .clipGradient,
@@ -117,23 +118,24 @@ extension RecordedOrder {
     /// Whether a pilot found the recorded run's step size. A saved model remembers such a step size.
     package var hasPilotedStep: Bool { value(Self.pilotKey) != nil }
 
-    /// The facts that may differ in a replay. Evaluations do not change the updates, and the checksum of the data
-    /// shows their scales. The step size has a fact of its own.
+    /// The facts that may differ in a replay. Evaluations do not change the updates. Any scaling shows in the checksum
+    /// of the data, and a pilot's result shows in the step size.
     private static let uncheckedKeys: Set = ["evaluationsPerEpoch", scalingKey, pilotKey]
 
     /// Throws if the run differs from the recorded one.
     func check(_ plan: RunPlan, _ server: GradientServerFacts, _ stepSize: StepSize) throws(InputError) {
         let current = try Self.facts(of: plan, server, stepSize).filter { !Self.uncheckedKeys.contains($0.key) }
-        let facts = facts.filter { !Self.uncheckedKeys.contains($0.key) }
+        let stored = facts.filter { !Self.uncheckedKeys.contains($0.key) }
         for (index, fact) in current.enumerated() {
-            let recorded = index < facts.count && facts[index].key == fact.key ? facts[index].value : "nothing"
+            let isStored = index < stored.count && stored[index].key == fact.key
+            let recorded = isStored ? stored[index].value : "nothing"
             if recorded != fact.value {
                 throw InputError(
                     at: .replay, found: "a run with \(fact.key) \(fact.value)",
                     expected: "\(fact.key) \(recorded), as in the file")
             }
         }
-        if let missing = facts.dropFirst(current.count).first {
+        if let missing = stored.dropFirst(current.count).first {
             throw InputError(
                 at: .replay, found: "a run without \(missing.key)",
                 expected: "\(missing.key) \(missing.value), as in the file")

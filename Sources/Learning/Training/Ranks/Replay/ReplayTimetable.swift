@@ -2,12 +2,13 @@
 
 /// The recorded order of updates, indexed for the ranks of a replay.
 final class ReplayTimetable: Sendable {
+    /// One entry for each gradient. An update may take several, so `updateCount` can be smaller than their number.
     let updates: [RecordedOrder.Update]
     let updateCount: UInt64
     /// The update counts at which the recorded run was evaluated, which end the replay's segments. Empty unless the
     /// replay is evaluated equally often.
     let ends: [UInt64]
-    /// The places of each worker's gradients in `updates`.
+    /// For each worker, the indices of its gradients in `updates`.
     let places: [[Int]]
 
     init(_ order: RecordedOrder, for run: RunPlan) {

@@ -9,12 +9,11 @@ internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// The ranks of this process, their threads and the fabric between them.
+/// The ranks of this process, their threads and the fabric that carries their messages.
 final class LocalRanks: RankGroup {
     let plan: RankPlan
     let fabric: Fabric
-    /// One `RankWorker` for each rank. For a rank of another process, it only holds the results that this process
-    /// receives.
+    /// One `RankWorker` for each rank. For a rank of another process, it only holds the results that arrive here.
     let workers: [RankWorker]
     /// The rows of each worker, if `--partition` assigns them.
     let partitions: RowPartitions?
@@ -24,6 +23,7 @@ final class LocalRanks: RankGroup {
     let placement: Placement?
     /// The threads of the ranks; nil if one thread runs all of them.
     private(set) var threads: WorkerTeam?
+    /// The modelled time of a minibatch. `begin` measures it unless the options give it.
     private(set) var compute: ComputeTime
     private(set) var schedule: RankSchedule?
     /// The number of rows of each worker. At first, the list has only the workers of this process.
@@ -37,13 +37,16 @@ final class LocalRanks: RankGroup {
         self.stop = stop
         self.threads = plan.clock.hasThreads ? threads : nil
         compute = plan.clock.compute ?? ComputeTime()
+        // Without given threads, `fill` starts them on the evaluators' cores.
         let fallback = plan.processes == nil ? evaluators : nil
-        let team = plan.clock.hasThreads ? threads ?? fallback : nil
+        let team = plan.clock.hasThreads ? (threads ?? fallback) : nil
+        // Servers that only own windows are passive: they run no program.
+        let passiveRanks = plan.chunks.isEmpty ? 0 : max(0, plan.rankCount - plan.run.workers)
         placement = team?.placement.workers.count == plan.localRanks.count ? team?.placement : nil
         // Create the fabric first. With very many ranks, the kernel refuses to allocate their stacks, and that should
         // fail before the workers are allocated.
         fabric = try plan.clock.fabric(
-            count: plan.rankCount, passive: plan.chunks.isEmpty ? 0 : max(0, plan.rankCount - plan.run.workers),
+            count: plan.rankCount, passive: passiveRanks,
             placement: placement, keptEvents: plan.recording.keptEvents, lanes: plan.counting?.lanes ?? 0)
         partitions = try plan.run.partitions()
         evaluator = try plan.run.makeEvaluator(team: evaluators, hasPartitions: partitions != nil)
@@ -85,17 +88,17 @@ final class LocalRanks: RankGroup {
         let schedule = RankSchedule(
             plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows)
         try prepare(schedule)
-        // Any computation puts the ranks in their order. Without one, the start decides who wins a tie for a port.
+        // If two ranks want a network port at the same time, the lower rank must win. Any computation puts the ranks in
+        // that order. Without one, they have to begin in it.
         let needsOrder = compute.seconds == 0 && !plan.exchange.isAsynchronous
         run = try PausableRun(fabric, on: threads) {
             [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
             for sampler in worker.minibatches.samplers { sampler.prepareFirstOrder() }
             if communicator.sharesMemory { worker.sparse?.allocateLists() }
-            let begin = try needsOrder ? communicator.beginInOrder() : communicator.beginTogether()
-            // A passive server runs no program.
+            let startSeconds = try needsOrder ? communicator.beginInOrder() : communicator.beginTogether()
             if worker.isPassive { return }
-            worker.begin(schedule, over: communicator, at: begin)
+            worker.begin(schedule, over: communicator, at: startSeconds)
             do {
                 try algorithm.run(worker, over: communicator)
             } catch FabricError.windowClosed {
@@ -108,8 +111,7 @@ final class LocalRanks: RankGroup {
                 throw error
             }
             worker.end()
-            // The server must not exit, or its waiting clients would fail. It pauses until the coordinator cancels the
-            // run.
+            // The server must not exit, or its waiting clients would fail. It pauses until the run is cancelled.
             if schedule.isLedByServer {
                 schedule.noteEndOfServer()
                 try communicator.pause()
@@ -119,16 +121,18 @@ final class LocalRanks: RankGroup {
         return schedule
     }
 
-    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
+    func advance(_ instruction: Advance, whileWaiting: () -> Void) throws -> PauseReason {
         guard let run, let schedule else { preconditionFailure("the run has not begun") }
-        if order.closesWindows { fabric.closeWindows() }
-        schedule.note(evaluated: order.evaluated)
+        if instruction.closesWindows { fabric.closeWindows() }
+        schedule.note(evaluated: instruction.evaluated)
         do {
-            return try run.advance(whileWaiting: whileWaiting) && !schedule.hasServerEnded ? .paused : .ended
+            let hasPaused = try run.advance(whileWaiting: whileWaiting)
+            return hasPaused && !schedule.hasServerEnded ? .paused : .ended
         } catch CodecError.notFinite, CodecError.tooLarge {
             return .overflowed
-        } catch FabricError.rankEnded where mayStrandPeers, FabricError.deadlock where mayStrandPeers, FabricError
-            .cancelled where mayStrandPeers
+        } catch FabricError.rankEnded where mayStrandPeers,
+            FabricError.deadlock where mayStrandPeers,
+            FabricError.cancelled where mayStrandPeers
         {
             return .ended
         }
@@ -167,10 +171,10 @@ final class LocalRanks: RankGroup {
     /// never wait for each other, their numbers of steps show how fast they were.
     private var delays: [RealDelays.Worker] {
         let neverWait = plan.gradientServer != nil && plan.algorithm.largestStaleness == nil
-        let countsSteps = neverWait && plan.run.paddedSeconds == nil
+        let infersSpeedFromSteps = neverWait && plan.run.paddedSeconds == nil
         return computing.map { worker in
             var delay = RealDelays.Worker(worker.slowdown)
-            if countsSteps && worker.begun > 0 { delay.time = 1 / Double(worker.begun) }
+            if infersSpeedFromSteps && worker.begun > 0 { delay.time = 1 / Double(worker.begun) }
             return delay
         }
     }

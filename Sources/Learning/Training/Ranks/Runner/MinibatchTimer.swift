@@ -7,6 +7,10 @@ internal import Platform
 struct MinibatchTimer: @unchecked Sendable {
     // Sendable: only one thread calls `computeGradient`, while the coordinator waits.
 
+    private static let timings = 11
+    /// The first timings are dropped, because they run with cold caches.
+    private static let coldTimings = 2
+
     private let team: WorkerTeam
     private let computeGradient: () -> Bool
 
@@ -14,14 +18,15 @@ struct MinibatchTimer: @unchecked Sendable {
         let plan = ranks.plan
         let run = plan.run
         let sampler = try run.sampler(ranks.partitions, worker: 0)
-        let first = ranks.workers[0]
+        let worker = ranks.workers[0]
         // A federated client has no buffers of its own, so allocate them for this measurement.
         let isClient = plan.federation != nil
-        let x = isClient ? try Vector(count: run.problem.parameterCount) : first.x
-        let gradient = isClient ? try Vector(count: x.count) : first.gradient
+        let x = isClient ? try Vector(count: run.problem.parameterCount) : worker.x
+        let gradient = isClient ? try Vector(count: x.count) : worker.gradient
         if isClient { x.begin(at: try run.startParameters()) }
         team = ranks.evaluators
 
+        /// Computes a sparse gradient into slot 0 of `rows`. The dense `gradient` is only scratch space.
         func sparsely(_ rows: some PendingGradients) -> () -> Bool {
             {
                 rows.choose(sampler, 0)
@@ -37,8 +42,8 @@ struct MinibatchTimer: @unchecked Sendable {
         case .derivatives(let problem)?: computeGradient = sparsely(try LinearRowGradients(problem, x: x, slots: 1))
         case .coordinates(let problem)?: computeGradient = sparsely(try SparseGradients(problem, run, sampler))
         case .vectors?, nil:
-            if isClient { first.minibatches.source = try run.makeGradients(batchSize: run.options.batchSize) }
-            computeGradient = { first.minibatches.nextGradient(of: sampler, at: x, into: gradient) }
+            if isClient { worker.minibatches.source = try run.makeGradients(batchSize: run.options.batchSize) }
+            computeGradient = { worker.minibatches.nextGradient(of: sampler, at: x, into: gradient) }
         }
     }
 
@@ -47,14 +52,13 @@ struct MinibatchTimer: @unchecked Sendable {
         let times = Locked<[Double]>([])
         team.run { rank in
             guard rank == 0 else { return }
-            for _ in 0..<11 {
+            for _ in 0..<Self.timings {
                 let start = monotonicNanoseconds()
                 _ = computeGradient()
                 let end = monotonicNanoseconds()
                 times.withLock { $0.append(Double(end - start) / 1e9) }
             }
         }
-        // Drop the first two timings, which ran with cold caches.
-        return times.withLock { $0.dropFirst(2).median! }
+        return times.withLock { $0.dropFirst(Self.coldTimings).median! }
     }
 }

@@ -12,7 +12,7 @@ protocol RankGroup: AnyObject {
     /// Whether this process evaluates the model.
     var isLeader: Bool { get }
 
-    /// Completes the preparation of a run that fits into memory.
+    /// Takes the remaining resources, such as the ranks' threads. Call it once the run is known to fit into memory.
     func fill() throws(InputError)
     /// The schedule of a run with `segments` in each epoch. The first call makes it, and starts the ranks' programs.
     func begin(segments: Int) throws -> RankSchedule
@@ -41,6 +41,7 @@ struct Advance {
     let segmentsPerEpoch: Int
     /// The number of segments that are already evaluated, so the ranks need not pause at their ends.
     let evaluated: Int
+    /// Whether the windows take no more updates, so that the ranks end without changing the model.
     var closesWindows = false
 }
 

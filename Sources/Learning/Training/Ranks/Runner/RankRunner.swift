@@ -7,8 +7,7 @@ internal import Messaging
 internal import Platform
 internal import Synchronization
 
-/// The runner of algorithms whose workers exchange messages. A segment is the part of the run between two possible
-/// evaluations.
+/// The runner of algorithms whose workers exchange messages. A segment is the steps between two possible evaluations.
 final class RankRunner: Runner {
     let group: any RankGroup
     private let plan: RankPlan
@@ -16,12 +15,12 @@ final class RankRunner: Runner {
     private let recorder: RankRecorder
     /// The initial model x_0.
     private var start: [Float] = []
+    /// The model that the run returns, as of the last call of `keep`.
     private var kept: [Float] = []
     /// The workers' models at the latest pause, if each has its own.
     private(set) var own: OwnModels?
     private var hasCutWaitsShort = false
-    /// Whether the latest pause was for an extra evaluation within a segment. The recorder only counts regular
-    /// segments.
+    /// Whether the latest pause was a probe: an extra evaluation within a segment. The recorder ignores probes.
     private var isAtProbe = false
 
     init(_ group: any RankGroup) throws(InputError) {
@@ -39,6 +38,7 @@ final class RankRunner: Runner {
         start = try plan.run.startParameters()
         let workers = group.local.workers
         for worker in workers where worker.rank == 0 || !plan.exchange.sharesModel { worker.x.begin(at: start) }
+        // An algorithm may have another vector than x evaluated.
         for worker in workers where worker.pauses.model !== worker.x { worker.pauses.model.begin(at: start) }
         modelSource.fill(with: start)
         // Generate the initial models of all workers, including those of other processes, because they are centred and
@@ -62,31 +62,32 @@ final class RankRunner: Runner {
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
         let schedule = try group.begin(segments: count)
-        // Threads keep making updates until all ranks have paused. So they may already have passed the end of this
-        // segment during an earlier one.
         let lastSegment = schedule.segmentCount - 1
-        // That cannot happen with a `CountingAlgorithm`: its ranks skip no pause, and its progress is not counted in
-        // updates.
-        let mayBePassed = segment < lastSegment && plan.counting == nil
-        if mayBePassed && schedule.end(ofSegment: segment) <= state.updates {
+        // Threads keep making updates until all ranks have paused, so they can run past the end of a later segment. The
+        // ranks of a `CountingAlgorithm` cannot: they skip no pause, and their progress is not counted in updates.
+        let mayOvershoot = segment < lastSegment && plan.counting == nil
+        if mayOvershoot && schedule.end(ofSegment: segment) <= state.updates {
+            // If the last pause was a probe, the recorder has not yet seen the steps before it.
             recorder.endSegment(updates: state.updates, hasSteps: isAtProbe)
             isAtProbe = false
             return .goesOn
         }
-        if !schedule.standsStill(atEndOf: segment) { return .goesOn }
-        let begin = state.seconds
-        let start = monotonicNanoseconds()
-        func proceed(_ order: Advance) throws -> PauseReason {
-            let pauseReason = try group.advance(order) {
+        if !schedule.hasPause(atEndOf: segment) { return .goesOn }
+        let secondsBefore = state.seconds
+        let startNanoseconds = monotonicNanoseconds()
+        /// Runs the ranks until they pause or end, and reports their progress meanwhile.
+        func proceed(_ instruction: Advance) throws -> PauseReason {
+            let pauseReason = try group.advance(instruction) {
                 let done = schedule.done.value.load(ordering: .relaxed)
-                // The counters of a `CountingAlgorithm` may only be read in pauses, so estimate its progress from
-                // `done`.
+                // The counters of a `CountingAlgorithm` may only be read in pauses, so `done` estimates its progress.
                 if plan.counting == nil {
                     note(done, in: &state)
                 } else {
                     state.epochs = Double(done) / Double(plan.steps.perEpoch)
                 }
-                if plan.clock.hasThreads { state.seconds = begin + Double(monotonicNanoseconds() - start) / 1e9 }
+                if plan.clock.hasThreads {
+                    state.seconds = secondsBefore + Double(monotonicNanoseconds() - startNanoseconds) / 1e9
+                }
                 if schedule.stop.isRequested { cutWaitsShort() }
                 progress(state.progress)
             }
@@ -96,17 +97,18 @@ final class RankRunner: Runner {
         // Free the workers' old models before the new ones are collected.
         own?.dropModels()
         var pauseReason = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
-        var seconds: Double?
-        // If all updates have been made, or those in flight will be discarded, let the ranks run to their end.
+        // If all updates have been made, or those in flight will be discarded, let the ranks run to their end. That
+        // does not count as training time.
+        var secondsAtFirstPause: Double?
         while pauseReason == .paused,
-            hasCutWaitsShort || (mayBePassed && modelSource.steps >= schedule.end(ofSegment: lastSegment))
+            hasCutWaitsShort || (mayOvershoot && modelSource.steps >= schedule.end(ofSegment: lastSegment))
         {
-            seconds = seconds ?? schedule.reachedSeconds
+            secondsAtFirstPause = secondsAtFirstPause ?? schedule.reachedSeconds
             // Close the windows, or workers with their own models would make further updates.
             pauseReason = try proceed(
                 Advance(segmentsPerEpoch: count, evaluated: lastSegment, closesWindows: plan.steps.areUpdates))
         }
-        state.seconds = seconds ?? schedule.reachedSeconds
+        state.seconds = secondsAtFirstPause ?? schedule.reachedSeconds
         note(modelSource.steps, in: &state)
         isAtProbe = isProbe(segment)
         if !isAtProbe { recorder.endSegment(updates: state.updates, hasSteps: true) }

@@ -20,14 +20,13 @@ struct PauseRule: Sendable {
 
 /// Tracks one rank's progress through the run's segments. An evaluation may follow each segment.
 final class EvaluationPauses: @unchecked Sendable {
-    // Sendable: it belongs to one `RankWorker`. The rank's thread and the coordinator use it, but never at the same
-    // time.
+    // Sendable: it belongs to one `RankWorker`. The rank's thread and the coordinator never use it at the same time.
 
     private let rank: Int
     private let isServer: Bool
     /// The model of this worker that is evaluated: x, unless its algorithm sets another vector before the run.
     var model: Vector
-    /// The factor that `model` lacks: see `SparseDescent`.
+    /// The parameters are `scale` times `model`: see `SparseDescent`.
     var scale: Float = 1
     private var segment = 0
     /// The first step after the current segment.
@@ -35,7 +34,7 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Copies of x at the ends of segments that some workers have not finished yet. Used under the virtual clock if the
     /// mean of all models is evaluated.
     private var models: [Int: [Float]] = [:]
-    /// The worker's latest absence. `absences` has a copy of it for each model in `models`.
+    /// The latest steps in which the worker was inactive. `absences` has a copy for each model in `models`.
     var absence = Absence()
     private var absences: [Int: Absence] = [:]
 
@@ -65,14 +64,15 @@ final class EvaluationPauses: @unchecked Sendable {
 
     private func pass(_ t: UInt64, of schedule: RankSchedule, in run: RunHandle, now seconds: Double?) throws -> Bool {
         while t >= next {
-            let isEnd = segment + 1 == schedule.segmentCount
-            if isEnd && !schedule.isCutShort { return false }
-            if !schedule.hasPassed(endOf: segment) && mustPause(schedule) {
+            let isLastSegment = segment + 1 == schedule.segmentCount
+            // A run that ends at its last update pauses there instead, and the coordinator ends it.
+            if isLastSegment && !schedule.endsAtLastUpdate { return false }
+            if !schedule.canSkipPause(atEndOf: segment) && mustPause(schedule) {
                 run.noteTime(seconds)
                 try run.communicator.pause()
             }
             segment += 1
-            next = isEnd ? .max : schedule.end(ofSegment: segment)
+            next = isLastSegment ? .max : schedule.end(ofSegment: segment)
         }
         return true
     }
@@ -84,7 +84,7 @@ final class EvaluationPauses: @unchecked Sendable {
         case .rankZero: return rank == 0
         case .lastWorker:
             if isServer { return false }
-            if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
+            if schedule.noteArrival(atEndOf: segment) == schedule.workers { return true }
             // This worker continues without a pause. Save its x, so that the evaluation gets all workers' models after
             // the same step.
             models[segment] = parameters
@@ -92,7 +92,7 @@ final class EvaluationPauses: @unchecked Sendable {
             return false
         // Only the first worker to arrive pauses, because it has made the segment's last update. When the others
         // arrive, the evaluation is over.
-        case .firstWorker: return schedule.arrivals(atEndOf: segment) == 1
+        case .firstWorker: return schedule.noteArrival(atEndOf: segment) == 1
         }
     }
 
@@ -100,8 +100,7 @@ final class EvaluationPauses: @unchecked Sendable {
     /// it is.
     func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? parameters }
 
-    /// Returns the absence that was saved with the model at the end of `segment`. If `segment` is nil, returns the
-    /// latest absence.
+    /// Returns the absence that was saved with the model at the end of `segment`, or the latest if `segment` is nil.
     func takeAbsence(atEndOf segment: Int?) -> Absence {
         segment.flatMap { absences.removeValue(forKey: $0) } ?? absence
     }

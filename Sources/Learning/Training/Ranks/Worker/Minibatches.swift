@@ -16,7 +16,7 @@ final class Minibatches {
     private(set) var seconds: [Double] = []
     /// The number of passes over all parameters: dense gradients, and dense exchanges between sparse steps.
     var passes = 0
-    /// Computes dense gradients; nil for a server and for a client. An algorithm may replace it before the run.
+    /// Computes dense gradients; nil for a server or a federated client. An algorithm may replace it before the run.
     var source: (any MinibatchGradients)?
     /// `source`, if the gradients come from a model written in C or Python.
     private let hosted: HostedGradients?

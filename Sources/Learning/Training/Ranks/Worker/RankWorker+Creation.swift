@@ -6,16 +6,17 @@ internal import Platform
 
 extension RankWorker {
     /// Creates and prepares a worker for each rank, and moves each worker's rows to its memory node. `placement` says
-    /// where the ranks of this process run.
+    /// where the ranks of this process run. `rows` is nil unless `--partition` assigns the rows.
     static func all(of plan: RankPlan, _ rows: RowPartitions?, placement: Placement?) throws(InputError) -> [RankWorker]
     {
         let run = plan.run
         let algorithm = plan.algorithm
         let local = plan.localRanks
         var workers: [RankWorker] = []
-        var places: [(range: Range<Int>, node: Int)] = []
+        var rowNodes: [(range: Range<Int>, node: Int)] = []
         let start = plan.preparesAtStart ? try run.startParameters() : []
         for rank in 0..<plan.rankCount {
+            // The workers whose rows this rank reads; none for a server.
             let partitions = algorithm.partitions(rank: rank, of: plan.rankCount, workers: run.workers)
             guard local.contains(rank) else {
                 // This rank runs in another process, so it needs no buffers here. The exception is a server that leads
@@ -31,8 +32,9 @@ extension RankWorker {
             // pages with other workers' rows.
             if rows == nil, let node {
                 // Rows that several ranks read are placed with the rank whose partition they belong to.
-                let ownedSamplers = zip(partitions, samplers).filter { $0.0 % plan.rankCount == rank }.map(\.1)
-                places += ownedSamplers.flatMap(\.partition.chunks).map { (range: $0, node: node) }
+                let ownedSamplers = zip(partitions, samplers)
+                    .filter { partition, _ in partition % plan.rankCount == rank }.map(\.1)
+                rowNodes += ownedSamplers.flatMap(\.partition.chunks).map { (range: $0, node: node) }
             }
             let worker = try RankWorker(
                 rank: rank, isServer: samplers.isEmpty, samplers: samplers,
@@ -44,7 +46,7 @@ extension RankWorker {
             }
             workers.append(worker)
         }
-        run.problem.place(NodeRanges(places))
+        run.problem.place(NodeRanges(rowNodes))
         if plan.exchange.sharesModel, let placement {
             workers[0].x.place(onNodes: Set(placement.workers.compactMap(\.memoryNode)).sorted())
         }

@@ -9,8 +9,7 @@ extension RankWorker {
     /// Traps on a server, which has none.
     public var sampler: RowSampler { minibatches.samplers[0] }
 
-    /// Skips the rows of one step, so that every step uses the same rows whether or not earlier gradients were
-    /// computed.
+    /// Skips the rows of one step, so that later steps use the same rows as if its gradient had been computed.
     public func skipGradient() { minibatches.skip() }
 
     /// One entry for each update, if the run keeps a log.
@@ -53,8 +52,7 @@ extension RankWorker {
     /// out which worker delayed which is then cheaper.
     func readsFollowUpdates(from read: UInt64) { recorder.readsFollowUpdates(from: read) }
 
-    /// Call this before requesting the lock of a window. Returns a time stamp for `endWait` if this wait is sampled,
-    /// otherwise 0.
+    /// Call this before requesting a window's lock. Returns a time stamp for `endWait`; 0 if the wait is not sampled.
     @inline(__always) func beginWait(for window: @autoclosure () -> Window) -> UInt64 {
         recorder.beginWait(for: window)
     }
@@ -64,6 +62,6 @@ extension RankWorker {
     var observers: [WindowObserver] { recorder.observers }
     var schedule: RankSchedule { run.schedule }
 
-    /// The rank that owns the window of a chunk.
+    /// The rank that owns the window of a chunk. Dedicated servers follow the workers; without them, rank 0 owns all.
     func owner(of chunk: ModelChunk) -> Int { server < workers ? server : server + chunk.server }
 }

@@ -9,8 +9,10 @@ public import Messaging
 internal import Platform
 internal import SwitchModel
 
-/// The state of one rank during a run: its model x, its gradient and its rows. Its `nextStep` drives an algorithm's
-/// loop.
+/// The state of one rank during a run: its model x, its gradient and its rows. `nextStep` drives an algorithm's loop.
+///
+/// Some algorithms keep the parameters in a window: a vector that the ranks read and update remotely. The window's
+/// version is the number of its updates so far.
 public final class RankWorker: @unchecked Sendable {
     // Sendable: while the run advances, only the rank's own thread uses it. Otherwise only the coordinator does. Pauses
     // and the end of the run separate these accesses.
@@ -36,6 +38,7 @@ public final class RankWorker: @unchecked Sendable {
     let sparse: SparseDescent?
     /// The optimizer of this rank's own dense steps; nil if it makes none.
     private let optimizer: (any Optimizer)?
+    /// Whether `optimizer` only adds a multiple of the gradient to x.
     private let hasPlainOptimizer: Bool
     let recorder: UpdateRecorder
     let pauses: EvaluationPauses
@@ -43,7 +46,7 @@ public final class RankWorker: @unchecked Sendable {
     /// The messages that this rank sends through a codec, compressed or without zeros. The algorithm's `prepare` sets
     /// this; it is nil if plain vectors are sent.
     public var coded: CodedMessages?
-    /// The messages of the other codecs, if parts of the model have their own.
+    /// Further coded messages that count for this rank, for example if parts of the model have their own codecs.
     var earlierCoded: [CodedMessages] = []
     /// The same object as `coded`, if that is a `CompressedAverage`.
     var average: CompressedAverage?
@@ -68,12 +71,13 @@ public final class RankWorker: @unchecked Sendable {
     /// Steps that this rank has begun, and how many of these it has ended.
     private(set) var begun: UInt64 = 0
     var ended: UInt64 = 0
-    /// The `StepHorizon` as this rank last saw it.
+    /// A step that no rank may begin yet: the `StepHorizon` as this rank last saw it.
     private var horizon: UInt64 = 0
     /// The size of the latest step.
     private var stepSize: Float = 0
     /// The step size to record for the next update, if it is not the one scheduled for t.
     var countedStepSize: Float?
+    /// A copy of x with which `end` undoes steps that were cut short; nil if the run discards no steps.
     private(set) var completed: CompletedSteps?
     /// The injected faults; nil if there are none.
     private let faults: Faults?
@@ -92,7 +96,7 @@ public final class RankWorker: @unchecked Sendable {
     private var failure: (any Error)?
     /// Whether this rank logs its activities.
     private var isLogged = false
-    /// Slows this rank down; nil unless it is padded or a straggler on the native clock.
+    /// Stalls this rank; nil unless its computations are padded to a set time, or it straggles on the native clock.
     var slowdown: Slowdown?
 
     /// One step of a worker's loop.
@@ -116,17 +120,19 @@ public final class RankWorker: @unchecked Sendable {
         workers = plan.run.workers
         chunks = plan.chunks
         server = plan.rankCount > workers ? workers : 0
+        // The parameters of a server with windows are in these windows.
         let d = isServer && !chunks.isEmpty ? 0 : floats
         let sharesModel = plan.exchange.sharesModel
         x = if sharesModel, let first { first.x } else { try Vector(count: d) }
         gradient = try Vector(count: sharesModel ? 0 : d)
         minibatches = try Minibatches(samplers, plan)
         host = plan.run.capabilities.host
-        // A federated client borrows its lists, as it does its vectors.
-        sparse =
-            if let rows = plan.listedRows, plan.federation == nil { try SparseDescent(rows, for: plan.run) } else {
-                nil
-            }
+        // A federated client borrows its lists of nonzeros, as it does its vectors.
+        if let rows = plan.listedRows, plan.federation == nil {
+            sparse = try SparseDescent(rows, for: plan.run)
+        } else {
+            sparse = nil
+        }
         let makesNoDenseSteps = d == 0 || sparse != nil || plan.gradientServer != nil || plan.federation != nil
         optimizer =
             makesNoDenseSteps
@@ -189,13 +195,17 @@ public final class RankWorker: @unchecked Sendable {
         completed?.save(self, ended: begun, run.communicator)
         let t = progress ?? (run.countsUpdates ? run.newestVersion : begun)
         if rank == 0 { run.show(done: t) }
+        // Another rank may have announced the end of the run.
         let end = run.endsBefore
         if begun >= end { return nil }
+        // Pause for an evaluation at the end of a segment, or finish after the last one.
         if t >= pauses.next, try !pauses.pass(t, in: run) { return nil }
+        // At a time limit or a stop request, announce the earliest end on which all ranks can agree.
         if run.mustEnd(end) {
             run.endSoon(after: ended)
             if begun >= run.endsBefore { return nil }
         }
+        // The horizon moves on, unless a signal has frozen it.
         if begun >= horizon {
             horizon = run.horizon(at: begun)
             if begun >= horizon { return nil }
@@ -220,7 +230,8 @@ public final class RankWorker: @unchecked Sendable {
     /// number never depends on time. Only for a model in a window, and for steps that nothing logs.
     func nextSteps(atMost count: Int) throws -> Steps? {
         guard try nextStep() != nil else { return nil }
-        return Steps(count: min(UInt64(count - 1), min(run.endsBefore, horizon) - begun), endVersion: pauses.next)
+        let stepsUntilEnd = min(run.endsBefore, horizon) - begun
+        return Steps(count: min(UInt64(count - 1), stepsUntilEnd), endVersion: pauses.next)
     }
 
     /// Begins the next of these steps at a `version` of the model. Returns false if none is left.
@@ -255,8 +266,7 @@ public final class RankWorker: @unchecked Sendable {
     /// wait for a contribution, and the run ends as diverged. A server computes nothing.
     public func computeGradient() throws {
         if isServer {
-            // A server computes nothing, but this call marks the start of the step, to which its codec time is then
-            // charged.
+            // A server computes nothing, but this call marks the start of the step to which its codec time is charged.
             return try run.communicator.compute(seconds: 0) {}
         }
         if isStopped { return clearGradient() }
@@ -273,13 +283,14 @@ public final class RankWorker: @unchecked Sendable {
         if let sparse { sparse.own.removeAll() } else { gradient.fill(with: 0) }
     }
 
-    /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns whether the computation was
-    /// completed.
+    /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns false in that case.
     public func computeGradient(untilMessageFrom peer: Int) throws -> Bool {
         let isFinite = try run.communicator.compute(seconds: computeSeconds, untilMessageFrom: peer) {
+            // A slowed rank stalls after its computation, but only until the message arrives.
             defer { slowdown?.stall(step: begun &- 1) { run.communicator.hasMessage(from: peer) } }
             return nextGradient()
         }
+        // `isFinite` is nil if the message came first.
         if isFinite == false { noteNotFinite() }
         return isFinite != nil
     }
@@ -302,7 +313,7 @@ public final class RankWorker: @unchecked Sendable {
 
     /// Must follow each computation of a gradient. Ends the run as diverged if the gradient was not `finite`.
     ///
-    /// - `minibatches`: how long the computation counts, if gradients are padded.
+    /// A slowed rank also stalls here. `minibatches` is the size of the computation, in minibatches.
     @inline(__always) func note(finite: Bool, minibatches: @autoclosure () -> Double = 1) {
         if isLogged { slowdown?.stall(step: begun &- 1, minibatches: minibatches()) }
         if !finite { noteNotFinite() }
@@ -361,8 +372,7 @@ public final class RankWorker: @unchecked Sendable {
             readSeconds: readSeconds ?? run.communicator.lastReadSeconds, seconds: run.communicator.now)
     }
 
-    /// Records an update of window `chunk`, at `seconds`, with the gradient of a minibatch. For models in several
-    /// windows.
+    /// For a model in several windows: records an update of window `chunk` at `seconds`, made from `minibatch`.
     ///
     /// Under the virtual clock, the worker that makes the last update of a segment pauses the run here, wherever its
     /// loop is.
@@ -373,7 +383,7 @@ public final class RankWorker: @unchecked Sendable {
                 chunk: chunk, minibatch: minibatch, read: read, t: t, stepSize: run.schedule.stepSize(ofUpdate: t),
                 readSeconds: readSeconds, seconds: seconds)
         }
-        if chunk == chunks.count - 1 && run.schedule.isCutShort && t + 1 >= pauses.next {
+        if chunk == chunks.count - 1 && run.schedule.endsAtLastUpdate && t + 1 >= pauses.next {
             do { _ = try pauses.pass(t + 1, in: run, now: seconds) } catch { failure = failure ?? error }
         }
     }

@@ -68,7 +68,8 @@ internal import Synchronization
     /// The step before which the run ends, as far as this rank knows.
     var endsBefore: UInt64 { unsafe unmanagedCommunicator._withUnsafeGuaranteedRef { $0.endsBefore } }
 
-    /// Whether this rank has a reason to end the run. `end` is the latest `endsBefore`.
+    /// Whether this rank has a reason to end the run: the time limit, or a stop request of the user or of a worker.
+    /// `end` is the latest `endsBefore`, or `.max` to ignore the workers' requests.
     func mustEnd(_ end: UInt64) -> Bool {
         if let deadline, communicator.now >= deadline { return true }
         return unsafe stop._withUnsafeGuaranteedRef { $0.isRequested } || end == Self.stopRequest
@@ -88,8 +89,8 @@ internal import Synchronization
     func endSoon(after steps: UInt64) {
         if schedule.isReplay { return }
         let latency = schedule.isLedByServer ? 0 : schedule.stopLatency
-        // Without a latency, the ranks never wait for each other, so this one can stop at once.
-        let end = asksServer ? Self.stopRequest : (latency.map { steps + $0 } ?? 0)
-        communicator.end(before: end)
+        // If the latency is nil, the ranks never wait for each other. Step 0 then stops this one at once.
+        let earliestEnd = asksServer ? Self.stopRequest : (latency.map { steps + $0 } ?? 0)
+        communicator.end(before: earliestEnd)
     }
 }

@@ -7,8 +7,8 @@ internal import Platform
 /// An algorithm that can work without a dense gradient. `RankWorker.computeGradient` and `descend` then use a
 /// `SparseDescent`, and leave `RankWorker.gradient` alone.
 ///
-/// With a penalty, x lacks a factor that is the same on all ranks. So the algorithm may sum and mix the ranks' x, but
-/// must not use them otherwise.
+/// With a penalty, the model is x times a factor that is the same on all ranks. So the algorithm may sum and mix the
+/// ranks' x, but must not use them otherwise.
 protocol StepsSparsely {
     /// The problem, if this run takes sparse steps: see `RunPlan.listedRows(listing:)`.
     var listedRows: (any ListsGradients)? { get }
@@ -39,6 +39,7 @@ final class SparseDescent {
     var allocateSum: (_ entries: Int) -> Void = { _ in }
     /// The mean length of a minibatch's list.
     let usualEntries: Int
+    /// The model is `scale` times x.
     private(set) var scale = 1.0
     /// How often `scale` was multiplied into x.
     private(set) var rescalings = 0
@@ -53,7 +54,7 @@ final class SparseDescent {
     /// Nil for plain SGD. With an optimizer, `shrinkage` is 0.
     private let optimizer: ListOptimizer?
     private let scratch: PageBuffer<Float>
-    /// Adds up entries of equal index; nil if a list may have an index several times.
+    /// Adds up entries of equal index. If nil, an index may occur several times in a list.
     private var merger: (sorter: SparseSorter, unmerged: SparseVector)?
 
     init(_ problem: any ListsGradients, for run: RunPlan) throws(InputError) {
@@ -70,6 +71,7 @@ final class SparseDescent {
         own = SparseVector(width: shape.width)
         gradient = own
         scratch = try PageBuffer(count: shape.scratchCount)
+        // Clipping needs the gradient's norm, for which each parameter must have a single entry.
         if clipNorm != nil || batchSize > Self.mostUnmergedRows { mergeEntries() }
     }
 
@@ -93,6 +95,7 @@ final class SparseDescent {
     func computeGradient(of sampler: RowSampler, at x: Vector) -> Bool {
         sampler.advance()
         gradient = own
+        // The rows after the minibatch are passed along for prefetching.
         return unsafe withUnsafeTemporaryAllocation(of: Int.self, capacity: WeightedRows.lookahead) { room in
             let upcoming = unsafe UnsafeBufferPointer(rebasing: room[..<sampler.peek(into: room)])
             return unsafe sampler.chosen.withUnsafeBufferPointer {
@@ -114,28 +117,30 @@ final class SparseDescent {
         }
         unsafe merger?.sorter.sort(terms.entries, into: list)
         if let clipNorm {
+            // The limit applies to the gradient without the worker's weight.
             let norm = unsafe list.entries.sumOfSquares.squareRoot() / Double(rows.weight)
             if norm > clipNorm { list.scale(by: Float(clipNorm / norm)) }
         }
         return true
     }
 
-    /// Shrinks the model, and moves it by one step along `share` times `gradient`.
-    func descend(_ x: Vector, _ stepSize: Float, share: Float) {
-        guard let optimizer else { return descend(x, along: gradient, stepSize, share: share) }
-        descend(x, along: optimizer.direction(of: gradient, share: share), stepSize, share: 1)
+    /// Shrinks the model, and moves it by one step along `multiplier` times `gradient`.
+    func descend(_ x: Vector, _ stepSize: Float, share multiplier: Float) {
+        guard let optimizer else { return descend(x, along: gradient, stepSize, share: multiplier) }
+        descend(x, along: optimizer.direction(of: gradient, share: multiplier), stepSize, share: 1)
     }
 
-    private func descend(_ x: Vector, along gradient: SparseVector, _ stepSize: Float, share: Float) {
+    private func descend(_ x: Vector, along gradient: SparseVector, _ stepSize: Float, share multiplier: Float) {
         scale *= 1 - Double(stepSize) * shrinkage
         if abs(scale) < Self.leastScale { rescale(x) }
         let floats = unsafe x.floats.baseAddress!
-        let factor = Float(-Double(stepSize) * Double(share) / scale)
+        let factor = Float(-Double(stepSize) * Double(multiplier) / scale)
         unsafe touched?.append(splitting: gradient.entries)
         guard let changes else { return unsafe gradient.entries.add(to: floats, scaledBy: factor) }
         unsafe changes.record(adding: gradient.entries, to: floats, scaledBy: factor)
     }
 
+    /// Multiplies `scale` into x, and resets it to 1.
     private func rescale(_ x: Vector) {
         if let share {
             unsafe share.owners.decay(x.floats, by: Float(scale), width: own.width, of: share.rank)

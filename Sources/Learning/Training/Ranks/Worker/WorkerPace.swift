@@ -1,7 +1,6 @@
 // Converts one worker's steps into the progress of the whole run. The worker's thread uses this code.
 
-/// Finds a worker's position in the step size schedule, if it makes local steps between its updates of the server's
-/// model.
+/// Finds a worker's position in the step size schedule, if it makes local steps between its updates of the server.
 ///
 /// The position is the mean step count of all workers. A worker learns it at each of its updates, and extrapolates in
 /// between.
@@ -10,7 +9,7 @@ struct WorkerPace {
     private let stepsPerUpdate: Double
     private let workers: Double
     /// The updates of all workers when this worker last saw them.
-    private var updates: UInt64 = 0
+    private var updatesSeen: UInt64 = 0
     /// The mean number of steps that the workers make while this one makes one.
     private var ratio = 1.0
 
@@ -21,8 +20,8 @@ struct WorkerPace {
 
     /// The position in the schedule after this worker has made `steps`, and has seen `updates` updates by all workers.
     mutating func place(after steps: UInt64, updates: UInt64) -> UInt64 {
-        if updates != self.updates && steps > 0 {
-            self.updates = updates
+        if updates != updatesSeen && steps > 0 {
+            updatesSeen = updates
             let mean = Double(updates) * stepsPerUpdate / workers
             // If this worker is within one update of the mean, it keeps its own count. Equally fast workers therefore
             // use equal step sizes.

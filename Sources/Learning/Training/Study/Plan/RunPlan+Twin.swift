@@ -1,4 +1,4 @@
-// Makes the twin of a run. The coordinator's thread uses this code.
+// Makes a run's twin, which repeats its updates on one thread without delays. The coordinator's thread uses this code.
 
 internal import Messaging
 internal import Platform

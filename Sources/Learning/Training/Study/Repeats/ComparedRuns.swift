@@ -3,7 +3,12 @@
 internal import Platform
 
 /// A run, and the two runs of one worker with which it is compared. None has outputs or stop rules.
+///
+/// A twin repeats a run's updates on one thread without delays. If the algorithm has twins, they replace the two runs.
 struct ComparedRuns {
+    /// The largest number of steps that the options accept.
+    private static let mostSteps = 1_000_000_000
+
     /// With twins, all step sizes are numbers, because `auto` would depend on N.
     private(set) var run: RunPlan
     /// One worker with the step sizes of `run`.
@@ -11,7 +16,7 @@ struct ComparedRuns {
     /// One worker with the step sizes that one worker would get.
     private(set) var baseline: TrainingOptions
 
-    /// `run` repeats `plan`. `searched` has the choices of a search with one worker, if a search has chosen the run's.
+    /// `run` repeats `plan`. If a search has chosen the run's step size, `searched` has its choices for one worker.
     init(_ run: RunPlan, repeating plan: RunParts, searched: TrainingOptions?, hasTwins: Bool) throws(InputError) {
         self.run = run
         let single = try Self.oneWorker(run.options, on: run.problem, asLongAs: plan)
@@ -55,17 +60,21 @@ struct ComparedRuns {
         _ options: TrainingOptions, on problem: any MinibatchProblem, asLongAs plan: RunParts
     ) throws(InputError) -> TrainingOptions {
         var single = options.forOneWorker(on: problem)
-        single.stepRule.warmUpSteps = min(1_000_000_000, single.stepRule.warmUpSteps * plan.run.workers)
+        // One worker needs N times as many steps for the rows of the warm-up.
+        single.stepRule.warmUpSteps = min(mostSteps, single.stepRule.warmUpSteps * plan.run.workers)
         let rows = try RunParts.check(problem, workers: 1, single).plannedRows
-        guard plan.countsSteps, abs(rows / plan.plannedRows - 1) > 0.01 else { return single }
+        let differsByOverOnePercent = abs(rows / plan.plannedRows - 1) > 0.01
+        guard plan.countsSteps, differsByOverOnePercent else { return single }
 
+        // Give the length in steps instead. Plan a run of many steps, and scale them to the required rows.
         var inSteps = single
         let manySteps = 100_000
         inSteps.rounds = nil
         inSteps.steps = manySteps
-        // An algorithm that trains one worker in place cannot count steps. The repeats compare the rows that it has used.
+        // An algorithm that trains one worker in place cannot count steps. The repeats compare its rows instead.
         guard let long = try? RunParts.check(problem, workers: 1, inSteps) else { return single }
-        inSteps.steps = Int(min(1e9, max(1, (Double(manySteps) * plan.plannedRows / long.plannedRows).rounded())))
+        let steps = (Double(manySteps) * plan.plannedRows / long.plannedRows).rounded()
+        inSteps.steps = Int(min(Double(mostSteps), max(1, steps)))
         return inSteps
     }
 }

@@ -6,6 +6,9 @@ internal import Messaging
 internal import Platform
 
 /// Makes the repeats of one finished run. Each has a seed and a shuffle of its own, so they are independent.
+///
+/// A repeat runs the N workers again, and compares them with one worker. If the algorithm allows it, they are also
+/// compared with their twin, which makes the same updates on one thread without delays.
 final class RepeatMaker {
     typealias Result = RunRecord.Repeat.Result
 
@@ -20,7 +23,7 @@ final class RepeatMaker {
     /// The most twins that train at the same time.
     private let mostTwins: Int
 
-    /// The histogram of tau of each repeat so far.
+    /// The histogram of tau of each repeat so far, as pairs of a tau and its count.
     private(set) var histograms: [[[UInt64]]] = []
 
     /// `run` is the finished run without its outputs and its rules on the loss.
@@ -45,18 +48,22 @@ final class RepeatMaker {
         mostTwins = scope.callsHost ? 1 : .max
     }
 
-    /// The most repeats that `make` should get at once. Each holds a copy of the rows and the order of its updates
-    /// until its twins have trained.
+    private var hasTwins: Bool { mostOrderedUpdates != nil }
+
+    /// The most repeats that `make` should get at once, never more than 8. Each holds a copy of the rows and the order
+    /// of its updates until its twins have trained.
     var mostAtOnce: Int {
         let orderBytes = Int(record.updates).multiplied(by: plan.orderBytesPerUpdate)
         let affordable = runs.run.spareModelBytes / max(1, runs.run.movedBytes + orderBytes)
-        return mostOrderedUpdates == nil ? 1 : max(1, min(affordable, 8, max(2, passes.team.count)))
+        let onePerThread = max(2, passes.team.count)
+        return hasTwins ? max(1, min(affordable, onePerThread, 8)) : 1
     }
 
     /// Makes the repeats with these numbers. Throws if a stop is requested, or if a run does not fit into memory.
     func make(_ numbers: Range<Int>) throws -> [RunRecord.Repeat] {
+        // Skip the seed of the finished run if a stop rule could have ended that run.
         let staleRuns = try numbers.map { try makeStaleRun(length.includesFinishedRun ? $0 : $0 + 1) }
-        return try mostOrderedUpdates == nil ? staleRuns.map(compareWithOneWorker) : compareWithTwins(staleRuns)
+        return try hasTwins ? compareWithTwins(staleRuns) : staleRuns.map(compareWithOneWorker)
     }
 
     // MARK: The run itself
@@ -75,9 +82,8 @@ final class RepeatMaker {
     private func makeStaleRun(_ number: Int) throws -> StaleRun {
         let runs = try runs.repetition(number, team: passes.team)
         let order = mostOrderedUpdates.map(AppliedOrder.init)
-        let pass = try passes.make(runs.run.changing { $0.attached.appliedOrder = order }, epochs: length.epochs) { _ in
-            true
-        }
+        let recordingRun = runs.run.changing { $0.attached.appliedOrder = order }
+        let pass = try passes.make(recordingRun, epochs: length.epochs, evaluates: { _ in true })
         let result = result(of: pass)
         if pass.result.staleness.countsTau { histograms.append(pass.result.staleness.all.histogram) }
         guard let order else { return StaleRun(runs: runs, result: result, order: AppliedOrder()) }
@@ -105,14 +111,15 @@ final class RepeatMaker {
         return Result(loss: loss, hasDiverged: hasDiverged)
     }
 
-    /// A trace gives each worker its own speed, so there is no undisturbed worker to compare with.
+    /// A trace of computation times gives each worker its own speed, so no worker has the usual speed.
     private var hasUsualSpeed: Bool { !plan.run.options.clock.straggler.isTrace }
 
     // MARK: Without twins
 
     /// One timed run of one worker gives both its loss and its speed.
     private func compareWithOneWorker(_ stale: StaleRun) throws -> RunRecord.Repeat {
-        let pass = try passes.make(stale.runs.oneWorker(with: stale.runs.baseline), epochs: length.epochs) { _ in true }
+        let run = stale.runs.oneWorker(with: stale.runs.baseline)
+        let pass = try passes.make(run, epochs: length.epochs, evaluates: { _ in true })
         var baseline = result(loss: pass.loss)
         baseline.epochs = pass.epochs
         let isComparable =
@@ -126,6 +133,8 @@ final class RepeatMaker {
 
     // MARK: With twins
 
+    /// Trains up to three twins for each run: that of the run itself, one worker with the same step sizes, and one
+    /// worker with its own (the baseline). Twins that would be equal are trained only once.
     private func compareWithTwins(_ staleRuns: [StaleRun]) throws -> [RunRecord.Repeat] {
         var jobs: [TwinJob] = []
         /// Returns the index of the new job.
@@ -139,10 +148,11 @@ final class RepeatMaker {
             let oneWorker =
                 runs.run.workers == 1
                 ? nil : add(runs.oneWorker(with: runs.withSameSteps), stale.order.byOneWorker(keepsStepSizes: true))
+            // The order lists the staleness only if step sizes depend on it.
             let hasSameSteps = runs.baseline.stepSize == runs.withSameSteps.stepSize && stale.order.staleness.isEmpty
             let baseline =
                 hasSameSteps
-                ? oneWorker ?? twin
+                ? (oneWorker ?? twin)
                 : add(runs.oneWorker(with: runs.baseline), stale.order.byOneWorker(keepsStepSizes: false))
             return (twin: twin, oneWorker: oneWorker, baseline: baseline)
         }
@@ -159,7 +169,10 @@ final class RepeatMaker {
     /// would otherwise slow the single worker more than they slowed the run.
     private func speedAlone(in runs: ComparedRuns, after seconds: Double) throws -> Double? {
         guard runs.run.workers > 1, hasUsualSpeed else { return nil }
-        let share = min(1, max(0.2, 0.2 / max(seconds, 1e-9)))
+        let leastShare = 0.2
+        let leastSeconds = 0.2
+        // The floor of a nanosecond avoids a division by 0.
+        let share = min(1, max(leastShare, leastSeconds / max(seconds, 1e-9)))
         let epochs = Int((share * Double(min(length.epochs, plan.run.options.epochs))).rounded(.up))
         return try passes.make(runs.oneWorker(with: runs.withSameSteps), epochs: epochs).rowsPerSecond
     }
