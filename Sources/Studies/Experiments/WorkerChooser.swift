@@ -5,7 +5,7 @@ internal import Platform
 internal import Training
 
 /// Makes one timing trial for all series that do the same work, so that a sweep compares them with the same worker
-/// count and layout.
+/// count and layout. A series is the runs that differ only in their seed. The layout says which workers share a model.
 struct WorkerChooser {
     /// The properties that determine the speed of a run. The step size and the penalty have little effect on it.
     private struct Work: Hashable {
@@ -24,25 +24,25 @@ struct WorkerChooser {
     }
 
     private let machine: Topology
-    private var timed: [Work: RunRecord.WorkerChoice] = [:]
+    private var choicesByWork: [Work: RunRecord.WorkerChoice] = [:]
 
     init(on machine: Topology) { self.machine = machine }
 
     /// Stores the choice for later series, if it came from a timing trial.
     mutating func remember(_ choice: RunRecord.WorkerChoice, of run: PreparedRun) {
-        if !choice.trial.isEmpty { timed[Work(run, cores: choice.cores)] = choice }
+        if !choice.trial.isEmpty { choicesByWork[Work(run, cores: choice.cores)] = choice }
     }
 
     /// Returns the worker count and layout that replace the initial estimate of `run`; nil if the run keeps that
     /// estimate.
     mutating func choice(for run: PreparedRun) throws(InputError) -> RunRecord.WorkerChoice? {
-        guard run.awaitsWorkers, let first = run.workerChoice, let estimates = first.estimates else { return nil }
-        if let known = timed[Work(run, cores: first.cores)] { return known }
-        guard
-            run.hasPilotedStepSize && first.dependsOnStepSize
-                || WorkerCountTrial.isWorthwhile(after: estimates, rows: run.problem.rowCount, run.options)
+        guard run.awaitsWorkers, let initial = run.workerChoice, let estimates = initial.estimates else { return nil }
+        if let known = choicesByWork[Work(run, cores: initial.cores)] { return known }
+        // A pilot search may have changed the step size since the estimate was made.
+        let isOutdated = run.hasPilotedStepSize && initial.dependsOnStepSize
+        guard isOutdated || WorkerCountTrial.isWorthwhile(after: estimates, rows: run.problem.rowCount, run.options)
         else { return nil }
-        var trial = try WorkerCountTrial(for: run.problem, options: run.options, cores: first.cores) {
+        var trial = try WorkerCountTrial(for: run.problem, options: run.options, cores: initial.cores) {
             [machine] count throws(InputError) in try Placement(run.placement.rule, workers: count, on: machine)
         }
         trial?.timing = run.trialTiming

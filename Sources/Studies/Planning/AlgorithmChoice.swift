@@ -22,6 +22,7 @@ package struct AlgorithmChoice {
     /// The algorithms that the user named; nil to use the default algorithms.
     package let named: [Algorithm]?
     let focus: Focus?
+    /// The settings that differ from their defaults.
     private let given: Set<Setting>
     /// The algorithms to use if the user names none. A staleness study runs all of them. Training picks one, depending
     /// on whether the rows are sparse.
@@ -33,7 +34,7 @@ package struct AlgorithmChoice {
     /// Whether the default training would use `hogwild` if there were no weight decay.
     let onlyWeightDecayExcludesHogwild: Bool
 
-    /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
+    /// Throws if the algorithms cannot use a `given` setting. `isHosted` is true if a program supplies its own model.
     package init(
         _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, purpose: RunPurpose,
         isHosted: Bool, optimizer: OptimizerConfiguration = .sgd
@@ -43,34 +44,44 @@ package struct AlgorithmChoice {
         self.given = given
         self.purpose = purpose
         // Most optimizers make the steps dense, and hogwild would make one for each row.
-        let ofStepRule: [Setting] = optimizer.skipsZeros ? [] : [.momentum, .nesterov, .clipGradient, .optimizer]
-        let denseStepSetting = isHosted ? nil : ofStepRule.first(where: given.contains)
-        let inPlace = isHosted || denseStepSetting != nil ? [] : [Algorithm(Hogwild.self)]
-        let all =
-            purpose == .staleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
-        defaultAlgorithms = all.filter { SettingUse.firstUnsupported([$0], given) == nil }
-        var notes = all.compactMap { algorithm in
-            SettingUse.firstUnsupported([algorithm], given).map {
-                "\(algorithm.name) is left out, because it cannot use \($0.setting)"
-            }
-        }
-        if let denseStepSetting {
-            let reason = SettingUse.firstUnsupported([Algorithm(Hogwild.self)], given).map {
-                "it cannot use \($0.setting)"
-            }
-            notes.append(
-                "hogwild is left out, because "
-                    + (reason ?? "with \(denseStepSetting) it runs only if \(Setting.algorithm) names it"))
-        }
+        let denseStepSettings: [Setting] =
+            optimizer.skipsZeros ? [] : [.momentum, .nesterov, .clipGradient, .optimizer]
+        let denseStepSetting = isHosted ? nil : denseStepSettings.first(where: given.contains)
+        let considersHogwild = !isHosted && denseStepSetting == nil
+        let hogwild = considersHogwild ? [Algorithm(Hogwild.self)] : []
+        let candidates =
+            purpose == .staleness ? [Algorithm(ASGD.self)] + hogwild : hogwild + [Algorithm(GradientAggregation.self)]
+        defaultAlgorithms = candidates.filter { SettingUse.firstUnsupported([$0], given) == nil }
+        let notes = Self.notes(onOmitting: candidates, given: given, denseStepSetting: denseStepSetting)
         omissionNotes = purpose == .staleness && named == nil ? notes : []
+        let isDefaultTraining = named == nil && purpose == .training
         onlyWeightDecayExcludesHogwild =
-            named == nil && purpose == .training && !inPlace.isEmpty && optimizer == .sgd
-            && given.contains(.weightDecay)
-            && SettingUse.firstUnsupported(inPlace, given.subtracting([.weightDecay])) == nil
-        guard let named else {
-            guard defaultAlgorithms.isEmpty, let use = SettingUse.firstUnsupported(all.suffix(1), given) else { return }
+            isDefaultTraining && considersHogwild && optimizer == .sgd && given.contains(.weightDecay)
+            && SettingUse.firstUnsupported(hogwild, given.subtracting([.weightDecay])) == nil
+        if let named {
+            try check(named, clock: clock)
+        } else if defaultAlgorithms.isEmpty, let use = SettingUse.firstUnsupported(candidates.suffix(1), given) {
             throw InputError(at: use.setting, "needs \(Setting.algorithm) \(use.algorithmNames)")
         }
+    }
+
+    /// Says why candidates cannot run, and why `hogwild` is no candidate if a setting makes the steps dense.
+    private static func notes(onOmitting candidates: [Algorithm], given: Set<Setting>, denseStepSetting: Setting?)
+        -> [String]
+    {
+        func reason(against algorithm: Algorithm) -> String? {
+            SettingUse.firstUnsupported([algorithm], given).map { "it cannot use \($0.setting)" }
+        }
+        let notes = candidates.compactMap { algorithm in
+            reason(against: algorithm).map { "\(algorithm.name) is left out, because \($0)" }
+        }
+        guard let denseStepSetting else { return notes }
+        let onlyByName = "with \(denseStepSetting) it runs only if \(Setting.algorithm) names it"
+        return notes + ["hogwild is left out, because " + (reason(against: Algorithm(Hogwild.self)) ?? onlyByName)]
+    }
+
+    /// Throws if the algorithms that the user named cannot use a given setting.
+    private func check(_ named: [Algorithm], clock: ClockKind) throws(InputError) {
         try SettingUse.check(named, given.subtracting(focus?.own ?? []), clock: clock)
         if let focus { try SettingUse.check([named[focus.index]], given.intersection(focus.own), clock: clock) }
         if given.contains(.order), let first = named.first, named.allSatisfy({ $0.facts.rowUse == .allRows }) {
@@ -102,6 +113,7 @@ package struct AlgorithmChoice {
     func compared(on kind: RowKind) -> [Algorithm] {
         if let named { return named }
         if purpose == .staleness { return defaultAlgorithms }
+        // `hogwild` comes first and suits sparse rows. `gradient-aggregation` comes last.
         return [kind == .dense ? defaultAlgorithms[defaultAlgorithms.count - 1] : defaultAlgorithms[0]]
     }
 
@@ -129,16 +141,17 @@ extension SettingUse {
     /// Throws if the algorithms cannot use a given setting.
     package static func check(_ algorithms: [Algorithm], _ given: Set<Setting>, clock: ClockKind) throws(InputError) {
         guard let use = firstUnsupported(algorithms, given) else { return }
-        let other = (use.isForAll ? algorithms.filter { !use.suits($0.facts) }.prefix(1) : algorithms[...]).map(
-            \.description)
+        // If all algorithms must be able to use the setting, name the first that cannot. Otherwise none of them can.
+        let unsuited = use.isForAll ? algorithms.filter { !use.suits($0.facts) }.prefix(1) : algorithms[...]
+        let names = unsuited.map(\.description)
         if use.setting == .clock && clock == .mpi {
-            throw InputError(at: other.joined(), "needs shared memory, so it cannot run with \(use.setting) mpi")
+            throw InputError(at: names.joined(), "needs shared memory, so it cannot run with \(use.setting) mpi")
         }
         // Nearly all algorithms have a clock, so their list would not help.
         let users = use.setting == .clock ? "algorithms that send messages, such as asgd:atomic=no" : use.algorithmNames
         throw InputError(
             at: use.setting,
-            "cannot be combined with \(Setting.algorithm) \(other.joined(separator: ",")); it is for \(users)")
+            "cannot be combined with \(Setting.algorithm) \(names.joined(separator: ",")); it is for \(users)")
     }
 }
 
@@ -151,6 +164,7 @@ extension ExchangeOptions {
     package func applying(to algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = [])
         -> ExchangeOptions
     {
+        // Settings that are listed together apply together. Unless one is in `own`, the first decides.
         func takes(_ settings: Setting...) -> Bool {
             !own.isDisjoint(with: settings) || algorithm.facts.takes(settings[0], among: compared)
         }

@@ -35,9 +35,11 @@ struct AutomaticDefaults {
             let costFactor = workers > Self.workersPerCache ? 4 : 1
             let totalBatch = workerBatch * workers
             let fitsGlobalBatch = batchSize == nil ? totalBatch == globalBatchSize : totalBatch <= globalBatchSize
-            return fitsGlobalBatch && workerBatch >= costFactor * Self.minimum.batchSize
+            let hasEnoughPerUpdate =
+                workerBatch >= costFactor * Self.minimum.batchSize
                 && Double(workerBatch) * operationsPerRow >= Double(costFactor) * Self.minimum.operationsPerUpdate
-                && Double(rows / workers) * operationsPerRow >= Self.minimum.operationsPerEpoch
+            let hasEnoughPerEpoch = Double(rows / workers) * operationsPerRow >= Self.minimum.operationsPerEpoch
+            return fitsGlobalBatch && hasEnoughPerUpdate && hasEnoughPerEpoch
         } ?? 1
     }
 

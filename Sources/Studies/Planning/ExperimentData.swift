@@ -29,6 +29,7 @@ extension VariantData {
             loaded.number = number
             byRows[rows] = loaded
             byModel[model] = loaded
+            // On sparse rows, `hogwild` can replace weight decay with an L2 penalty. That makes it another model.
             guard loaded.kind == .sparse, let changed = loaded.request.withWeightDecayAsPenalty else { return loaded }
             return try VariantData(changed, sharing: loaded, isSameModel: false, team: team)
         }
@@ -38,6 +39,7 @@ extension VariantData {
 extension DataPlan {
     /// The number of threads worth using to read these data.
     package func readers(on machine: Topology) -> Int {
+        // The closure gives the size of an input that is an array in a host program's memory.
         machine.threads(reading: path == nil ? [try? BundledData.flightsLateTrain()] : inputs) {
             LentArrays.at($0)?.byteCount
         }

@@ -11,7 +11,7 @@ package import Training
 
 /// All runs of an experiment, with their data and with the notes on them.
 package struct ExperimentPlan {
-    /// The runs of one algorithm at one point of the sweep, one per seed, with their variant.
+    /// The runs of one algorithm, one per seed, with their variant: a point of the sweep, and its `loaded` data.
     package typealias Series = (loaded: VariantData, runs: [PreparedRun])
 
     package let machine: Topology
@@ -31,6 +31,7 @@ package struct ExperimentPlan {
         let machine = try Topology.ofThisMachine()
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.runs(in: $0) } ?? []
+        // The following defaults apply to all variants or to none, so that their runs can be compared.
         var requests = requests
         if requests.contains(where: \.hasUntimedCodec) {
             for index in requests.indices { requests[index].comparesUntimedCodec = true }
@@ -38,7 +39,7 @@ package struct ExperimentPlan {
         if requests.allSatisfy(\.asksForExample) {
             for index in requests.indices { requests[index].studyExample() }
         }
-        // All variants must train on the same features, and be judged by the same rows.
+        // All variants must train on the same features, and be judged by the same rows of the bundled flights.
         if try requests.allSatisfy({ try $0.mayScaleFeatures() }) {
             for index in requests.indices { requests[index].data.scalesAsNeeded = true }
         }
@@ -98,20 +99,22 @@ package struct ExperimentPlan {
     {
         let most = min(
             request.placement.defaultWorkerCount(on: machine), request.clock == .mpi ? WorkerCount.usual : .max)
-        let earlier = request.clock == .mpi ? SharedCPUs.earlierProcesses.count * min(count, most) : nil
-        return try Placement(request.placement, workers: min(count, most), after: earlier, on: machine)
+        let threads = min(count, most)
+        // Skip the CPUs that the MPI processes with lower numbers take.
+        let earlierThreads = request.clock == .mpi ? SharedCPUs.earlierProcesses.count * threads : nil
+        return try Placement(request.placement, workers: threads, after: earlierThreads, on: machine)
     }
 
     /// Fills `series` and `head` from the variants.
     private mutating func plan() throws {
         series = []
         head = ""
-        guard variants[0].request.processes?.group.isLeader != false else { return }
+        if let group = variants[0].request.processes?.group, !group.isLeader { return }
         var lines: [String] = []
         var rowNotes: [AnyHashable: [String]] = [:]
         for loaded in variants {
             let request = loaded.request
-            let first = series.count
+            let firstSeries = series.count
             let dataNotes = rowNotes[request.keys.rows] ?? loaded.rows.notes
             rowNotes[request.keys.rows] = dataNotes
             let runNotes =
@@ -122,7 +125,7 @@ package struct ExperimentPlan {
                 && machine.defaultWorkerCount < machine.usableCoreCount
             let limits = isLimitedByCores ? try Placement(request.placement, on: machine).notices : []
             let slowClock = request.clock == .virtual ? [] : [ClockCost.warning].compactMap(\.self)
-            add((machine.notices + slowClock + limits + dataNotes + runNotes).distinct, to: first..<series.count)
+            add((machine.notices + slowClock + limits + dataNotes + runNotes).distinct, to: firstSeries..<series.count)
         }
         // If the variants differ in N, the table shows N and this line is omitted.
         let headLines = lines.filter { !$0.isEmpty }
@@ -159,13 +162,24 @@ package struct ExperimentPlan {
     private mutating func addTrainingRuns(of loaded: VariantData, _ lines: inout [String]) throws -> [String] {
         let (workers, runsByAlgorithm) = try loaded.chooseWorkers { try runs(of: loaded, workers: $0) }
         series += runsByAlgorithm.map { (loaded, $0) }
-        // If a timing trial chose N, the trial prints its own explanation.
-        let isUsed = runsByAlgorithm.contains { $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial }
+        // If a timing trial chose N, the trial prints its own explanation. A serial algorithm has no use for N.
+        let explainsWorkers = runsByAlgorithm.contains {
+            $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial
+        }
         let line = workers.reason.map {
             "N      \(Quantity.plural(workers.count, "worker")), \($0); \(Setting.workers) sets N\n"
         }
-        lines.append((isUsed ? line : nil) ?? loaded.processLine(workers: workers.count))
+        lines.append((explainsWorkers ? line : nil) ?? loaded.processLine(workers: workers.count))
         return runsByAlgorithm.flatMap { $0[0].placement.notices } + loaded.notes(on: runsByAlgorithm.map { $0[0] })
+    }
+
+    /// The worker counts of a study: as given, as the rows' partition demands, or doubling up to the cores or ranks.
+    private static func studiedWorkerCounts(of loaded: VariantData) throws -> [Int] {
+        if let given = loaded.request.workers { return given }
+        if let groups = loaded.groups { return [groups.count] }
+        guard let layout = loaded.request.processes else { return WorkerCount.doubling(upTo: loaded.cores) }
+        let most = try loaded.mostWorkers(in: layout)
+        return WorkerCount.doubling(upTo: most).filter { $0 <= most }
     }
 
     /// Adds the runs of `staleness`, by algorithm, number of workers and seed. Returns the notes on them.
@@ -173,16 +187,13 @@ package struct ExperimentPlan {
         var loaded = variant
         var notes = variant.request.algorithms.omissionNotes
         let request = variant.request
-        var counts = request.workers ?? loaded.groups.map { [$0.count] } ?? WorkerCount.doubling(upTo: loaded.cores)
-        if request.workers == nil, loaded.groups == nil, let most = try request.processes.map(loaded.mostWorkers) {
-            counts = WorkerCount.doubling(upTo: most).filter { $0 <= most }
-        }
+        var counts = try Self.studiedWorkerCounts(of: loaded)
         if request.clock == .native { loaded.largestWorkerCount = counts.max() }
         // A serial algorithm runs only once, because its result does not depend on the number of workers.
         if loaded.algorithms.allSatisfy(\.facts.isSerial) { counts = [counts[0]] }
         var byCount = [Int: [[PreparedRun]]]()
         var failures = [(count: Int, error: InputError)]()
-        // The largest run is the most likely to be impossible, so it is checked first.
+        // Check the largest run first, as it is the most likely to be impossible. Only default counts may be left out.
         for count in counts.sorted(by: >) {
             do { byCount[count] = try runs(of: loaded, workers: count) } catch let error as InputError
                 where request.workers == nil
@@ -192,19 +203,21 @@ package struct ExperimentPlan {
         }
         let most = byCount.keys.max() ?? 0
         if let first = failures.first {
+            // A study needs a run with several workers.
             if most < 2 { throw first.error }
             notes.append(
                 "the runs with N = \(failures.reversed().map { "\($0.count)" }.listed("and")) are left out: \(first.error)"
             )
         }
-        let all = counts.compactMap { byCount[$0] }
+        let possible = counts.compactMap { byCount[$0] }
         for (number, algorithm) in loaded.algorithms.enumerated() {
-            for runs in all.prefix(algorithm.facts.isSerial ? 1 : all.count) {
-                series.append((loaded, runs[number]))
+            for byAlgorithm in possible.prefix(algorithm.facts.isSerial ? 1 : possible.count) {
+                series.append((loaded, byAlgorithm[number]))
             }
         }
         notes += loaded.studyNotes
-        notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })
+        notes += possible.flatMap { $0[0][0].placement.notices }
+        notes += loaded.notes(on: byCount[most, default: []].map { $0[0] })
         guard request.clock == .native else { return notes }
         let hasFewRows = most > 1 && loaded.rows.rowCount < 1_000 * most
         return notes + (hasFewRows ? ["with under 1,000 rows each, workers may barely overlap, which lowers tau"] : [])
@@ -212,11 +225,12 @@ package struct ExperimentPlan {
 
     /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and adds a note on each.
     private mutating func removeDuplicateRuns() {
+        // By label and N, and then by identity: the swept values of the first series with that identity.
         var firstSwept = [String: [RunIdentity: [String: String]]]()
         var notes = [String]()
         series.removeAll { _, runs in
             let run = runs[0]
-            let name = "\(runs[0].label) \(runs[0].workers)"
+            let name = "\(run.label) \(run.workers)"
             let first = firstSwept[name]?[run.identity] ?? run.swept
             firstSwept[name, default: [:]][run.identity] = first
             for (key, value) in run.swept.sorted(by: <) where first[key] != value {
@@ -231,22 +245,23 @@ package struct ExperimentPlan {
     /// more.
     package func follow(stop: StopRequest) throws {
         var preparedRuns = [PreparedRun]()
-        var preparedFor = (0, 0)
+        // No run has 0 workers, so the first message always prepares runs.
+        var preparedFor = (variant: 0, workers: 0)
         // Errors are ignored here: either process 0 has ended, or it reports the error itself.
         while var message = try? variants[0].request.processes?.group.receive(from: 0),
             let next = message.take(PreparedRun.Place?.self)
         {
             if preparedFor != (next.variant, next.workers) {
                 preparedFor = (next.variant, next.workers)
-                preparedRuns = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(
-                    \.self)
+                let byAlgorithm = try variants[next.variant].series(workers: next.workers, team: team.placement)
+                preparedRuns = byAlgorithm.flatMap(\.self)
             }
             let run = preparedRuns[next.number]
-            let stepSize = message.take(Double?.self)
+            // Process 0 sends the values that it has chosen since the run was prepared.
+            let stepSize = message.take(Double?.self) ?? run.options.stepSize.start
             let momentum = message.take(Double?.self)
-            let share = message.take(Double?.self)
-            try run.starting(at: stepSize ?? run.options.stepSize.start, momentum: momentum, denseShare: share).follow(
-                team: team, stop: stop)
+            let denseShare = message.take(Double?.self)
+            try run.starting(at: stepSize, momentum: momentum, denseShare: denseShare).follow(team: team, stop: stop)
         }
     }
 }

@@ -5,13 +5,14 @@ internal import Reporting
 package import SwitchModel
 
 extension NetworkCost {
-    /// The network in a few words, such as `10 Gbps, latency 50 us`.
+    /// The network in a few words, such as `10 Gbps, latency 50 us`. A `transfer` is in seconds per megabyte.
     package var summary: String {
         func bandwidth(_ secondsPerMegabyte: Double) -> String { Quantity.bitRate(8e6 / secondsPerMegabyte) }
         func text(_ latency: Double, _ transfer: Double) -> String {
             "\(bandwidth(transfer)), latency \(Quantity.seconds(latency))"
         }
         let others = text(latencySeconds, secondsPerMegabyte)
+        // Only a network file gives `links`: groups of ranks, single pairs, and the access rates of single ranks.
         guard let links else { return others }
         let within = text(links.within.latencySeconds, links.within.secondsPerMegabyte)
         func rates(_ transfers: [Double]) -> String {
@@ -55,9 +56,8 @@ extension NetworkCost {
         }
         // Warn only if a server has the same rates as a worker. Different rates were clearly intended.
         let ofWorkers = Set((0..<workers).compactMap(links.rates))
-        if let server = (workers..<workers + servers).first(where: {
-            links.rates(of: $0).map(ofWorkers.contains) == true
-        }) {
+        func hasWorkersRates(_ rank: Int) -> Bool { links.rates(of: rank).map(ofWorkers.contains) ?? false }
+        if let server = (workers..<workers + servers).first(where: hasWorkersRates) {
             notes.append(
                 "an access line of \(name) covers the server (rank \(server)), so it is as slow as a worker; "
                     + "to avoid that, end the line's ranks at \(workers - 1)")

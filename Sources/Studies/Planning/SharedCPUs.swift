@@ -19,7 +19,7 @@ package enum SharedCPUs {
         cpusOfProcesses.withLock { $0 }.compactMap { $0.crowdingNote(ranksPerProcess: ranksPerProcess) }.first
     }
 
-    /// The processes of a program's launcher. The first call starts MPI, which then runs until the program ends.
+    /// The processes that `mpirun` has started. The first call starts MPI, which then runs until the program ends.
     static func joinedGroup(placedBy rule: PlacementRule) throws(InputError) -> ProcessGroup {
         if let group = MPIWorld.group { return group }
         let group = try MPIWorld.start(isShared: true)
@@ -28,7 +28,7 @@ package enum SharedCPUs {
         return group
     }
 
-    /// All processes of the group must call this.
+    /// Finds out which processes share CPUs. All processes of the group must call this, because they exchange messages.
     package static func find(in group: ProcessGroup, _ rule: PlacementRule) throws(InputError) {
         let machine = try Topology.ofThisMachine()
         var message = ControlMessage()

@@ -15,6 +15,7 @@ extension VariantData {
     func notes(on runs: [PreparedRun]) -> [String] {
         var notes = processNotes(workers: runs.first?.workers ?? 1)
         if let run = runs.first, let cost = run.options.clock.kind.cost, cost.links != nil {
+            // The ranks that are not workers are servers. A serial algorithm has one worker, whatever N is.
             let servers = runs.map { max(0, $0.ranks - ($0.options.algorithm.facts.isSerial ? 1 : $0.workers)) }
             notes += cost.notes(workers: run.workers, servers: servers.max() ?? 0)
         }
@@ -31,6 +32,7 @@ extension VariantData {
 
     /// A note if some workers cannot have a row of their own; nil otherwise.
     private func fewRowsNote(_ runs: [PreparedRun]) -> String? {
+        // These runs divide one set of rows among their workers. With `files`, each process has its own.
         let dividing = runs.filter { !$0.options.algorithm.facts.isSerial && $0.options.attached.files == nil }
         guard let workers = dividing.map(\.workers).max(), workers > rows.rowCount else { return nil }
         return "\(workers) workers outnumber the \(rows.rowCount) rows, so some share a row or have none"
@@ -66,8 +68,8 @@ extension VariantData {
         )
     }
 
-    /// A warning if a saved model may have forgotten its earlier rows. That can happen to networks, to ratings, and to
-    /// linear models whose file has no curvature.
+    /// A warning if a saved model may have forgotten its earlier rows. That can happen to neural networks, to ratings,
+    /// and to linear models whose file does not record the curvature of the earlier loss, which would protect them.
     package func forgettingWarning(_ record: RunRecord) -> Note? {
         guard let continuation = pilotedContinuation, continuation.hasOtherRows, !continuation.isProtected,
             record.status != .diverged
@@ -81,11 +83,11 @@ extension VariantData {
             warning: "the model has changed much for the new rows, and may now fit the earlier ones worse; \(remedy)")
     }
 
-    /// Whether the run has gained much on its rows. On rows like the earlier ones, a trained model has little left to gain.
+    /// Whether the run has lowered the loss much. On rows like the earlier ones, a trained model has little to gain.
     ///
-    /// Noisy labels keep the loss high, so no run lowers it by a large share. The model is therefore also judged by its lead
-    /// over a constant prediction. Random parts of a table gave up to a quarter of that lead, and the months of a year
-    /// over half.
+    /// A gain of 20% of the first loss is much. But noisy labels keep the loss high, so a gain above 2% also counts if
+    /// it exceeds 40% of the model's lead over a constant prediction. For comparison, random parts of a table gained up
+    /// to 25% of that lead, and the months of a year over 50%.
     private func hasChangedMuch(_ record: RunRecord) -> Bool {
         func loss(at index: Int) -> Double { record.points[index].trainLoss ?? record.points[index].loss }
         let firstLoss = loss(at: 0)
@@ -93,9 +95,9 @@ extension VariantData {
         let gain = firstLoss - lastLoss
         if gain > 0.2 * firstLoss { return true }
         guard gain > 0.02 * firstLoss,
-            let constant = (rows.problem as? any SampledProblem)?.constantTrainingLoss
+            let constantLoss = (rows.problem as? any SampledProblem)?.constantTrainingLoss
         else { return false }
-        return gain > 0.4 * (constant - lastLoss)
+        return gain > 0.4 * (constantLoss - lastLoss)
     }
 
     /// Notes on `--partition`: mixed or missing column values, and runs that cannot weight workers by their row counts.
@@ -106,6 +108,7 @@ extension VariantData {
         }
         if let groups {
             let column = TextLines.shown(groups.column)
+            // Rows without a value form the last group, whose value is nil.
             if groups.values.last == .some(nil) {
                 notes.append("the rows without a value in column \(column) go to worker \(groups.count - 1)")
             }

@@ -35,6 +35,7 @@ extension VariantData {
     /// Notes for process 0 about runs with up to `workers` workers.
     func processNotes(workers: Int) -> [String] {
         guard let layout = request.processes else { return [] }
+        // A host program such as Python, which alone supplies `stop`, gets no note on the binding to cores.
         var notes = request.stop == nil ? [layout.bindingNote].compactMap(\.self) : []
         let usedProcesses = layout.process(of: workers - 1) + 1
         if rowsByProcess != nil, usedProcesses < layout.group.count {
@@ -53,9 +54,10 @@ extension VariantData {
     func processLine(workers: Int) -> String {
         guard let layout = request.processes else { return "" }
         let count = layout.group.count
-        let all = rowsByProcess.map { $0.prefix(layout.process(of: workers - 1) + 1).reduce(0) { $0 + $1.rows } }
+        let usedFiles = rowsByProcess?.prefix(layout.process(of: workers - 1) + 1)
+        let usedRows = usedFiles?.reduce(0) { $0 + $1.rows }
         return "mpi    \(Quantity.plural(workers, "worker")) in \(count) process\(count == 1 ? "" : "es")"
-            + (all.map { "; their files have \(Quantity.grouped($0)) rows in all" } ?? "") + "\n"
+            + (usedRows.map { "; their files have \(Quantity.grouped($0)) rows in all" } ?? "") + "\n"
     }
 }
 
@@ -76,12 +78,15 @@ extension ProcessGroup {
 
     /// The first difference between the facts of a process and those of process 0.
     package static func disagreement(_ all: [[(name: String, text: String)]]) -> InputError? {
+        func text(of name: String, in facts: [(name: String, text: String)]) -> String {
+            facts.first { $0.name == name }?.text ?? "no \(name)"
+        }
         for (process, facts) in all.enumerated() {
             for name in (all[0] + facts).map(\.name) {
-                let texts = [facts, all[0]].map { $0.first { $0.name == name }?.text ?? "no \(name)" }
-                if texts[0] != texts[1] {
-                    return InputError(
-                        at: "process \(process)", found: texts[0], expected: "\(texts[1]), as in process 0")
+                let found = text(of: name, in: facts)
+                let expected = text(of: name, in: all[0])
+                if found != expected {
+                    return InputError(at: "process \(process)", found: found, expected: "\(expected), as in process 0")
                 }
             }
         }

@@ -11,6 +11,9 @@ internal import Theory
 internal import Training
 
 /// A variant (one point of a sweep) with its loaded data and everything else that its runs share.
+/// - A pilot is a short search for the step size, on a sample of the rows, before the run.
+/// - A study is what `relaxed staleness` makes: runs with several worker counts N.
+/// - The dense share is the factor on the step size of a neural network's dense layers, if its rows are sparse.
 package struct VariantData {
     package private(set) var request: VariantRequest
     package private(set) var rows: any TrainingRows
@@ -27,7 +30,9 @@ package struct VariantData {
     var largestWorkerCount: Int?
     /// How the budget of a staleness study shortens the runs.
     var shortening: ChosenDefaults.Shortening?
+    /// The saved model that the runs continue.
     private(set) var start: StartingModel?
+    /// The constants of the problem that `--step-size theory` needs.
     private var survey: ProblemSurvey?
     private var heldOut: (any MinibatchProblem)?
     /// The part of a run's identity that describes the data and the model.
@@ -51,8 +56,9 @@ package struct VariantData {
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
     /// long.
     package init(_ given: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
-        let weighsFiles = given.stepSizeChoice == nil && given.purpose == .training
-        var start = try given.modelIn.map { try weighsFiles ? StartingModel.retrying($0) : StartingModel($0) }
+        // A retry starts from the copy of the model that an unfinished run began with.
+        let mayRetry = given.stepSizeChoice == nil && given.purpose == .training
+        var start = try given.modelIn.map { try mayRetry ? StartingModel.retrying($0) : StartingModel($0) }
         let request = given.withOptimizer(of: start)
         let input = try request.data.open(after: start?.reading)
         try start?.check(input)
@@ -107,6 +113,7 @@ package struct VariantData {
             survey = try ProblemSurvey(
                 rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
         }
+        // A nil `byHeldOutRows` leaves the choice open, so the rows may be needed.
         if let tuning = request.tuning, tuning.byHeldOutRows != false, heldOut == nil {
             heldOut = try RunRequest.holdingOut(rows.problem)
         }
@@ -137,7 +144,8 @@ package struct VariantData {
         let isFullStudyOverMPI = request.clock == .mpi && !request.isQuick
         guard !request.hasGivenStep, isTraining || isFullStudyOverMPI else { return false }
         guard let ownProblem = request.problem else { return true }
-        return (ownProblem as? HostedProblem).map { $0.facts.stepSize == nil } ?? false
+        guard let hostedProblem = ownProblem as? HostedProblem else { return false }
+        return hostedProblem.facts.stepSize == nil
     }
 
     /// By default, a run with a program's own algorithm, codec or optimizer gets no pilot. That code may keep a state,
@@ -171,8 +179,9 @@ package struct VariantData {
     func runOptions(workers: Int) throws(InputError) -> [TrainingOptions] {
         let replay = try request.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var defaults = request.defaults(on: kind)
-        if let rows = automatic?.globalBatchSize {
-            defaults.batchSize = request.batchSize ?? max(1, (rows + workers / 2) / workers)
+        if let globalBatchSize = automatic?.globalBatchSize {
+            // A worker's share, rounded to the nearest integer.
+            defaults.batchSize = request.batchSize ?? max(1, (globalBatchSize + workers / 2) / workers)
         }
         let mostWorkers = request.workers?.max() ?? largestWorkerCount ?? workers
         let rowsPerWorker =
@@ -185,14 +194,15 @@ package struct VariantData {
             {
                 defaults.batchSize = min(size, rowsPerWorker)
             }
-            defaults.fit(&options, rowsPerWorker: rowsPerWorker) {
-                min(epochs(usual: $0, batchSize: $1), shortening?.epochs ?? .max)
+            defaults.fit(&options, rowsPerWorker: rowsPerWorker) { usual, batchSize in
+                min(epochs(usual: usual, batchSize: batchSize), shortening?.epochs ?? .max)
             }
+            // A study's budget may allow only one of `epochParts` parts of an epoch.
             options.derived.epochParts = algorithm.facts.takesRounds ? nil : shortening?.epochParts
-            // A round can be longer than a part of an epoch, so its length is given in steps.
+            // A round of local steps can be longer than such a part, so the run's length is then given in steps.
             if let shortening, algorithm.facts.takesRounds {
-                let length = shortening.epochs * rows.rowCount / max(1, shortening.epochParts ?? 1)
-                options.steps = max(1, length / (workers * options.batchSize))
+                let trainedRows = shortening.epochs * rows.rowCount / max(1, shortening.epochParts ?? 1)
+                options.steps = max(1, trainedRows / (workers * options.batchSize))
             }
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             try options.completeDenseShare(with: usualDenseShare)
@@ -211,9 +221,9 @@ package struct VariantData {
     private func useScheduleOfPilot(_ options: inout TrainingOptions, usualEpochs: Int) {
         let facts = options.algorithm.facts
         // A pilot picks large steps. They must decay, or they leave noise in the final model.
-        if options.stepSize == StepSize(nil), facts.options.contains(.clock), facts.batchSize > 1 {
-            options.stepSize.annealing = .linear()
-        }
+        let isConstantAuto = options.stepSize == StepSize(nil)
+        let exchangesMinibatches = facts.options.contains(.clock) && facts.batchSize > 1
+        if isConstantAuto, exchangesMinibatches { options.stepSize.annealing = .linear() }
         // Adagrad's sums already shorten its steps, so the usual decay would stop rare features too early.
         if options.stepRule.optimizer.facts.sumsSquares, options.stepSize.decay < 1, kind == .sparse {
             options.stepSize = StepSize(nil, decay: 0.7).stretched(from: usualEpochs, to: options.epochs)
@@ -249,6 +259,7 @@ package struct VariantData {
         return other
     }
 
+    /// The default number of epochs. It differs from `usual` if the data or a study needs another number of updates.
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if request.algorithms.purpose == .training {
             let searchesStep = hasPilot || request.tuning != nil
@@ -305,6 +316,7 @@ package struct VariantData {
         try start?.requireRoom(for: rows, runs: request.seeds.count)
         let usual = runRequest(options, workers: workers, team: team)
         if findsBestSteps && options.algorithm.facts.rowUse != .allRows {
+            // Tuning by complete runs needs a step size that falls linearly over the part of the epoch that is trained.
             var tuned = usual
             tuned.findsBestStep = true
             tuned.options.stepSize = StepSize(options.stepSize.start, annealing: .linear())
@@ -321,9 +333,10 @@ package struct VariantData {
         run.options.attached.files = rowsByProcess
         run.options.attached.rowGroups = groups
         run.options.attached.maxComparedWorkers = largestWorkerCount ?? 1
-        if request.purpose == .staleness, request.workers?.contains(1) ?? true {
-            // The time to a loss within one run varies much, and an own model may be slow to evaluate. So it gets the
-            // extra evaluations only with several seeds.
+        let includesOneWorker = request.workers?.contains(1) ?? true
+        if request.purpose == .staleness, includesOneWorker {
+            // Probes are extra evaluations that time the speed-up over one worker. That time varies much between runs,
+            // and a program's own model may be slow to evaluate. So such a model gets them only with several seeds.
             let isWorthwhile = request.problem == nil || request.seeds.count >= StudyReport.seedsForTimeToLoss
             run.options.attached.probing = isWorthwhile ? .forSpeedUp : .besideSpeedUp
         }
@@ -365,10 +378,10 @@ package struct VariantData {
         run.options.attached.anchor = continuation?.anchor
         run.options.attached.blend = continuation?.blend
         run.earlierRuns = continuation?.earlierRuns(with: chosenOptimizer(of: run.options))
-        // The twins and controls of a study begin without a state, so its runs must, too.
+        // A study's runs must begin without an optimizer state, as the control runs that they are compared with do.
         guard request.purpose == .training, chosenOptimizer(of: run.options) != nil else { return }
         run.options.attached.optimizerState = start.optimizerState(for: rows)
-        // Adagrad's sums already shorten the steps by the root of the file's share.
+        // Adagrad's saved sums already shorten the steps by the square root of the new file's share of all rows.
         if start.hasSumsOfSquares && run.options.stepRule.optimizer.facts.sumsSquares {
             run.pilotStepFactor = run.pilotStepFactor?.squareRoot()
         }
@@ -397,6 +410,7 @@ package struct VariantData {
         run.origin.defaults = ChosenDefaults(
             cores: request.clock.hasWorkersElsewhere ? nil : coresOfDefaults, hasAutomaticAlgorithm: automatic != nil,
             shortening: shortening)
+        // List the defaults that apply only with a pilot. A command that repeats the run without one must give them.
         guard hasPilot else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {
@@ -413,15 +427,16 @@ package struct VariantData {
 }
 
 extension TrainingOptions {
-    /// A dense share scales a part of the gradient. That has no effect on a method that divides by the gradient's size.
+    /// Makes `usual` the default dense share. Throws if one is given to a method that divides by the gradient's size,
+    /// because scaling a part of the gradient then has no effect.
     fileprivate mutating func completeDenseShare(with usual: Double?) throws(InputError) {
-        let isScaling = ["signed-momentum", "one-bit-adam", "lars"].contains(algorithm.facts.name)
-        guard isScaling || stepRule.optimizer.facts.stepSize != nil else {
+        let algorithmNormalises = ["signed-momentum", "one-bit-adam", "lars"].contains(algorithm.facts.name)
+        // Only adaptive optimizers such as Adam have a default step size of their own.
+        let optimizerNormalises = stepRule.optimizer.facts.stepSize != nil
+        if !algorithmNormalises && !optimizerNormalises {
             stepRule.denseShare = stepRule.denseShare ?? usual
-            return
-        }
-        if stepRule.denseShare != nil {
-            let name = isScaling ? algorithm.facts.name : stepRule.optimizer.facts.name
+        } else if stepRule.denseShare != nil {
+            let name = algorithmNormalises ? algorithm.facts.name : stepRule.optimizer.facts.name
             throw InputError(at: .denseShare, "has no effect with \(name), which scales its steps itself")
         }
     }

@@ -9,7 +9,8 @@ package import Platform
 package import Preparation
 package import Training
 
-/// The kinds of clock, by their names.
+/// How a run is timed. `native` and `mpi` use real time, between threads and between processes. `wall` waits for the
+/// delays of a modelled network, and `virtual` only computes them.
 package enum ClockKind: String, CaseIterable {
     case native, wall, virtual, mpi
 
@@ -26,6 +27,7 @@ package struct VariantRequest {
         case given(StepSize)
         /// A pilot search chooses the initial step size. `schedule` is nil for the default schedule.
         case pilot(schedule: StepSize?)
+        /// A convergence theorem gives the step size.
         case theory
     }
 
@@ -37,6 +39,7 @@ package struct VariantRequest {
     /// and clock.
     package var commonOptions = TrainingOptions()
     package var stepSizeChoice: StepSizeChoice?
+    /// The settings of `--tune`, which searches for the step size; nil without it.
     package var tuning: (trials: Int?, byHeldOutRows: Bool?)?
     /// Whether the user has chosen the optimizer or its momentum, even if that is plain SGD.
     package var hasGivenOptimizer = false
@@ -47,7 +50,7 @@ package struct VariantRequest {
     package var repeats: Int?
     /// Whether a staleness study measures only tau and the speeds.
     package var isQuick = false
-    /// Whether the model is that of `ExampleStudy`.
+    /// Whether the model is the neural network that a study trains on the bundled data: see `ExampleStudy`.
     var isExample = false
     /// The clock of the budget, and the memory that the process can still use. Tests supply their own.
     package var now: BudgetClock = realClock
@@ -153,7 +156,7 @@ package struct VariantRequest {
         return request
     }
 
-    /// Throws if a value is out of range. These checks are the same for all data.
+    /// Throws if a value is out of range. These checks are the same for all data, so sparse rows stand for any.
     package func check() throws(InputError) {
         try checkQuickStudy()
         for algorithm in algorithms.running(on: .sparse) { try options(of: algorithm, on: .sparse).check() }

@@ -48,11 +48,11 @@ extension VariantData {
     /// The largest worker count that a timing trial may choose for a shared-memory algorithm. Nil if the count is not
     /// chosen by a trial.
     var coresForWorkerTrial: Int? {
-        let isUnconstrained =
-            request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
-            && request.clock == .native
-            && !request.requestsStalenessRecording && !request.hasStragglers && !request.usesTheoreticalStepSize
-        guard isUnconstrained else { return nil }
+        let isCountOpen = request.workers == nil && listedCPUs == nil && groups == nil
+        let isNativeTraining = request.purpose == .training && request.clock == .native
+        let dependsOnCount =
+            request.requestsStalenessRecording || request.hasStragglers || request.usesTheoreticalStepSize
+        guard isCountOpen, isNativeTraining, !dependsOnCount else { return nil }
         return limitedByRows(request.problem == nil ? cores : min(cores, WorkerCount.usual))
     }
 
@@ -66,18 +66,22 @@ extension VariantData {
         } else if request.clock == .virtual {
             preferred.reason = "the default on the virtual clock"
         } else if algorithms.allSatisfy(\.facts.isSerial) {
+            // A serial algorithm trains on one thread. The other workers only evaluate.
             return WorkerCount(count: machine.threads(evaluating: rows.problem))
         } else if !needsSeveralWorkers, let count = automatic?.workers(cores: cores, batchSize: request.batchSize) {
             let rows = request.batchSize.map { $0 * count } ?? automatic?.globalBatchSize ?? 0
             return WorkerCount(count: count, reason: "enough for updates of \(Quantity.plural(rows, "row"))")
-        } else if cores > WorkerCount.usual,
-            request.problem != nil || !algorithms.allSatisfy({ $0.worksOnlyInPlace || $0.facts.isSerial })
-        {
+        } else if cores > WorkerCount.usual, !mayUseAllCores {
             preferred = WorkerCount(count: WorkerCount.usual, reason: "because more may learn less per epoch")
         }
         let fitting = limitedByRows(preferred.count)
         return fitting < preferred.count
             ? WorkerCount(count: fitting, reason: "because there are too few rows for \(preferred.count)") : preferred
+    }
+
+    /// Whether the default N may exceed `WorkerCount.usual`: for a built-in model that is updated in shared memory.
+    private var mayUseAllCores: Bool {
+        request.problem == nil && algorithms.allSatisfy { $0.worksOnlyInPlace || $0.facts.isSerial }
     }
 
     /// Whether the user gave a setting that would have no effect with a single worker.
@@ -88,8 +92,8 @@ extension VariantData {
             || exchange.aggregate != nil || exchange.layerwise != nil
     }
 
-    /// Returns N and the checked runs. If the default N is invalid for the settings, such as a graph, other counts are
-    /// tried.
+    /// Returns N and the checked runs. If a setting, such as a gossip graph, does not allow the default N, other counts
+    /// are tried.
     func chooseWorkers(_ prepare: (_ workers: Int) throws -> [[PreparedRun]]) throws -> (WorkerCount, [[PreparedRun]]) {
         if let count = try request.workers?.first ?? groups?.count ?? request.processes.map(mostWorkers) {
             return (WorkerCount(count: count), try prepare(count))
@@ -112,10 +116,9 @@ extension VariantData {
         let errorAtPreferred = checkError(workers: preferred)
         // More workers cannot help if memory is short, or if the error does not depend on N.
         let needsMore = errorAtPreferred != nil && errorAtPreferred != checkError(workers: largestCount)
-        let candidates =
-            Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
-            + Array(stride(from: preferred + 1, through: needsMore ? largestCount : 0, by: 1))
-        return (candidates + [limitedByRows(coresOfDefaults), coresOfDefaults]).filter { $0 != preferred }
+        let smaller = Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
+        let larger = needsMore ? Array(stride(from: preferred + 1, through: largestCount, by: 1)) : []
+        return (smaller + larger + [limitedByRows(coresOfDefaults), coresOfDefaults]).filter { $0 != preferred }
     }
 
     /// The error that N `workers` would cause, or nil. This check is quick, because it does not read the rows.
@@ -137,6 +140,7 @@ extension VariantData {
         // An algorithm with a server needs one rank for it, which leaves `all` - 1 workers. Try that count first,
         // because some algorithms throw an error for `all` workers.
         if all > 1, (try? ranks(workers: all - 1)) == all { return all - 1 }
-        return max(1, all - max(0, try ranks(workers: all) - all))
+        let servers = max(0, try ranks(workers: all) - all)
+        return max(1, all - servers)
     }
 }

@@ -16,15 +16,15 @@ extension BenchmarkRequest {
     }
 }
 
-/// The part of a plan that differs between codecs, collectives and mailboxes. Its initialiser makes all refusals.
+/// The part of a plan that differs between codecs, collectives and mailboxes. Its initialiser does all checks.
 protocol PlannedBenchmark {
     /// What was chosen or left out.
     var notes: [String] { get }
     /// The files that are read.
     var inputPaths: [String] { get }
-    /// The number of rounds if the request names none.
+    /// The default number of rounds. A round times each contestant (a codec, collective or mailbox) once.
     var usualRounds: Int { get }
-    /// Whether further rounds could decide a contest.
+    /// Whether the times vary, so that further rounds could show which contestant is faster.
     var isNoisy: Bool { get }
     /// Returns the rows, and a result with the answer, the tables, and the subject's own keys, notes and warnings.
     func measure(in harness: inout BenchHarness) throws -> (rows: [any BenchRow], result: BenchmarkResult)
@@ -67,11 +67,13 @@ package struct BenchmarkPlan {
         progress: @escaping (String, Double) -> Void = { _, _ in }
     ) throws -> BenchmarkResult {
         let hasFixedRounds = request.givenRounds != nil
+        // The rounds may take 90% of the user's time limit.
+        let allowedSeconds = 0.9 * (request.maxSeconds ?? .infinity)
         // Processes cannot end early or leave out a case, because they would have to agree on it.
         let isOneProcess = request.clock != .mpi
         var harness = BenchHarness(
             rounds: request.rounds(usual: planned.usualRounds),
-            mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, 0.9 * (request.maxSeconds ?? .infinity)),
+            mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, allowedSeconds),
             countsErrors: request.maxSeconds != nil, stop: isOneProcess ? stop : StopRequest(), on: machine)
         harness.addsRounds = planned.isNoisy && !hasFixedRounds && request.iterations == nil
         harness.outlivesLackOfMemory = isOneProcess
@@ -84,7 +86,7 @@ package struct BenchmarkPlan {
         result.rows = rows.map(\.summary)
         result.notes = notes + result.notes
         result.warnings = harness.warnings + result.warnings + Self.wrongResults(in: result.rows)
-        // Each row has these keys, because a CSV file and a survey keep only the rows.
+        // Each row has these keys, because a CSV file and a survey keep only the rows. A nil omits its key.
         let common: JSONObject = [
             "isComplete": harness.isComplete ? nil : false,
             "timingMethod": request.clock == .virtual ? nil : BenchHarness.timingMethod,

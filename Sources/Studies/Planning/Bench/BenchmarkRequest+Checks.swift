@@ -17,18 +17,22 @@ extension BenchmarkRequest {
 
     /// Throws for a value out of range, and for a setting that the subject or the clock would ignore.
     func check() throws(InputError) {
-        func require(_ condition: Bool, _ place: String, _ problem: String) throws(InputError) {
-            if !condition { throw InputError(at: place, problem) }
-        }
-        try require(
-            givenSubject != nil || subject != .codecs || !codecs.isEmpty, "codecs",
-            "needs a codec, unless there is a collective")
-        try require(
-            !sizes.isEmpty && sizes.allSatisfy { $0 > 0 && $0 < 1 << 34 && $0.isMultiple(of: 4) }, "sizes",
-            "needs positive multiples of 4, below 16 GiB")
-        try require(input.map { !$0.isEmpty && $0.allSatisfy(\.isFinite) } ?? true, "input", "needs finite numbers")
-        try require(input == nil || inputNames.isEmpty, "input", "cannot be combined with inputNames")
-        try require(givenSizes == nil || !hasSizeRange, "sizes", "cannot be combined with a range of sizes")
+        let hasNoContestant = givenSubject == nil && subject == .codecs && codecs.isEmpty
+        try refuse(if: hasNoContestant, "codecs", "needs a codec, unless there is a collective")
+        try checkValues()
+        try checkCombinations()
+    }
+
+    private func refuse(if condition: Bool, _ place: String, _ problem: String) throws(InputError) {
+        if condition { throw InputError(at: place, problem) }
+    }
+
+    private func checkValues() throws(InputError) {
+        let hasValidSizes = !sizes.isEmpty && sizes.allSatisfy { $0 > 0 && $0 < 1 << 34 && $0.isMultiple(of: 4) }
+        try refuse(if: !hasValidSizes, "sizes", "needs positive multiples of 4, below 16 GiB")
+        if let input { try refuse(if: input.isEmpty || !input.allSatisfy(\.isFinite), "input", "needs finite numbers") }
+        try refuse(if: input != nil && !inputNames.isEmpty, "input", "cannot be combined with inputNames")
+        try refuse(if: givenSizes != nil && hasSizeRange, "sizes", "cannot be combined with a range of sizes")
         let counts: [(place: String, value: Int?, range: ClosedRange<Int>)] =
             [
                 ("--rounds", givenRounds, 1...1_000), ("-n", iterations, 1...1_000_000), ("-w", warmUps, 0...1_000_000),
@@ -39,36 +43,39 @@ extension BenchmarkRequest {
         for case (let place, let value?, let range) in counts where !range.contains(value) {
             throw InputError(at: place, found: "\(value)", expected: "\(range.lowerBound) to \(range.upperBound)")
         }
-        try require((maxError ?? 0) >= 0, "--max-error", "needs a number of at least 0")
-        try require(maxSeconds.map { $0 > 0 } ?? true, "--max-seconds", "needs a positive time")
-        try require((0..<Double.infinity).contains(computeSeconds ?? 0), "--compute", "needs a time of at least 0")
+        // The negated comparisons also refuse NaN.
+        if let maxError { try refuse(if: !(maxError >= 0), "--max-error", "needs a number of at least 0") }
+        if let maxSeconds { try refuse(if: !(maxSeconds > 0), "--max-seconds", "needs a positive time") }
+        try refuse(if: !(0..<Double.infinity).contains(computeSeconds ?? 0), "--compute", "needs a time of at least 0")
+    }
 
-        let hasInput = input != nil || !inputNames.isEmpty || tensors != nil
+    private func checkCombinations() throws(InputError) {
+        let hasInputSettings = input != nil || !inputNames.isEmpty || tensors != nil
         let hasNetworkSettings = !networks.isEmpty || computeSeconds != nil || straggler != nil || codecTime != nil
         let hasCollectiveSettings =
             !collectives.isEmpty || !ownCollectives.isEmpty || clock != .native || fitsNetwork || workerCounts.count > 1
-        let hasCodecSettings = !codecs.isEmpty || hasInput || maxError != nil
-        try require(
-            subject == .collectives || !hasCollectiveSettings, "collectives, clocks and several worker counts",
+        let hasCodecSettings = !codecs.isEmpty || hasInputSettings || maxError != nil
+        try refuse(
+            if: hasCollectiveSettings && subject != .collectives, "collectives, clocks and several worker counts",
             "need the subject collectives")
-        try require(
-            subject == .mailboxes || mailboxes.isEmpty, "--mailbox", "needs the subject mailboxes")
-        try require(
-            subject != .mailboxes || (!hasCodecSettings && (workers ?? 2) == 2), "mailboxes",
-            "have two workers, and take no codec or input")
-        try require(subject == .codecs || draws == nil, "--draws", "needs the subject codecs")
-        try require(subject != .codecs || placements.count < 2, "--placement", "needs one value for codecs")
-        try require(subject == .collectives || inputNames.count < 2, "--input", "needs one file for bench codecs")
-        try require(clock.isModel || !hasNetworkSettings, "a modelled network or time", "needs --clock virtual or wall")
-        try require(clock == .mpi || ranksPerProcess == 1, "--ranks-per-process", "needs --clock mpi")
-        try require(clock == .virtual || timelineEvents == 0, "a timeline", "needs --clock virtual")
-        try require(
-            maxSeconds == nil || clock == .native && iterations == nil, "--max-seconds",
+        try refuse(if: !mailboxes.isEmpty && subject != .mailboxes, "--mailbox", "needs the subject mailboxes")
+        let suitsMailboxes = !hasCodecSettings && (workers ?? 2) == 2
+        try refuse(
+            if: subject == .mailboxes && !suitsMailboxes, "mailboxes", "have two workers, and take no codec or input")
+        try refuse(if: draws != nil && subject != .codecs, "--draws", "needs the subject codecs")
+        try refuse(if: placements.count > 1 && subject == .codecs, "--placement", "needs one value for codecs")
+        try refuse(if: inputNames.count > 1 && subject != .collectives, "--input", "needs one file for bench codecs")
+        try refuse(
+            if: hasNetworkSettings && !clock.isModel, "a modelled network or time", "needs --clock virtual or wall")
+        try refuse(if: ranksPerProcess != 1 && clock != .mpi, "--ranks-per-process", "needs --clock mpi")
+        try refuse(if: timelineEvents != 0 && clock != .virtual, "a timeline", "needs --clock virtual")
+        try refuse(
+            if: maxSeconds != nil && (clock != .native || iterations != nil), "--max-seconds",
             "needs --clock native, and cannot be combined with -n")
-        try require(
-            !fitsNetwork || !hasCodecSettings && computeSeconds == nil, "--fit",
+        try refuse(
+            if: fitsNetwork && (hasCodecSettings || computeSeconds != nil), "--fit",
             "cannot be combined with a codec, an input or --compute")
-        try require(placements.count < 2 || clock == .native || clock == .wall, "--placement", "needs one value")
+        try refuse(if: placements.count > 1 && clock != .native && clock != .wall, "--placement", "needs one value")
     }
 
     // MARK: Memory
@@ -76,8 +83,8 @@ extension BenchmarkRequest {
     /// The memory that the benchmark may take; nil if it is unknown.
     var freeBytes: Int? { [availableMemoryBytes(), memoryLimitBytes].compactMap(\.self).min() }
 
-    /// Throws if a sweep needs more memory than is free: about `memory` bytes at the size `largest`. `known` is an
-    /// earlier value of `freeBytes`.
+    /// Throws if `memory`, the bytes that vectors of the size `largest` need, is more than is free. `known` is an
+    /// earlier value of `freeBytes`, and `place` is the option or file that the error names.
     func requireMemory(_ memory: Int, within known: Int? = nil, at largest: Int, for place: String = "-e")
         throws(InputError)
     {

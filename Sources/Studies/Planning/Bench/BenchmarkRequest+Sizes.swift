@@ -6,11 +6,12 @@ import Reporting
 
 extension BenchmarkRequest {
     var hasSizeRange: Bool { smallestBytes != nil || largestBytes != nil || sizeFactor != nil }
-    /// The sizes if they are a list, in ascending order.
+    /// The sizes in ascending order; nil if they are a range. Without a subject, range or file, a default list applies.
     var listedSizes: [Int]? {
         let usesDefaultList = givenSubject == nil && !hasSizeRange && inputNames.isEmpty
         return givenSizes != nil || usesDefaultList ? Set(sizes).sorted() : nil
     }
+    /// Whether the request has a list of sizes, or an end of a range.
     var hasSizes: Bool { smallestBytes != nil || hasLargestSize }
     var hasLargestSize: Bool { largestBytes != nil || listedSizes != nil }
 
@@ -26,6 +27,7 @@ extension BenchmarkRequest {
                 at: "-e", found: Quantity.bytes(last), expected: "at least \(Quantity.bytes(first)), the smallest size")
         }
         guard factor >= 2 else { throw InputError(at: "-f", found: "\(factor)", expected: "at least 2") }
+        // A range that begins at 0 continues with 1.
         return sequence(first: first) { max($0.multiplied(by: factor), 1) }.prefix { $0 <= last }
             .map { max($0 / 4 * 4, least) }.distinct
     }

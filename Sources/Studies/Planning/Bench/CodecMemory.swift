@@ -8,7 +8,7 @@ import Reporting
 struct CodecMemory {
     /// The size of a message is extrapolated from a vector of at most this many floats.
     private static let sampleCount = 1 << 16
-    /// Messages count as at most two vectors. So do those of a codec that needs a matrix, and refuses the sample.
+    /// A message counts as at most twice its vector. So does that of a codec for matrices, which refuses the sample.
     private static let mostMessageBytesPerFloat = 8
 
     let configurations: [CodecConfiguration]
@@ -20,14 +20,14 @@ struct CodecMemory {
     /// half a vector and half a message.
     func bytes(forFloats count: Int) -> Int {
         let floatBytes = MemoryLayout<Float>.size
-        let vectorBytes = 2.5 * Double(floatBytes)
-        let messageBytes = 1.5 * messageBytesPerFloat(count: count)
-        let bytesPerWorker = Int((vectorBytes + messageBytes).rounded(.up))
-        return count.multiplied(by: floatBytes + bytesPerWorker * workers)
+        let vectorBytesPerFloat = 2.5 * Double(floatBytes)
+        let messageBytesPerFloat = 1.5 * largestMessageBytesPerFloat(count: count)
+        let workerBytesPerFloat = Int((vectorBytesPerFloat + messageBytesPerFloat).rounded(.up))
+        return count.multiplied(by: floatBytes + workerBytesPerFloat * workers)
     }
 
     /// The largest message of any codec, per float of a vector of `count` floats.
-    private func messageBytesPerFloat(count: Int) -> Double {
+    private func largestMessageBytesPerFloat(count: Int) -> Double {
         let sample = max(1, min(count, Self.sampleCount))
         let messageBytes = configurations.map { configuration in
             let bytes = try? configuration.makeCodec(shape: [sample]).maximumEncodedBytes

@@ -39,6 +39,7 @@ struct CodecPlan {
         if let generated = try request.inputWithoutFile() { return try VectorComparison(self, input: generated) }
         let path = request.inputNames[0]
         let checkpoint = try BenchmarkRequest.inputFile(path)
+        // A file that is one vector counts as a tensor too, unless it has no header or the request asks for sizes.
         guard let file = checkpoint.vector, file.isRaw || request.hasSizes else {
             return try TensorComparison(self, file: checkpoint, path: path)
         }

@@ -20,30 +20,34 @@ extension BenchmarkRequest {
     var asksForChoice: Bool { asksAboutGradient || networks.count > 1 }
     var asksAboutGradient: Bool { hasInput || maxError != nil }
 
-    /// The collectives with their codecs.
+    /// The collectives to measure, each with its codec if it has one.
     func sweptCollectives(for gradient: ExchangedGradient) throws(InputError) -> [SweptCollective] {
-        let wantsCodecs = codecs.isEmpty && collectives.isEmpty && asksAboutGradient
+        let usesDefaultCodecs = codecs.isEmpty && collectives.isEmpty && asksAboutGradient
         let defaults = Self.usualCodecs + (maxError == 0 ? [NonzerosCodec.facts.name] : [])
-        let named =
-            wantsCodecs
+        let competing =
+            usesDefaultCodecs
             ? try defaults.map { name throws(InputError) in try CodecConfiguration(parsing: name) } : codecs
-        if named.isEmpty, maxError != nil || codecTime != nil {
+        if competing.isEmpty, maxError != nil || codecTime != nil {
             throw InputError(at: maxError != nil ? "--max-error" : "--codec-time", "needs \(Setting.codec)")
         }
-        let routes = try named.map { codec throws(InputError) in try codec.usualRoute(shapes: gradient.shapes) }
+        // A route is the collective that carries a codec's messages.
+        let routes = try competing.map { codec throws(InputError) in try codec.usualRoute(shapes: gradient.shapes) }
         var selected: [SweptCollective]
         if !collectives.isEmpty {
             selected = try namedCollectives(codecs: routes.map(\.codec))
-        } else if !named.isEmpty {
+        } else if !competing.isEmpty {
             selected = [.allReduce(.multiServer)] + routes.map { .compressed($0.route, $0.codec) }
         } else {
             selected = ownCollectives.isEmpty ? usualCollectives : []
         }
-        let hasHalves = named.contains { gradient.halfFormat == nil ? $0.hasHalfFloats : gradient.isStored(as: $0) }
-        if asksForChoice, !hasHalves, let first = selected.firstIndex(where: \.isCompressedAllReduce) {
+        // A recommendation always considers 16-bit floats: in the gradient's own format, if it is stored in 16 bits.
+        let has16BitCodec = competing.contains {
+            gradient.halfFormat == nil ? $0.hasHalfFloats : gradient.isStored(as: $0)
+        }
+        if asksForChoice, !has16BitCodec, let first = selected.firstIndex(where: \.isCompressedAllReduce) {
             // bf16 cannot overflow, and stochastic rounding needs no error feedback.
-            let halves = try CodecConfiguration(parsing: "\(gradient.halfFormat ?? "bf16"):rounding=stochastic")
-            selected.insert(.compressed(.coded(.multiServer), halves), at: first)
+            let halfFloats = try CodecConfiguration(parsing: "\(gradient.halfFormat ?? "bf16"):rounding=stochastic")
+            selected.insert(.compressed(.coded(.multiServer), halfFloats), at: first)
         }
         return selected.distinct + ownCollectives.sorted { $0.key < $1.key }.map { .own(.init(name: $0, sum: $1)) }
     }
@@ -51,6 +55,8 @@ extension BenchmarkRequest {
     /// Whether the user has named this codec.
     func names(_ codec: CodecConfiguration) -> Bool { codecs.contains { $0.description == codec.description } }
 
+    /// By default all AllReduces compete, but `direct` only on the native clock. Over MPI, the ring competes with the
+    /// MPI library's own AllReduce, which needs exactly one worker in each process.
     private var usualCollectives: [SweptCollective] {
         guard let layout = processes else {
             return AllReduceAlgorithm.allCases.filter { clock == .native || $0 != .direct }.map { .allReduce($0) }

@@ -20,24 +20,22 @@ extension CollectivePlan: PlannedBenchmark {
         var result = BenchmarkResult()
         let sweeps = try sweeps(in: &harness) { result.timeline = $0 }
         let rows = sweeps.flatMap(\.self)
-        let cost = networks[0]
-        let isModel = request.clock.isModel
         let fits = sweeps.filter { request.fitsNetwork && ![.library, .barrier].contains($0[0].algorithm) }.map {
-            CollectiveFit(of: $0, ports: cost.ports, isOverMPI: request.clock == .mpi)
+            CollectiveFit(of: $0, ports: networks[0].ports, isOverMPI: request.clock == .mpi)
         }
         let contest = Contest(ofCollectives: rows)
         let choices = request.asksForChoice && harness.isComplete ? ExchangeChoices(rows) : nil
         result.answer = choices?.answer ?? contest.lines
         if choices == nil && harness.isComplete { result.extras = contest.extras }
         if let choices, !request.isDetailed {
-            let latency = isModel && cost.links == nil ? cost.latencySeconds : nil
+            let latency = request.clock.isModel && networks[0].links == nil ? networks[0].latencySeconds : nil
             result.tables = choices.text(
                 limit: ErrorLimit(request.maxError), latency: latency, isTimedHere: timesCodecs)
             result.extras = choices.extras(mayOmitCodecs: request.codecs.isEmpty)
         } else {
             result.tables = table(of: sweeps) + (choices?.nextSteps ?? "")
         }
-        result.notes += try notesOnLists(rows)
+        result.notes += try notesOnNonzeroLists(rows)
         if rows.contains(where: { $0.algorithm == .broadcast }) {
             result.tables += "broadcast sends the whole vector down a binomial tree\n"
         }
@@ -54,31 +52,39 @@ extension CollectivePlan: PlannedBenchmark {
             "\($0.algorithm.name) at \(Quantity.bytes($0.bytes)): measured times are too long, "
                 + "because the machine is too slow for the modelled delays"
         }
-        let network: JSONObject = [
-            "latencySeconds": cost.latencySeconds, "ports": cost.ports, "links": cost.links?.lines,
-            "secondsPerMegabyte": networks.count > 1 ? nil : cost.secondsPerMegabyte,
-        ]
-        result.body = [
-            "clock": request.clock.rawValue, "workers": workers,
-            "placement": request.comparesPlacements ? nil : placements[0],
-            "pingPongSeconds": pingPong,
-            "fits": request.fitsNetwork ? fits : nil, "cost": isModel ? network : nil,
-            "computeSeconds": isModel ? request.computeSeconds ?? 0 : nil, "straggler": request.straggler,
-            "input": request.hasInput ? gradient.numbers.name : nil, "choices": choices?.all,
-        ]
+        result.body = body(pingPong: pingPong, fits: fits, choices: choices)
         result.addDistances(of: harness.distanceLogs, rows: rows)
         result.seed = hasRandomDelays || collectives.contains { $0.codec != nil } ? request.seed ?? 1 : nil
         result.isReproducible = request.clock == .virtual && !timesCodecs
         return (contest.judging(rows), result)
     }
 
-    /// Measures the rows of each part. Only process 0 gets rows.
+    /// The keys of the JSON record that describe the whole benchmark.
+    private func body(pingPong: Double?, fits: [CollectiveFit], choices: ExchangeChoices?) -> JSONObject {
+        let cost = networks[0]
+        let isModel = request.clock.isModel
+        let network: JSONObject = [
+            "latencySeconds": cost.latencySeconds, "ports": cost.ports, "links": cost.links?.lines,
+            "secondsPerMegabyte": networks.count > 1 ? nil : cost.secondsPerMegabyte,
+        ]
+        return [
+            "clock": request.clock.rawValue, "workers": placements[0].workers.count,
+            "placement": request.comparesPlacements ? nil : placements[0],
+            "pingPongSeconds": pingPong,
+            "fits": request.fitsNetwork ? fits : nil, "cost": isModel ? network : nil,
+            "computeSeconds": isModel ? request.computeSeconds ?? 0 : nil, "straggler": request.straggler,
+            "input": request.hasInput ? gradient.numbers.name : nil, "choices": choices?.all,
+        ]
+    }
+
+    /// Measures each of `parts`, and returns its sweep: a row for each size. Only process 0 gets rows.
     private func sweeps(in harness: inout BenchHarness, timeline: (Timeline) -> Void) throws
         -> [[CollectiveRow]]
     {
         var parts = parts
         if request.clock == .native || request.clock == .wall {
-            // With one placement, the widest pair of all worker counts stands for the machine.
+            // A distance log records how long a cache line takes between the first and the last worker. With one
+            // placement, the log of the largest worker count serves all parts.
             let common = request.comparesPlacements ? nil : try harness.distanceLog(of: placements[0])
             for index in parts.indices where parts[index].sweep.workers > 1 {
                 let comparedPlacement = request.comparesPlacements ? parts[index].placement : nil
@@ -102,12 +108,13 @@ extension CollectivePlan: PlannedBenchmark {
     }
 
     /// A note if the gradient is so sparse that a plain list of its nonzeros is shorter than the messages of some codecs.
-    private func notesOnLists(_ rows: [CollectiveRow]) throws -> [String] {
+    private func notesOnNonzeroLists(_ rows: [CollectiveRow]) throws -> [String] {
         let coded = rows.filter { $0.exchange?.codec.omitsZeros == false }
         guard let bytes = coded.map(\.bytes).max(), bytes > 0 else { return [] }
         let listBytes = try gradient.numbers.listBytes(count: bytes / 4)
-        let longer = coded.filter {
-            $0.bytes == bytes && Double(bytes) / ($0.compressionRatio ?? .infinity) > Double(listBytes)
+        let longer = coded.filter { row in
+            let messageBytes = Double(bytes) / (row.compressionRatio ?? .infinity)
+            return row.bytes == bytes && messageBytes > Double(listBytes)
         }
         let names = longer.compactMap(\.algorithm.codec?.description).distinct
         guard listBytes < bytes, !names.isEmpty else { return [] }
@@ -121,7 +128,7 @@ extension CollectivePlan: PlannedBenchmark {
     private func watchedPlacement() throws -> Placement? {
         guard let layout = request.processes else {
             if request.clock != .virtual { return placements.last }
-            // Built-in codecs are charged only their processor time.
+            // Load disturbs only a codec that another thread runs. Built-in codecs are charged their processor time.
             return timesCodecs && request.codecs.contains(where: \.delegatesCoding) ? .unpinned(workers: 1) : nil
         }
         // Processes that share cores would count each other as load.
@@ -165,9 +172,10 @@ extension CollectivePlan: PlannedBenchmark {
         let team = try WorkerTeam(placement: request.place(workers: 2).placements[0])
         do {
             // Limit the total time, because on a busy machine each message can wait for a whole time slice.
+            let mostSeconds = min(0.2, (request.maxSeconds ?? .infinity) / 10)
             let round = try MailboxContest.roundTrip.measure(
                 bytes: 8, batches: 5, warmUps: 0, team: team, stop: stop,
-                deadline: monotonicNanoseconds(in: min(0.2, (request.maxSeconds ?? .infinity) / 10)))
+                deadline: monotonicNanoseconds(in: mostSeconds))
             return Samples(round.seconds).p50Seconds
         } catch is CancellationError { return nil }
     }

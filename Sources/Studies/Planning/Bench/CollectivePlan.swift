@@ -10,6 +10,9 @@ package import SwitchModel
 import Training
 
 /// What a benchmark of collectives measures.
+///
+/// A sweep times one collective at all sizes. An exchange either really runs, or is "priced": the switch model, which
+/// gives each message a latency and a transfer time, predicts its time.
 struct CollectivePlan {
     let collectives: [SweptCollective]
     /// The worker counts in ascending order.
@@ -21,6 +24,7 @@ struct CollectivePlan {
     /// The modelled networks, from the slowest to the fastest.
     let networks: [NetworkCost]
     let hasRandomDelays: Bool
+    /// A sweep for each worker count, collective, placement and network.
     private(set) var parts: [CollectivePart] = []
     private(set) var notes: [String] = []
 
@@ -32,14 +36,13 @@ struct CollectivePlan {
     let usualRounds: Int
     /// Whether the times include the real time of codecs.
     let timesCodecs: Bool
-    /// Whether the switch model predicts ("prices") the exchanges that it can, so that they need not run.
+    /// Whether all exchanges that can be priced are priced.
     private let isPriced: Bool
-    /// Whether AllReduces are priced as steps of training, because the question is about a gradient. The lists of
-    /// contestants and of bandwidths play no part, so that a row has the same time next to any other.
+    /// Whether AllReduces are priced as consecutive steps of training, because the user asks about a gradient. This
+    /// does not depend on the other contestants or bandwidths, so that adding one changes no other row's time.
     private var isBackToBack: Bool { isPriced && !hasRandomDelays && request.asksAboutGradient }
     private var rounds: Int { request.rounds(usual: usualRounds) }
-    /// The number of messages that one round of the benchmark sends on a modelled clock. `modelledSeconds` is the
-    /// duration of that round.
+    /// The messages and the duration of one round on a modelled clock, summed over the parts so far.
     private var messages = 0.0
     private var modelledSeconds = 0.0
 
@@ -58,13 +61,10 @@ struct CollectivePlan {
         self.request = request
         machine = try .ofThisMachine()
         gradient = try ExchangedGradient(request)
-        networks =
-            request.networks.isEmpty
-            ? [
-                try NetworkCost(
-                    latencySeconds: 50e-6, secondsPerMegabyte: Bandwidth(parsing: "10Gbps").secondsPerMegabyte)
-            ]
-            : request.networks.distinct.sorted { $0.secondsPerMegabyte > $1.secondsPerMegabyte }
+        let slowestFirst = request.networks.distinct.sorted { $0.secondsPerMegabyte > $1.secondsPerMegabyte }
+        let usualNetwork = try NetworkCost(
+            latencySeconds: 50e-6, secondsPerMegabyte: Bandwidth(parsing: "10Gbps").secondsPerMegabyte)
+        networks = slowestFirst.isEmpty ? [usualNetwork] : slowestFirst
         if networks.count > 1, request.fitsNetwork { throw InputError(at: "--fit", "needs one \(Setting.bandwidth)") }
         if networks.count > 1, Set(networks.compactMap(\.namedBandwidth)).count < networks.count {
             throw InputError(at: "networks", "need different bandwidths, and equal links within each")
@@ -91,20 +91,7 @@ struct CollectivePlan {
             throw InputError(
                 at: "\(Setting.seed)", "needs \(Setting.straggler) lognormal or exponential, or \(Setting.codec)")
         }
-
-        // On the virtual clock all workers share one thread, so their placement does not matter.
-        if request.clock == .native || request.clock == .wall { notes = placed.notes }
-        if let note = request.processes?.bindingNote { notes.append(note) }
-        if sizes.count < asked.count {
-            notes.append("with \(mostWorkers) workers " + BenchmarkRequest.note(onEndOf: sizes))
-        }
-        notes += request.notesOnTime(bytes: sizes[sizes.count - 1], contestants: contestants)
-        notes +=
-            gradient.notes + gradient.notes(onWorkers: workerCounts)
-            + networks[0].notes(workers: mostWorkers, servers: 0)
-        if gradient.numbers.isShared, mostWorkers > 1, collectives.contains(where: \.isCompressedAllReduce) {
-            notes.append("all workers have the same gradient; different ones can have much larger errors")
-        }
+        addGeneralNotes(placementNotes: placed.notes, askedSizes: asked, contestants: contestants)
         try addParts()
         let total = Double(rounds) * modelledSeconds
         if request.clock == .wall, total > Self.longestWait {
@@ -119,13 +106,30 @@ struct CollectivePlan {
         }
     }
 
+    private mutating func addGeneralNotes(placementNotes: [String], askedSizes: [Int], contestants: Int) {
+        let mostWorkers = placements[0].workers.count
+        // On the virtual clock all workers share one thread, so their placement does not matter.
+        if request.clock == .native || request.clock == .wall { notes = placementNotes }
+        if let note = request.processes?.bindingNote { notes.append(note) }
+        let hasDroppedSizes = sizes.count < askedSizes.count
+        if hasDroppedSizes { notes.append("with \(mostWorkers) workers " + BenchmarkRequest.note(onEndOf: sizes)) }
+        notes += request.notesOnTime(bytes: sizes[sizes.count - 1], contestants: contestants)
+        notes +=
+            gradient.notes + gradient.notes(onWorkers: workerCounts)
+            + networks[0].notes(workers: mostWorkers, servers: 0)
+        if gradient.numbers.isShared, mostWorkers > 1, collectives.contains(where: \.isCompressedAllReduce) {
+            notes.append("all workers have the same gradient; different ones can have much larger errors")
+        }
+    }
+
     /// The size of a file's gradient, or the sizes of the request.
     private static func askedSizes(
         _ request: BenchmarkRequest, _ collectives: [SweptCollective], _ gradient: ExchangedGradient
     ) throws(InputError) -> [Int] {
         if let count = gradient.numbers.recordedCount { return [4 * count] }
-        // All graphs, or all bandwidths, at all sizes would take minutes.
-        guard request.asksForChoice || collectives.contains(where: \.standsForAllGraphs) else {
+        // All gossip graphs, or all bandwidths, at all sizes would take minutes.
+        let defaultsToOneSize = request.asksForChoice || collectives.contains(where: \.standsForAllGraphs)
+        guard defaultsToOneSize else {
             return try request.sweptSizes(largest: request.clock == .mpi ? 4 << 20 : 64 << 20)
         }
         if request.asksForChoice, let size = request.smallestBytes ?? request.largestBytes {
@@ -136,7 +140,7 @@ struct CollectivePlan {
     }
 
     /// The worker counts in ascending order. By default, there is a worker for each input file if there are several, as
-    /// many workers as fit over MPI, and 8 on the virtual clock. Otherwise the default is nil.
+    /// many workers as fit over MPI, and 8 on the virtual clock. Otherwise nil: the placement decides.
     private static func workerCounts(
         _ request: BenchmarkRequest, _ collectives: [SweptCollective], _ network: NetworkCost, files: Int
     ) throws(InputError) -> [Int]? {
@@ -147,6 +151,7 @@ struct CollectivePlan {
             return [max(WorkerCount.usual, (network.links?.namedRanks.max() ?? 0) + 1)]
         }
         guard let layout = request.processes else { return counts }
+        // The ranks that are not workers. Their number does not depend on the worker count, so any count will do.
         let servers = collectives.map { $0.ranks(workers: 2) - 2 }.max() ?? 0
         let chosenCounts = counts ?? [max(1, layout.capacity - servers)]
         if let workers = chosenCounts.last, workers + servers > layout.capacity {
@@ -161,12 +166,14 @@ struct CollectivePlan {
         return chosenCounts
     }
 
-    /// The sizes that fit into the memory budget. The first size is always kept. A rank needs up to four vectors.
+    /// The sizes that fit into the memory budget. The first size is always kept.
     private static func affordable(_ sizes: [Int], workers: Int, _ request: BenchmarkRequest) -> [Int] {
         // With several processes, ignore the free memory, because all of them must choose the same sizes.
         let free = request.processes == nil ? request.freeBytes : request.memoryLimitBytes
-        let budget = min(mostBytes, (free ?? .max) / 5) / min(workers, request.processes?.ranksPerProcess ?? .max)
-        return sizes.filter { $0 == sizes[0] || $0 <= budget }
+        // A rank needs up to four vectors, so one vector of each rank may take a fifth of the free memory.
+        let bytesOfAllRanks = min(mostBytes, (free ?? .max) / 5)
+        let bytesPerVector = bytesOfAllRanks / min(workers, request.processes?.ranksPerProcess ?? .max)
+        return sizes.filter { $0 == sizes[0] || $0 <= bytesPerVector }
     }
 
     /// The straggler model. Throws if it has no computation to slow down.
@@ -185,8 +192,8 @@ struct CollectivePlan {
     /// The AllReduces that a codec must beat: the fastest on each modelled network, or all that may be the fastest.
     /// There are none if the user only asks for the times of named collectives.
     private func baselines(workers: Int) throws(InputError) -> [SweptCollective] {
-        guard collectives.contains(where: \.isCompressedAllReduce), request.collectives.isEmpty || request.asksForChoice
-        else { return [] }
+        let asksOnlyForTimes = !request.collectives.isEmpty && !request.asksForChoice
+        guard collectives.contains(where: \.isCompressedAllReduce), !asksOnlyForTimes else { return [] }
         guard request.clock.isModel else {
             let usual: [AllReduceAlgorithm] = [.direct, .ring, .halvingDoubling, .recursiveDoubling]
             return usual.filter { request.clock == .native || $0 != .direct }.map { .allReduce($0) }
@@ -197,16 +204,16 @@ struct CollectivePlan {
                 PlainExchange.fastest(workers: workers, floats: $0 / 4, over: network, computing: computing).name
             }
         }
-        // Slow workers can change the order.
+        // Slow workers can change which AllReduce is the fastest, so with stragglers all of them compete.
         let names = PlainExchange.all(workers: workers, over: networks[0]).map(\.name)
             .filter { request.straggler != nil || fastest.contains($0) }
         return try SweptCollective.all(named: names, codecs: [], at: "\(Setting.algorithm)")
     }
 
-    /// Gives a codec whose messages can be added the fastest plain AllReduce, unless the user has named both.
+    /// Moves a summable codec to the fastest plain AllReduce, unless the user has named the codec and its collective.
     ///
-    /// These codecs are the sums in 16 bits and `low-rank`. A real clock cannot price routes, so there they get
-    /// `halving-doubling`.
+    /// A codec is summable if its messages can be added: the sums in 16 bits, and `low-rank`. Without a modelled
+    /// network there are no predicted times, so it gets `halving-doubling`.
     private func routed(_ collective: SweptCollective, workers: Int, over network: NetworkCost) throws(InputError)
         -> SweptCollective
     {
@@ -248,28 +255,30 @@ struct CollectivePlan {
         throws(InputError)
     {
         let mayBePriced = request.clock == .virtual && request.timelineEvents == 0 && ExchangePricing.suits(contestant)
-        let shared = ExchangePricing()
-        let place = "\(Setting.algorithm)"
+        let sharedPricing = ExchangePricing()
+        let option = "\(Setting.algorithm)"
+        let sizeSource = gradient.paths.first ?? "-e"
         let freeBytes = request.freeBytes ?? .max
         for network in networks {
             let collective = try routed(contestant, workers: workers, over: network)
-            let placement = try self.place(ranks: collective.ranks(workers: workers), by: rule)
+            let placement = try place(ranks: collective.ranks(workers: workers), by: rule)
             if let placement { addNotes(on: placement, workers: workers) }
             var sweep = try sweep(of: collective, workers: workers, on: placement, over: network)
-            // The memory depends on the graph. Codecs are made only after its check.
-            if collective.codec == nil { try sweep.prepare(at: place) }
+            // `prepare` builds the gossip graph, on which the memory depends. It also allocates the codec, so a sweep
+            // with a codec is prepared only after a first check of the memory.
+            if collective.codec == nil { try sweep.prepare(at: option) }
             let isTooLarge = sweep.memoryBytes > min(Self.mostBytesToRun, freeBytes)
-            let pricing = mayBePriced && (isPriced || isTooLarge) ? shared : nil
+            let pricing = mayBePriced && (isPriced || isTooLarge) ? sharedPricing : nil
             let memory = pricing?.memoryBytes(of: sweep) ?? sweep.memoryBytes
             if let codec = collective.codec, !request.names(codec), request.processes == nil, memory > freeBytes {
                 return notes.append("left out \(codec), which needs about \(Quantity.bytes(memory)) of memory")
             }
             let largest = sweep.sizes.max() ?? 0
-            try request.requireMemory(memory, within: freeBytes, at: largest, for: gradient.paths.first ?? "-e")
+            try request.requireMemory(memory, within: freeBytes, at: largest, for: sizeSource)
             if collective.codec != nil {
-                try sweep.prepare(at: place)
-                let prepared = pricing == nil ? sweep.memoryBytes : memory
-                try request.requireMemory(prepared, within: freeBytes, at: largest, for: gradient.paths.first ?? "-e")
+                try sweep.prepare(at: option)
+                let preparedMemory = pricing == nil ? sweep.memoryBytes : memory
+                try request.requireMemory(preparedMemory, within: freeBytes, at: largest, for: sizeSource)
             }
             if pricing != nil && !isPriced {
                 notes.append("the largest vectors are not sent: the switch model gives their exact times")
@@ -277,7 +286,7 @@ struct CollectivePlan {
             notes += pricing?.notes(on: sweep) ?? []
             var predicted: [Double]?
             if request.clock.isModel {
-                predicted = try model(&sweep, Self.straggler(request, workers: workers), over: network)
+                predicted = try planAndPredict(&sweep, Self.straggler(request, workers: workers), over: network)
             } else {
                 planIterations(of: &sweep, among: contestants)
             }
@@ -330,6 +339,7 @@ struct CollectivePlan {
         sweep.sendsInputAsStored = clock.isModel && collective.codec.map(gradient.isStored) == true
         sweep.codecTime = sweep.sendsInputAsStored ? CodecTime.none : request.codecTime ?? .measured
         sweep.isBackToBack = isBackToBack && collective.isAllReduce
+        // A hierarchical AllReduce needs its groups, whether or not it carries a codec.
         var plain = collective
         if case .compressed(let route, _) = collective {
             plain = try SweptCollective(withoutCodec: route, at: route.name)
@@ -361,20 +371,22 @@ struct CollectivePlan {
             return try Hierarchy(groups: links.groups(workers: workers), at: place)
         }
         let perProcess = request.processes?.ranksPerProcess ?? 1
-        let count = groups ?? (perProcess > 1 && workers.isMultiple(of: perProcess) ? workers / perProcess : nil)
-        let real = request.clock == .native ? placement : nil
-        return try Hierarchy(groups: count, following: (real ?? .unpinned(workers: workers)).workers, at: place)
+        let fillsProcesses = perProcess > 1 && workers.isMultiple(of: perProcess)
+        let count = groups ?? (fillsProcesses ? workers / perProcess : nil)
+        let followed = (request.clock == .native ? placement : nil) ?? Placement.unpinned(workers: workers)
+        return try Hierarchy(groups: count, following: followed.workers, at: place)
     }
 
     /// Sets the iterations of a sweep on a modelled clock, and returns the predicted median time of each size.
-    private mutating func model(_ sweep: inout CollectiveSweep, _ straggler: Straggler, over network: NetworkCost)
-        throws(InputError) -> [Double]
-    {
+    private mutating func planAndPredict(
+        _ sweep: inout CollectiveSweep, _ straggler: Straggler, over network: NetworkCost
+    ) throws(InputError) -> [Double] {
         let cost = network.placingServers(after: sweep.workers)
         try requireFeasible(messages: Double(sweep.messageCount * sizes.count))
-        let first = sizes.map { sweep.predictedSeconds(over: cost, bytes: $0, steps: 0..<1)[0] }
-        try requireFinite(first)
-        sweep.iterations = first.map { modelledIterations(sweep, predicted: $0, straggler) }
+        let firstStepSeconds = sizes.map { sweep.predictedSeconds(over: cost, bytes: $0, steps: 0..<1)[0] }
+        try requireFinite(firstStepSeconds)
+        sweep.iterations = firstStepSeconds.map { modelledIterations(sweep, predicted: $0, straggler) }
+        // Each size has up to 2 untimed iterations: a warm-up and the verification run.
         messages += sweep.iterations.reduce(0) { $0 + Double($1 + 2) * Double(sweep.messageCount) }
         try requireFeasible(messages: messages)
         var predicted: [Double] = []
@@ -382,7 +394,7 @@ struct CollectivePlan {
             let timed = sweep.steps(size: i)
             // Count the verification run as one more iteration. This overestimates its time, because its workers do not
             // compute.
-            if request.checksResults { modelledSeconds += first[i] }
+            if request.checksResults { modelledSeconds += firstStepSeconds[i] }
             let start = timed.lowerBound - UInt64(sweep.warmups)
             let seconds = sweep.predictedSeconds(over: cost, bytes: sizes[i], steps: start..<timed.upperBound)
             modelledSeconds += seconds.reduce(0, +)
@@ -417,14 +429,14 @@ struct CollectivePlan {
 
     /// Throws if a time exceeds 1e300 seconds. Below this limit, sums of times and times in microseconds stay finite.
     private func requireFinite(_ seconds: [Double]) throws(InputError) {
-        guard let last = seconds.max(), !(last <= 1e300) else { return }
+        guard let longest = seconds.max(), !(longest <= 1e300) else { return }
         throw InputError(
             at: "--latency", found: "times beyond 1e300 seconds", expected: "smaller messages or times")
     }
 }
 
 extension NetworkCost {
-    /// The bandwidth of a port in bits per second.
+    /// The bandwidth of a port in bits per second. A megabyte has 8e6 bits.
     package var bitsPerSecond: Double { 8e6 / secondsPerMegabyte }
     /// The bandwidth by which an answer names the network; nil if its links differ or take no time.
     fileprivate var namedBandwidth: Double? { links == nil && bitsPerSecond.isFinite ? bitsPerSecond : nil }

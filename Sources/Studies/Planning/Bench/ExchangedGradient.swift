@@ -44,13 +44,14 @@ struct ExchangedGradient {
     /// `fp16` or `bf16`, if the gradient is stored in that format.
     private(set) var halfFormat: String?
 
-    /// Mixed precision keeps a few tensors in float32, so this share of the elements decides the format.
-    private static let leastShareOfHalves = 0.95
+    /// The share of the elements that must have a 16-bit format. Mixed precision keeps a few tensors in float32.
+    private static let leastShareIn16Bits = 0.95
 
     init(_ request: BenchmarkRequest) throws(InputError) {
-        if let found = try request.inputWithoutFile() {
-            if found.isShared { try request.refuseSizes(besides: found.name) }
-            numbers = found
+        if let input = try request.inputWithoutFile() {
+            // Only random numbers can have any size.
+            if input.isShared { try request.refuseSizes(besides: input.name) }
+            numbers = input
             return
         }
         let names = request.inputNames.flatMap(Self.files)
@@ -58,6 +59,7 @@ struct ExchangedGradient {
         try request.refuseSizes(besides: file.name)
         let (tensors, skipped) = try file.floats(matching: request.tensors)
         let count = tensors.reduce(0) { $0 + $1.count }
+        // Require room for two copies of the gradient, at 4 bytes per float.
         try request.requireMemory(count.multiplied(by: 8), at: 4 * count, for: file.name)
         shapes = tensors.map(\.shape)
         paths = file.paths
@@ -65,7 +67,7 @@ struct ExchangedGradient {
         fileCount = names.count
         for (type, codec) in [("F16", "fp16"), ("BF16", "bf16")] {
             let stored = tensors.filter { $0.type == TensorType(type) }.reduce(0) { $0 + $1.count }
-            if Double(stored) >= Self.leastShareOfHalves * Double(count) { halfFormat = codec }
+            if Double(stored) >= Self.leastShareIn16Bits * Double(count) { halfFormat = codec }
         }
         guard names.count > 1 else {
             let (values, isZero) = try file.joined(tensors)
@@ -75,6 +77,7 @@ struct ExchangedGradient {
             numbers = .recorded(values, path: names[0])
             return
         }
+        // Each worker has a file. Check the shapes of all files now, but read their values only on demand.
         for name in names {
             if name == "-" { throw InputError(at: "--input", "needs a file for each worker, not standard input") }
             let other = try Checkpoint(name)

@@ -15,7 +15,7 @@ struct MailboxPlan: PlannedBenchmark {
     private let placements: [Placement]
 
     /// The placement, unless several are compared.
-    private var single: Placement? { request.comparesPlacements ? nil : placements[0] }
+    private var onlyPlacement: Placement? { request.comparesPlacements ? nil : placements[0] }
 
     init(_ request: BenchmarkRequest) throws(InputError) {
         self.request = request
@@ -28,7 +28,7 @@ struct MailboxPlan: PlannedBenchmark {
         try request.requireMemory(memory.max() ?? 0, at: largest)
         (placements, notes) = try request.place(workers: 2)
         if sizes.count < asked.count { notes.append(BenchmarkRequest.note(onEndOf: sizes)) }
-        // A batch has many messages, whatever their size.
+        // A batch has many messages, whatever their size. So estimate its time as that of at least 1 MiB.
         notes += request.notesOnTime(bytes: max(largest, 1 << 20), contestants: contestants)
     }
 
@@ -47,20 +47,20 @@ struct MailboxPlan: PlannedBenchmark {
         let rows = try rows(in: &harness)
         var result = BenchmarkResult()
         result.tables = "median time of a message, round trip or update between two workers:\n"
-        if let single {
-            result.tables += MailboxOutline(rows).text + single.distanceLine(in: harness)
+        if let onlyPlacement {
+            result.tables += MailboxOutline(rows).text + onlyPlacement.distanceLine(in: harness)
         } else {
             result.tables +=
                 DistanceOutline(entries: rows.compactMap(\.entry)).text + DistanceOutline.legend(placements)
         }
         if request.isDetailed {
             var fields = MailboxRow.fields(mailboxes)
-            if single == nil { fields.insert(MailboxRow.distanceField, at: 1) }
+            if onlyPlacement == nil { fields.insert(MailboxRow.distanceField, at: 1) }
             result.tables += "\n" + RowTable(fields).rendered(rows)
         } else {
             result.tables += "--details shows all sizes, percentiles and message rates\n"
         }
-        result.body = ["placement": single]
+        result.body = ["placement": onlyPlacement]
         result.addDistances(of: harness.distanceLogs, rows: rows)
         return (rows, result)
     }
@@ -77,9 +77,11 @@ struct MailboxPlan: PlannedBenchmark {
                 sizes.map { (placement: placement, log: log, mailbox: mailbox, bytes: $0) }
             }
         }
+        // All rounds of all cases share half of the time limit.
         let secondsEach = (request.maxSeconds ?? .infinity) / Double(2 * rounds * cases.count)
-        func round(_ round: Int, of index: Int) throws -> MailboxRound {
+        func measureRound(_ round: Int, ofCase index: Int) throws -> MailboxRound {
             let benchCase = cases[index]
+            // `span` has the times of a cache line between the two cores, before and after the round.
             var (times, span) = try benchCase.log.timing {
                 try benchCase.mailbox.measure(
                     bytes: benchCase.bytes, batches: request.iterations ?? max(4, 20 / rounds),
@@ -87,18 +89,19 @@ struct MailboxPlan: PlannedBenchmark {
                     stop: stop, deadline: monotonicNanoseconds(in: secondsEach))
             }
             times.span = span
+            // A test can replace the measured times here.
             times.seconds = machine.seconds(
                 times.seconds, of: benchCase.mailbox.name, bytes: benchCase.bytes, round: round)
             return times
         }
         let roundsByCase = try harness.measure(
             Array(cases.indices), on: placements.last, label: { cases[$0].mailbox.name },
-            { index, number in try round(number, of: index) })
+            { index, round in try measureRound(round, ofCase: index) })
         return zip(cases, roundsByCase).compactMap { benchCase, times in
             if times.isEmpty { return nil }
             var row = MailboxRow(
                 benchCase.mailbox, bytes: benchCase.bytes, times, in: benchCase.log, isChecked: request.checksResults)
-            row.compared = single == nil ? benchCase.placement : nil
+            row.compared = onlyPlacement == nil ? benchCase.placement : nil
             return row
         }
     }

@@ -19,7 +19,7 @@ struct TensorComparison: PlannedBenchmark {
     /// The names of the selected tensors that codecs cannot encode.
     private let skipped: [String]
     /// The number of elements of the largest tensor.
-    private let largest: Int
+    private let largestCount: Int
     private let placement: Placement
 
     var inputPaths: [String] { file.paths }
@@ -32,7 +32,7 @@ struct TensorComparison: PlannedBenchmark {
         self.path = path
         (tensors, skipped) = try file.floats(matching: request.tensors)
         let largest = tensors.max { $0.count < $1.count }!
-        self.largest = largest.count
+        largestCount = largest.count
         var memory = MemoryEstimate()
         memory.add(plan.memory.bytes(forFloats: largest.count))
         try memory.requireFit(
@@ -103,7 +103,7 @@ struct TensorComparison: PlannedBenchmark {
         func hasTime() -> Bool { harness.isComplete && !(harness.isOverdue && plan.request.maxSeconds != nil) }
         let count = tensors.reduce(0) { $0 + $1.count }
         func fits(_ bytes: Int) -> Bool { bytes <= (plan.request.freeBytes ?? .max) }
-        guard hasTime(), fits((count + largest).multiplied(by: 4)) else { return }
+        guard hasTime(), fits((count + largestCount).multiplied(by: MemoryLayout<Float>.size)) else { return }
         let gradient = CodecInput.recorded(try file.joined(tensors).values, path: path)
         for index in totals.indices where hasTime() {
             harness.progress("errors in training", Double(index) / Double(totals.count))
@@ -133,21 +133,21 @@ struct TensorComparison: PlannedBenchmark {
     }
 
     /// Measures every codec on every tensor. If any codec refuses a tensor, that tensor is dropped for all codecs, so
-    /// that the totals stay comparable. Throws if this leaves no tensor.
+    /// that the totals stay comparable. Throws if this leaves no tensor. The rows are by codec, then by tensor.
     private func rows(on team: WorkerTeam, _ harness: inout BenchHarness) throws -> (
         rows: [[CodecRow]], unusable: [String]
     ) {
-        let bench = try CodecBench(count: largest, team: team)
+        let bench = try CodecBench(count: largestCount, team: team)
         let counts = tensors.map(\.count)
-        let efforts = file.vector != nil ? [CodecEffort(vectorOf: largest)] : CodecEffort.ofTensors(counts)
+        let efforts = file.vector != nil ? [CodecEffort(vectorOf: largestCount)] : CodecEffort.ofTensors(counts)
         let totalElements = Double(counts.reduce(0, +))
         func sweep(_ codec: CodecConfiguration, tensor index: Int) -> CodecSweep {
             plan.sweep(
                 codec, shape: tensors[index].shape, usual: efforts[index], share: Double(counts[index]) / totalElements)
         }
-        var measured: [Int] = []
+        var measuredTensors: [Int] = []
         var doneElements = 0
-        // Progress goes by tensors, not by the codecs of one tensor.
+        // Report the progress once per tensor, and silence the harness, which would report each codec.
         let progress = harness.progress
         harness.progress = { _, _ in }
         defer { harness.progress = progress }
@@ -166,23 +166,25 @@ struct TensorComparison: PlannedBenchmark {
                 let outcomes = try bench.run(sweeps, in: &harness) { configuration, body in
                     try configuration.explainingRefusal(at: source.place(of: tensor.name), body)
                 }.compactMap(\.self)
+                // An outcome is missing after a stop request.
                 guard outcomes.count == sweeps.count else { break }
                 for (k, outcome) in outcomes.enumerated() { rows[k].append(CodecRow(outcome: outcome, tensor: tensor)) }
-                measured.append(index)
+                measuredTensors.append(index)
             } catch let refusal as CodecConfiguration.Refusal { faults.append((tensor.name, refusal.error)) }
         }
         if faults.count == tensors.count { throw faults[0].error }
+        // Add rounds for the codecs whose times are too noisy to decide the answer.
         func undecided() -> [Int] {
             let choices = CodecChoices(rows.map(CodecTotal.init), largestError: plan.request.maxError)
             let undecidedCodecs = rows.indices.filter { choices.isUndecided(plan.configurations[$0]) }
             return Set(undecidedCodecs + (plan.request.isDetailed ? contest(rows).undecided : [])).sorted()
         }
         try harness.measureFurther(undecided) { codecs, _ in
-            for (place, index) in measured.enumerated() {
+            for (position, index) in measuredTensors.enumerated() {
                 _ = try bench.load(tensors[index], from: file.file(of: tensors[index]))
                 for codec in codecs {
                     try bench.addRound(
-                        of: sweep(plan.configurations[codec], tensor: index), to: &rows[codec][place].outcome,
+                        of: sweep(plan.configurations[codec], tensor: index), to: &rows[codec][position].outcome,
                         in: harness)
                 }
             }

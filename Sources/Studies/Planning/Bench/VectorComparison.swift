@@ -20,16 +20,17 @@ struct VectorComparison: PlannedBenchmark {
 
     init(_ plan: CodecPlan, input: CodecInput) throws(InputError) {
         let request = plan.request
-        let recorded = input.recordedCount.flatMap { request.hasSizes ? nil : 4 * $0 }
+        // Numbers from the user keep their own size, unless the request has sizes.
+        let inputBytes = input.recordedCount.flatMap { request.hasSizes ? nil : 4 * $0 }
         // By default, measure only one size. That is enough to choose a codec, and takes a tenth of the time.
         let isSweep = request.hasSizes || request.isExhaustive
         let usual: (smallest: Int, largest: Int) = isSweep ? (1 << 10, 64 << 20) : (4 << 20, 4 << 20)
-        let asked = try request.sweptSizes(smallest: recorded ?? usual.smallest, largest: recorded ?? usual.largest)
-        // If time is short, a smaller size takes the place of the single default.
-        let isSingle = !isSweep && recorded == nil
-        let candidates = isSingle ? [256, 64, 16, 4].map { asked[0] / $0 } + asked : asked
+        let asked = try request.sweptSizes(smallest: inputBytes ?? usual.smallest, largest: inputBytes ?? usual.largest)
+        // If time is short, the largest fraction of the single default size that fits takes its place.
+        let isSingleDefault = !isSweep && inputBytes == nil
+        let candidates = isSingleDefault ? [256, 64, 16, 4].map { asked[0] / $0 } + asked : asked
         let fitting = request.sizesInTime(candidates, contestants: plan.configurations.count)
-        let sizes = isSingle ? Array(fitting.suffix(1)) : fitting
+        let sizes = isSingleDefault ? Array(fitting.suffix(1)) : fitting
         let largest = sizes.last ?? 0
         guard largest / 4 <= UInt32.max else {
             throw InputError(
@@ -133,7 +134,8 @@ struct VectorComparison: PlannedBenchmark {
         var outcomes = try bench.run(sweeps, of: input, in: &harness) { configuration, body in
             if let fault = try configuration.refusal(at: input.name, body) { throw fault }
         }
-        // The answer is about the largest size. Only --details also names the fastest codec of each size.
+        // The measurements that are too noisy to decide the answer get further rounds. The answer is about the largest
+        // size. Only --details also names the fastest codec of each size.
         func undecided() -> [Int] {
             let all = outcomes.compactMap(\.self)
             let ofLargestSize = all.indices.suffix(plan.configurations.count)
@@ -149,8 +151,10 @@ struct VectorComparison: PlannedBenchmark {
                 outcomes[index] = outcome
             }
         }
-        let count = plan.configurations.count
-        return (0..<count).flatMap { codec in sizes.indices.compactMap { outcomes[$0 * count + codec] } }
-            .map { CodecRow(outcome: $0, tensor: nil) }
+        let codecCount = plan.configurations.count
+        let byCodec = (0..<codecCount).flatMap { codec in
+            sizes.indices.compactMap { size in outcomes[size * codecCount + codec] }
+        }
+        return byCodec.map { CodecRow(outcome: $0, tensor: nil) }
     }
 }

@@ -38,6 +38,7 @@ struct SurveyParts {
         "bf16", "fp8", "quantize:bits=8", "quantize:bits=4", "eden:bits=2", "sign", "top-k:fraction=0.01",
     ]
 
+    /// With less time, the study of a neural network could not tune its step sizes, so it is a quick study instead.
     private static let leastSecondsOfNetwork = 20.0
 
     private let request: SurveyRequest
@@ -76,9 +77,10 @@ struct SurveyParts {
     private func training(within seconds: Double, round: Int) throws -> Job {
         let counts = WorkerCount.doubling(upTo: workers)
         let budget = workers > 1 ? rounded(seconds, atLeast: 1e-3) : nil
-        // A round has three runs per worker count. Its control runs and fewest repeats take as long as twelve more runs.
-        // The divisor is twice that total, which leaves half of the time for evaluations.
-        let limit = rounded(seconds / Double(6 * counts.count + 24))
+        // A round has three runs per worker count. Its control runs and fewest repeats take as long as twelve more.
+        let runCount = 3 * counts.count + 12
+        // The time limit of a run leaves half of the time for evaluations.
+        let limit = rounded(seconds / Double(2 * runCount))
         var study = StalenessRequest(request.data)
         study.data.seed = UInt64(round + 1)
         study.data.isLinear = study.data.hidden == nil
@@ -90,6 +92,7 @@ struct SurveyParts {
         study.options.maxSeconds = limit.seconds
         study.now = request.now
 
+        // The same settings as options of the command. An option without a value has an empty text.
         var options = request.dataOptions
         if study.data.isLinear && study.data.path == nil { options[Setting.hidden.name] = "none" }
         options[Setting.algorithm.name] = SurveyFacts.algorithms.joined(separator: ",")
@@ -106,7 +109,7 @@ struct SurveyParts {
         }
     }
 
-    /// The README's study. With less than `leastSecondsOfNetwork`, it would leave its configurations untuned.
+    /// The README's study: a neural network on the bundled data.
     private func network(within seconds: Double) -> Job {
         let budget = rounded(seconds, atLeast: 1e-3)
         let counts = WorkerCount.doubling(upTo: workers)
@@ -153,6 +156,7 @@ struct SurveyParts {
         return job(bench, words, workers: workers, within: seconds)
     }
 
+    /// Completes a benchmark and its command with the settings that collectives and codecs share.
     private func job(_ bench: BenchmarkRequest, _ words: [String], workers: Int, within seconds: Double) -> Job {
         let limit = rounded(seconds)
         var bench = bench

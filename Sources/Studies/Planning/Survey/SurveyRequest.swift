@@ -28,7 +28,7 @@ public struct SurveyRequest: Sendable {
     package var dataOptions: [String: String] = [:]
     /// The names of the options that take no value.
     package var flags: Set<String> = ["with-train"]
-    /// See `VariantRequest.now`.
+    /// The clock of the budget. Tests supply their own.
     package var now: BudgetClock = realClock
 
     /// The share of the budget that is left for the record and the page.
@@ -45,7 +45,7 @@ public struct SurveyRequest: Sendable {
         return RunEnvironment(seed: nil, commandLine: ["relaxed", "survey"] + shareableWords(options))
     }
 
-    /// The words for `options` and the data, with a placeholder for each value that a record must not show.
+    /// The words for `options` and the data, with a placeholder for each value that may be private, such as a path.
     func shareableWords(_ options: [String: String]) -> [String] {
         let placeholder = "PRIVATE"
         let words = options.sorted { $0.key < $1.key }.map { name, value in
@@ -84,8 +84,9 @@ public struct SurveyRequest: Sendable {
         let start = now()
         func elapsed() -> Double { now() - start }
         var shown: Set<Note> = []
+        // Before each part and by worker: the share of the time in which other programs took the worker's core.
         var probes: [[Double]] = []
-        func completed(warnings: [String] = []) -> SurveyRecord {
+        func recordSoFar(warnings: [String] = []) -> SurveyRecord {
             var snapshot = record
             snapshot.facts.seconds = elapsed()
             let load = MachineLoad(probes: probes)
@@ -112,20 +113,22 @@ public struct SurveyRequest: Sendable {
                     let command = (["relaxed"] + job.words.map(\.shellWord)).joined(separator: " ")
                     try record.add(
                         Array(json.utf8), of: .init(name: part.name, command: command, seconds: elapsed() - roundStart))
-                    save(completed(warnings: ["the survey got no further than the part \(part.name)"]))
+                    save(recordSoFar(warnings: ["the survey got no further than the part \(part.name)"]))
                 } catch let error as InputError where index == 0 && round == 0 {
+                    // The first part reads the data. If they are unusable, the whole survey fails.
                     throw error
                 } catch {
+                    // The error may quote the user's data. Then the user sees it, but the record does not hold it.
                     let missing = "the part \(part.name) is missing"
                     if part.readsData { noted(Note(warning: "\(missing): \(error)")) }
                     record.warnings.append(part.readsData ? missing : "\(missing): \(error)")
                     break
                 }
                 if stop.isRequested { record.warnings.append("the part \(part.name) was interrupted") }
-                // Stop if another round of the same length would exceed the part's time.
+                // Another round of the same length would end at elapsed + (elapsed - roundStart).
                 if stop.isRequested || 2 * elapsed() - roundStart > partStart + seconds { break }
             }
         }
-        return completed()
+        return recordSoFar()
     }
 }

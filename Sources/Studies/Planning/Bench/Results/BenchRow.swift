@@ -17,12 +17,14 @@ extension BenchRow {
 }
 
 /// A result line of a benchmark that can compare placements of its workers (`--placement distances`).
+/// The distance of two cores is the time that a cache line takes between them. The host of a virtual machine can change
+/// it during a benchmark. The usual distance is the one at which most rounds ran.
 protocol PlacedBenchRow: BenchRow {
     /// The cores on which the ranks ran; nil unless distances are compared.
     var compared: Placement? { get }
     /// The median time while the cores had another distance than usual; nil if they never had.
     var otherDistanceSeconds: Double? { get }
-    /// See `DistanceLog.Sorted`.
+    /// Whether the times are from the usual distance, so that they can be compared with other rows.
     var isComparable: Bool { get }
 }
 
@@ -51,7 +53,7 @@ extension Judged: BenchRow where Row: BenchRow {
 }
 
 extension Contest {
-    /// `rows` has the result of each entry.
+    /// Pairs each row with its standing. `rows` must be in the order of the contest's entries.
     func judging<Row>(_ rows: [Row]) -> [Judged<Row>] { zip(rows, standings).map(Judged.init) }
 }
 

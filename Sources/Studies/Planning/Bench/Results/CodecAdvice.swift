@@ -13,7 +13,7 @@ package enum AdamAdvice {
 }
 
 extension CodecTime {
-    /// The option with which training takes this time. Three digits are more than a measured time has.
+    /// The option that gives training this codec time. Three digits suffice, because a measured time is less precise.
     package var option: String {
         guard case .perMegabyte(let seconds) = self else { return "\(Setting.codecTime) \(self)" }
         return "\(Setting.codecTime) \(Quantity.typedSeconds(seconds, digits: 3))"

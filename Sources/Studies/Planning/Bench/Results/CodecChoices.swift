@@ -8,11 +8,13 @@ import Platform
 import Reporting
 import Training
 
-/// For each bandwidth and algorithm, the codec to deliver the input with: see `Recommendation`.
+/// For each bandwidth and algorithm, the best codec to send the input with. Of the codecs within the error limit, that
+/// is the most accurate one among those that are nearly the fastest.
 struct CodecChoices {
     struct Choice: JSONRecord {
         let bitsPerSecond: Double
         let algorithm: String
+        /// The limit on a codec's relative squared error.
         let largestError: Double
         /// The time to send the input without a codec.
         let plainSeconds: Double
@@ -20,14 +22,14 @@ struct CodecChoices {
         let best: (codec: String, seconds: Double)?
         /// The error of that codec; 0 without one.
         let error: Double
-        /// See `Recommendation.fasterExcluded`.
+        /// A codec that is clearly faster, but above the error limit.
         let fasterExcluded: (codec: String, seconds: Double)?
         /// How the choice stands against the alternatives.
         let place: Contest.Place
         /// The codecs whose standing noise leaves open.
         let undecided: [String]
-        /// The bytes of floats per second, for encoding and decoding together, from which the codec saves time. Without
-        /// a choice, it is that of the suitable codec with the smallest messages. Nil if no speed suffices.
+        /// The speed that encoding and decoding together must reach for the codec to save time, in bytes of floats.
+        /// Without a `best`, it is for the suitable codec with the smallest messages. Nil if no speed suffices.
         let neededBytesPerSecond: Double?
 
         var seconds: Double { best?.seconds ?? plainSeconds }
@@ -55,7 +57,7 @@ struct CodecChoices {
     private let hasTensors: Bool
 
     /// Bandwidths for which a codec is recommended, in bits per second.
-    private static let networks = [1e9, 1e10, 1e11]
+    private static let bitRates = [1e9, 1e10, 1e11]
     /// The algorithms for which a codec is recommended. `csgd` needs an unbiased codec.
     private static let algorithms = [(name: "csgd", hasFeedback: false), (name: "ec-sgd", hasFeedback: true)]
 
@@ -77,41 +79,47 @@ struct CodecChoices {
         withoutTiny = Self.choices(among: correct, for: totals[0], largestError: largestError, by: \.worstOfLarge)
     }
 
+    /// A choice for each bandwidth and algorithm. Only the size of `input` is used.
     private static func choices(
         among totals: [CodecTotal], for input: CodecTotal, largestError: Double?, by error: (CodecTotal) -> Double
-    )
-        -> [Choice]
-    {
-        networks.flatMap { rate in
+    ) -> [Choice] {
+        bitRates.flatMap { rate in
             algorithms.map { algorithm in
-                let limit = ErrorLimit(largestError).value(withFeedback: algorithm.hasFeedback)
-                let uncompressed = 8 * Double(input.storedBytes) / rate
-                let usable = totals.filter { $0.isUnbiased || algorithm.hasFeedback }
-                let suitable = usable.filter { error($0) <= limit }
-                func seconds(_ total: CodecTotal) -> Double {
-                    total.seconds.encode + 8 * total.encodedBytes / rate + total.seconds.decode
-                }
-                // Nil stands for no codec, which ranks before a lossless one.
-                let recommendation = Recommendation<CodecTotal?>(
-                    among: [nil] + suitable, excluded: usable.filter { error($0) > limit },
-                    seconds: { $0.map(seconds) ?? uncompressed }, error: { $0.map(error) ?? -1 })
-                let best = recommendation.flatMap(\.best)
-                let faster = recommendation?.fasterExcluded?.map {
-                    (codec: $0.configuration.description, seconds: seconds($0))
-                }
-                let fewestBytes = best?.encodedBytes ?? suitable.map(\.encodedBytes).min() ?? .infinity
-                let saved = uncompressed - 8 * fewestBytes / rate
-                let (place, undecided) = standing(of: suitable, bitsPerSecond: rate, plainSeconds: uncompressed)
-                return Choice(
-                    bitsPerSecond: rate, algorithm: algorithm.name, largestError: limit, plainSeconds: uncompressed,
-                    best: best.map { ($0.configuration.description, seconds($0)) }, error: best.map(error) ?? 0,
-                    fasterExcluded: faster, place: place, undecided: undecided,
-                    neededBytesPerSecond: saved > 0 ? Double(4 * input.count) / saved : nil)
+                choice(
+                    among: totals.filter { $0.isUnbiased || algorithm.hasFeedback }, for: input,
+                    algorithm: algorithm.name, bitsPerSecond: rate,
+                    limit: ErrorLimit(largestError).value(withFeedback: algorithm.hasFeedback), by: error)
             }
         }
     }
 
-    /// How the fastest way stands against the others, and the codecs about which noise leaves a doubt.
+    private static func choice(
+        among usable: [CodecTotal], for input: CodecTotal, algorithm: String, bitsPerSecond rate: Double, limit: Double,
+        by error: (CodecTotal) -> Double
+    ) -> Choice {
+        let plainSeconds = 8 * Double(input.storedBytes) / rate
+        let suitable = usable.filter { error($0) <= limit }
+        func seconds(_ total: CodecTotal) -> Double {
+            total.seconds.encode + 8 * total.encodedBytes / rate + total.seconds.decode
+        }
+        // The contestant nil stands for no codec. Its error is -1, so that it wins a tie with a lossless codec.
+        let recommendation = Recommendation<CodecTotal?>(
+            among: [nil] + suitable, excluded: usable.filter { error($0) > limit },
+            seconds: { $0.map(seconds) ?? plainSeconds }, error: { $0.map(error) ?? -1 })
+        let best = recommendation.flatMap(\.best)
+        let faster = recommendation?.fasterExcluded?.map { (codec: $0.configuration.description, seconds: seconds($0)) }
+        // Coding pays if it takes less time than the shorter message saves.
+        let messageBytes = best?.encodedBytes ?? suitable.map(\.encodedBytes).min() ?? .infinity
+        let savedSeconds = plainSeconds - 8 * messageBytes / rate
+        let (place, undecided) = standing(of: suitable, bitsPerSecond: rate, plainSeconds: plainSeconds)
+        return Choice(
+            bitsPerSecond: rate, algorithm: algorithm, largestError: limit, plainSeconds: plainSeconds,
+            best: best.map { ($0.configuration.description, seconds($0)) }, error: best.map(error) ?? 0,
+            fasterExcluded: faster, place: place, undecided: undecided,
+            neededBytesPerSecond: savedSeconds > 0 ? Double(4 * input.count) / savedSeconds : nil)
+    }
+
+    /// Whether the fastest contestant leads clearly, and the codecs whose standing noise leaves open.
     private static func standing(of totals: [CodecTotal], bitsPerSecond: Double, plainSeconds: Double)
         -> (place: Contest.Place, undecided: [String])
     {
@@ -123,12 +131,12 @@ struct CodecChoices {
         var uncompressed = Contest.Entry(
             name: "no codec", bytes: 4 * first.count,
             roundSeconds: Array(repeating: plainSeconds, count: max(1, rounds)))
+        // This time is computed, so it has no noise.
         uncompressed.measuredShare = 0
         let places = Contest(codecs + [uncompressed]).standings.map { $0?.place }
-        return (
-            [.fastest, .undecided].first(where: places.contains) ?? .equal,
-            zip(totals, places).filter { $1 == .undecided }.map(\.0.configuration.description)
-        )
+        let leadersPlace = [Contest.Place.fastest, .undecided].first { places.contains($0) } ?? .equal
+        let undecided = zip(totals, places).filter { _, place in place == .undecided }
+        return (leadersPlace, undecided.map { total, _ in total.configuration.description })
     }
 
     /// A line for each bandwidth, with the codec to use there.
@@ -178,10 +186,10 @@ struct CodecChoices {
             }
             lines.insert("smallest codec within \(Quantity.plain(givenLimit)): \(smallestText ?? "none")", at: 0)
         }
-        return BenchmarkResult.text(of: lines + vetoes) + remarkOnExcluded + trainingOptions
+        return BenchmarkResult.text(of: lines + remarksOnTinyTensors) + remarkOnExcluded + trainingOptions
     }
 
-    /// For each bandwidth, the choice of the better algorithm. Of equal ones, it is the first.
+    /// For each bandwidth, the choice of the better algorithm.
     private var recommended: [Choice] { Self.recommended(among: all) }
 
     /// The recommendation for Adam, if the codec of `choice` hampers Adam; otherwise nil.
@@ -192,9 +200,9 @@ struct CodecChoices {
 
     private static func recommended(among all: [Choice]) -> [Choice] {
         all.grouped(by: \.bitsPerSecond).compactMap { atBandwidth in
-            let ordered = atBandwidth.sorted {
-                $0.neededBytesPerSecond ?? .infinity < $1.neededBytesPerSecond ?? .infinity
-            }
+            // Of equal choices the first wins, so begin with the one that pays at the lowest coding speed.
+            func neededSpeed(_ choice: Choice) -> Double { choice.neededBytesPerSecond ?? .infinity }
+            let ordered = atBandwidth.sorted { neededSpeed($0) < neededSpeed($1) }
             return Recommendation(among: ordered, excluded: [], seconds: \.seconds, error: \.error)?.best
         }
     }
@@ -202,12 +210,10 @@ struct CodecChoices {
     /// Names an excluded codec that beats the choices of all algorithms at some bandwidth; empty if there is none.
     private var remarkOnExcluded: String {
         for atBandwidth in all.grouped(by: \.bitsPerSecond) {
-            // The last algorithm can use every codec.
+            func beatsAll(_ seconds: Double) -> Bool { atBandwidth.allSatisfy { seconds < $0.seconds } }
+            // Begin with the last algorithm, which can use every codec.
             let faster = atBandwidth.reversed().compactMap(\.fasterExcluded)
-            guard let found = faster.first(where: { other in atBandwidth.allSatisfy { other.seconds < $0.seconds } })
-            else {
-                continue
-            }
+            guard let found = faster.first(where: { beatsAll($0.seconds) }) else { continue }
             let place = " at \(Quantity.bitRate(atBandwidth[0].bitsPerSecond))"
             return Recommendation<Choice>.remark(onExcluded: found.codec, seconds: found.seconds, place: place)
                 .wrapped() + "\n"
@@ -220,7 +226,7 @@ struct CodecChoices {
     }
 
     /// A line for each codec that would have been chosen but for its error on tiny tensors.
-    var vetoes: [String] {
+    var remarksOnTinyTensors: [String] {
         var named: Set<String> = []
         return withoutTiny.compactMap { choice in
             guard let best = choice.best, let worst = total(of: choice)?.worst, worst.error > choice.largestError,

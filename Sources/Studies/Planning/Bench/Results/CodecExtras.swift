@@ -18,7 +18,7 @@ struct CodecExtras {
     }
 
     private var remarks: [BenchmarkResult.Extra] {
-        (choices?.vetoes ?? []).map { (noun: "remark", text: BenchmarkResult.text(of: [$0])) }
+        (choices?.remarksOnTinyTensors ?? []).map { (noun: "remark", text: BenchmarkResult.text(of: [$0])) }
     }
 
     /// The table's lines of the advised codecs or of the others, with the largest error first.

@@ -31,7 +31,8 @@ struct CodecRow: BenchRow {
     private var accuracy: CodecSweep.Accuracy { outcome.accuracy }
     private var ratio: Double { Double(storedBytes) / accuracy.encodedBytes }
     private var bitsPerValue: Double { 8 * accuracy.encodedBytes / Double(outcome.count) }
-    /// The relative squared error alpha: the mean of |Q(y) - y|^2 / |y|^2 over the draws.
+    /// The relative squared error alpha: the mean of |Q(y) - y|^2 / |y|^2 over the draws. Q(y) is the input y after
+    /// encoding and decoding, and a draw is one encoding with fresh random numbers.
     private var relativeError: Double { outcome.relativeError }
     /// The bandwidth below which a transfer takes less time with the codec than without it; 0 if it never does. For a
     /// vector of S bytes it is S (1 - 1/ratio) / (t_encode + t_decode).
@@ -74,7 +75,7 @@ struct CodecRow: BenchRow {
 
     static func gigabytes(_ rate: Double) -> String { Quantity.number(rate / 1e9, digits: 3) }
 
-    /// The same in at most six characters, for the tables that fill 80 columns.
+    /// A rate in GB/s, in at most six characters, for the tables that fill 80 columns.
     static func shortGigabytes(_ rate: Double) -> String {
         rate < 1e7 ? Quantity.number(rate / 1e9, digits: 1) : gigabytes(rate)
     }
@@ -123,7 +124,8 @@ struct CodecRow: BenchRow {
         ]
     }
 
-    /// The second table of `--details` for vectors.
+    /// The second table of `--details` for vectors. `s.e.` is the standard error of the column before it, and
+    /// `sigma'^2` is the absolute squared error.
     static var errors: [TableField<Self>] {
         [
             .text("codec") { $0.outcome.name }, .number("size", unit: "B") { "\($0.bytes)" },

@@ -29,6 +29,7 @@ struct CodecTotal: JSONRecord {
     /// it.
     private let name: String
     let outcomes: [CodecSweep.Outcome]
+    /// The number of values in all tensors.
     let count: Int
     private let workers: Int
 
@@ -49,15 +50,15 @@ struct CodecTotal: JSONRecord {
         relativeError = error == 0 ? 0 : error / sum(\.accuracy.squaredNorm)
         let errors = rows.map { (error: $0.outcome.relativeError, tensor: $0.tensor?.name) }
         worst = errors.max { $0.error < $1.error } ?? (0, nil)
-        let large = zip(outcomes, errors).filter { [count] in 1_000 * $0.0.count >= count }
-        let largeCount = large.reduce(0) { $0 + $1.0.count }
-        let areTinyOnesNegligible = 20 * largeCount >= 19 * count
-        worstOfLarge = areTinyOnesNegligible ? large.map(\.1.error).max() ?? 0 : worst.error
+        let large = outcomes.filter { [count] outcome in 1_000 * outcome.count >= count }
+        let largeCount = large.reduce(0) { $0 + $1.count }
+        let largeOnesHave95Percent = 20 * largeCount >= 19 * count
+        worstOfLarge = largeOnesHave95Percent ? large.map(\.relativeError).max() ?? 0 : worst.error
         seconds = (sum(\.speed.encode.p50Seconds), sum(\.speed.decode.p50Seconds), sum(\.speed.copy.p50Seconds))
     }
 
     var bitsPerValue: Double { 8 * encodedBytes / Double(count) }
-    /// The measured time as a modelled clock charges it, which is the same for encoding and for decoding.
+    /// The mean of the encoding and decoding time per megabyte of floats. A modelled clock charges one time for both.
     var codecTime: CodecTime {
         .perMegabyte(seconds: (seconds.encode + seconds.decode) / 2 / (Double(4 * count) / 1e6))
     }
@@ -105,11 +106,13 @@ struct CodecTotal: JSONRecord {
     /// names of codecs leave no room for the total error.
     static func errorFields(_ totals: [Self]) -> [TableField<Self>] {
         let longest = totals.map(\.configuration.description.count).max() ?? 0
+        // The characters that the other columns leave for the names of the codec and of the tensor.
         let widthOfBothNames = 45
         let room = max(12, widthOfBothNames - longest)
         let usual = fields
+        let codecAndBits = [usual[0], usual[1]]
         let totalError = longest + room <= widthOfBothNames ? [usual[usual.count - 1]] : []
-        return [usual[0], usual[1]] + totalError + [
+        return codecAndBits + totalError + [
             trainingField,
             .number("worst") { Quantity.number($0.worst.error, digits: 2) },
             .text("in tensor") { total in

@@ -13,31 +13,17 @@ struct CollectiveFit: Encodable {
     let fit: FittedNetwork?
     let reason: String?
 
-    /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
-    init(of rows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
-        let algorithm = rows[0].algorithm
-        let workers = rows[0].workers
+    /// Fits the rows of one algorithm, which are in ascending order of size.
+    init(of allRows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
+        let algorithm = allRows[0].algorithm
+        let workers = allRows[0].workers
         // Over MPI, fit only the smallest and largest sizes. On real networks, buffers and protocol switches make the
         // middle sizes deviate from any straight line.
-        let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
-        let rows = isOverMPI ? ends : rows
-        let samples = (algorithm.hasClosedForm ? rows : []).compactMap { row -> NetworkFit.Sample? in
-            let seconds = row.done.p50Seconds
-            let megabytes = Double(row.bytes) / 1e6
-            if let groups = row.groups {
-                // The rings within and between the groups together move as many bytes as a single ring.
-                let rounds = 2 * (workers / groups + groups - 2)
-                let share = algorithm.busFactor(workers: workers)
-                return NetworkFit.Sample(seconds: seconds, latencies: Double(rounds), megabytes: share * megabytes)
-            }
-            // On a ring of two workers, each has one neighbour and sends one message.
-            let isPair = algorithm == .pairs || algorithm.pattern == .ringExchange && workers == 2
-            guard !isPair, let pattern = algorithm.pattern ?? (isOverMPI ? .multiServer : nil) else {
-                return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
-            }
-            return NetworkFit.Sample(
-                seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
-        }
+        func isSmall(_ row: CollectiveRow) -> Bool { row.bytes <= max(256, allRows[0].bytes) }
+        func isLarge(_ row: CollectiveRow) -> Bool { 16 * row.bytes >= allRows[allRows.count - 1].bytes }
+        let rows = isOverMPI ? allRows.filter { isSmall($0) || isLarge($0) } : allRows
+        let samples: [NetworkFit.Sample] =
+            algorithm.hasClosedForm ? rows.compactMap { Self.sample(of: $0, ports: ports, isOverMPI: isOverMPI) } : []
         self.algorithm = algorithm
         self.workers = workers
         distance = rows.first?.distance
@@ -51,6 +37,29 @@ struct CollectiveFit: Encodable {
             } else if workers == 1 { "one worker sends no messages" } else {
                 "the sizes cannot separate latency from transfer time"
             }
+    }
+
+    /// The row's time, with the latencies and megabytes in the formula for that time. Nil if the formula is not linear.
+    private static func sample(of row: CollectiveRow, ports: PortSemantics, isOverMPI: Bool) -> NetworkFit.Sample? {
+        let algorithm = row.algorithm
+        let workers = row.workers
+        let seconds = row.done.p50Seconds
+        let megabytes = Double(row.bytes) / 1e6
+        if let groups = row.groups {
+            // A ring of n ranks takes 2 (n - 1) steps. The rings within and between the groups together move as many
+            // bytes as a single ring.
+            let steps = 2 * (workers / groups + groups - 2)
+            let share = algorithm.busFactor(workers: workers)
+            return NetworkFit.Sample(seconds: seconds, latencies: Double(steps), megabytes: share * megabytes)
+        }
+        // On a ring of two workers, each has one neighbour and sends one message.
+        let isPair = algorithm == .pairs || algorithm.pattern == .ringExchange && workers == 2
+        guard !isPair, let pattern = algorithm.pattern ?? (isOverMPI ? .multiServer : nil) else {
+            // In shared memory, `direct` also counts as one message of the vector's size.
+            return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
+        }
+        return NetworkFit.Sample(
+            seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
     }
 
     func line(namingWorkers: Bool) -> String {
@@ -79,7 +88,7 @@ struct FittedNetwork: Encodable {
         relativeResidual = unconstrained.relativeResidual
         let hasLatency = latencySeconds >= 0
         if hasLatency && secondsPerMegabyte >= 0 { return }
-        // Least squares on the relative errors, `constant * term - 1`.
+        // The relative errors are `constant * term - 1`. Their squares are smallest for sum(term) / sum(term^2).
         let terms = samples.filter { $0.seconds > 0 }.map { (hasLatency ? $0.latencies : $0.megabytes) / $0.seconds }
         let constant = terms.reduce(0, +) / terms.reduce(0) { $0 + $1 * $1 }
         latencySeconds = hasLatency ? constant : 0

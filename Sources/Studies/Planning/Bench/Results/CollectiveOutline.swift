@@ -5,10 +5,11 @@ import Compression
 import Platform
 import Reporting
 
-/// Median times by size, the bus bandwidth, and the spread between ranks.
+/// Median times by size, the bus bandwidth, and the spread between ranks. A sweep is the rows of one collective at one
+/// worker count and network, by size. A row's `done` has the times until the slowest rank has finished.
 struct CollectiveOutline {
-    /// The rows of each collective at each worker count, by size. Barriers have no size and are kept separately.
     private let sweeps: [[CollectiveRow]]
+    /// Barriers have no size, so they are not among the sweeps.
     private let barriers: [CollectiveRow]
     private let namesWorkers: Bool
     private let namesBandwidths: Bool
@@ -28,8 +29,10 @@ struct CollectiveOutline {
     }
 
     var text: String {
-        let allMix = sweeps.allSatisfy { $0[0].mixing?.rho != nil || $0[0].algorithm.isAllReduce }
-        if allMix, sweeps.contains(where: { $0[0].mixing?.rho != nil }) {
+        // Only gossip has a rho: the share of the workers' disagreement that is left after a round.
+        func hasRho(_ sweep: [CollectiveRow]) -> Bool { sweep[0].mixing?.rho != nil }
+        let areAllAverages = sweeps.allSatisfy { hasRho($0) || $0[0].algorithm.isAllReduce }
+        if areAllAverages, sweeps.contains(where: hasRho) {
             return graphText + barrierNote.map { $0 + "\n" }.joined()
         }
         let table = if sweeps.isEmpty { barrierTable } else if sweeps.count == 1 { sizeTable } else { comparison }
@@ -39,13 +42,10 @@ struct CollectiveOutline {
     /// One line for each graph and AllReduce at the largest size and N, those that mix fastest first.
     private var graphText: String {
         let mostWorkers = sweeps.map { $0[0].workers }.max()
-        let rows = sweeps.compactMap(\.last).filter { $0.workers == mostWorkers }
-            .sorted {
-                func key(_ row: CollectiveRow) -> (Double, Double, Double) {
-                    (row.bitsPerSecond ?? 0, row.secondsToTenth ?? .infinity, row.done.p50Seconds)
-                }
-                return key($0) < key($1)
-            }
+        func sortKey(_ row: CollectiveRow) -> (Double, Double, Double) {
+            (row.bitsPerSecond ?? 0, row.secondsToTenth ?? .infinity, row.done.p50Seconds)
+        }
+        let rows = sweeps.compactMap(\.last).filter { $0.workers == mostWorkers }.sorted { sortKey($0) < sortKey($1) }
         var fields: [TableField<CollectiveRow>] = [
             .text("graph") { String($0.algorithm.label.trimmingPrefix("gossip:topology=")) },
             .number("messages") { $0.mixing.map { Quantity.plain($0.degree, digits: 3) } ?? "-" },
@@ -63,7 +63,7 @@ struct CollectiveOutline {
     }
 
     /// The columns for the slowest iterations.
-    private static var tail: [TableField<CollectiveRow>] {
+    private static var tailFields: [TableField<CollectiveRow>] {
         [
             .number("p99.9") { $0.done.supportedP999Seconds.map(Quantity.seconds) ?? "-" },
             .number("max") { Quantity.seconds($0.done.maximumSeconds) },
@@ -81,7 +81,7 @@ struct CollectiveOutline {
     private var barrierTable: TextTable {
         TextTable(
             barriers,
-            [CollectiveRow.workersField, .number("barrier") { Quantity.seconds($0.done.p50Seconds) }] + Self.tail)
+            [CollectiveRow.workersField, .number("barrier") { Quantity.seconds($0.done.p50Seconds) }] + Self.tailFields)
     }
 
     /// One line for each size of a single collective.
@@ -97,12 +97,13 @@ struct CollectiveOutline {
                 .number("time") { Quantity.seconds($0.done.p50Seconds) },
                 .number("algbw", unit: "GB/s") { CollectiveRow.gigabytes($0.bytesPerSecond) },
                 Self.busBandwidth, limit,
-            ] + Self.tail)
+            ] + Self.tailFields)
     }
 
     /// The indices of the sizes for which a table of 80 columns has room.
     private var shownSizes: [Int] {
-        let choices = (hasCodecs ? [3, 2] : [4, 3, 2]).map(sweeps[0].evenlySpacedIndices)
+        let columnCounts = hasCodecs ? [3, 2] : [4, 3, 2]
+        let choices = columnCounts.map(sweeps[0].evenlySpacedIndices)
         return choices.first { sizes in
             let text = TextTable(sweeps, fields(at: sizes)).rendered(width: nil)
             return text.split(separator: "\n").allSatisfy { $0.count <= Terminal.shortWidth }
@@ -116,19 +117,22 @@ struct CollectiveOutline {
     private var shownSweeps: [[CollectiveRow]] {
         if sweeps.count <= Self.mostLines { return sweeps }
         let shownSizes = shownSizes
-        return sweeps.filter { sweep in
-            let competitors = sweeps.filter {
-                $0[0].workers == sweep[0].workers && $0[0].bitsPerSecond == sweep[0].bitsPerSecond
-            }
-            return shownSizes.contains { i in
-                competitors.min { $0[i].done.p50Seconds < $1[i].done.p50Seconds }?[0].algorithm == sweep[0].algorithm
-            }
+        return sweeps.filter { sweep in shownSizes.contains { isFastest(sweep, atSize: $0) } }
+    }
+
+    /// Whether `sweep` is the fastest of its worker count and network at the size with this index.
+    private func isFastest(_ sweep: [CollectiveRow], atSize index: Int) -> Bool {
+        let competitors = sweeps.filter {
+            $0[0].workers == sweep[0].workers && $0[0].bitsPerSecond == sweep[0].bitsPerSecond
         }
+        let fastest = competitors.min { $0[index].done.p50Seconds < $1[index].done.p50Seconds }
+        return fastest?[0].algorithm == sweep[0].algorithm
     }
 
     /// One line for each sweep, with its times at a few sizes.
     private var comparison: TextTable { TextTable(shownSweeps, fields(at: shownSizes)) }
 
+    /// The columns of `comparison`. `sizes` has indices into a sweep. The last columns describe the largest size.
     private func fields(at sizes: [Int]) -> [TableField<[CollectiveRow]>] {
         var fields: [TableField<[CollectiveRow]>] = [.text("collective") { $0[0].algorithm.label }]
         if namesWorkers { fields.append(.number("N") { "\($0[0].workers)" }) }

@@ -7,9 +7,10 @@ import Platform
 import Reporting
 
 extension CollectiveRow: PlacedBenchRow {
+    /// The bus bandwidth (busbw) over the algorithm bandwidth, as in nccl-tests. For gossip, it is the graph's degree.
     private var busFactor: Double { mixing?.degree ?? algorithm.busFactor(workers: workers) }
-    /// The algorithm bandwidth (algbw), from which the bus bandwidth follows. Both use the median time, which
-    /// interrupted iterations do not affect.
+    /// The algorithm bandwidth (algbw). `done` has the times until the slowest rank has finished, and interrupted
+    /// iterations do not affect their median.
     var bytesPerSecond: Double { Double(bytes) / done.p50Seconds }
     var busBytesPerSecond: Double { bytesPerSecond * busFactor }
     private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? done.p50Seconds / $0 : nil } }
@@ -85,7 +86,8 @@ extension CollectiveRow: PlacedBenchRow {
         ]
     }
 
-    /// The columns for gossip: rho, and the time to reduce the workers' disagreement tenfold.
+    /// The columns for gossip: the share rho of the workers' disagreement that a round leaves, and the time to reduce
+    /// the disagreement tenfold.
     static var mixingFields: [TableField<Self>] {
         [
             .number("rho") { $0.mixing?.rho.map { Quantity.fixed($0, decimals: 3) } ?? "-" },
@@ -131,13 +133,16 @@ extension CollectiveRow: PlacedBenchRow {
         let library = rows.filter { $0.algorithm == .library }
         return AllReduceAlgorithm.allCases.map { algorithm in
             let pairs = zip(rows.filter { $0.algorithm == .allReduce(algorithm) }, library)
-            let ratios = pairs.map { (bytes: $0.bytes, time: $0.done.p50Seconds / $1.done.p50Seconds) }
-            guard let first = ratios.first else { return "" }
+            let ratios = pairs.map { ours, theirs in
+                (bytes: ours.bytes, timeRatio: ours.done.p50Seconds / theirs.done.p50Seconds)
+            }
+            guard let smallest = ratios.first else { return "" }
+            // From 1 MiB on, compare bandwidths. Their ratio is the inverse of that of the times.
             let rates = ratios.filter { $0.bytes >= 1 << 20 }.map {
-                "\(Quantity.number(1 / $0.time, digits: 2)) at \(Quantity.bytes($0.bytes))"
+                "\(Quantity.number(1 / $0.timeRatio, digits: 2)) at \(Quantity.bytes($0.bytes))"
             }
             return "\(algorithm.rawValue) / \(SweptCollective.library.name): time "
-                + "\(Quantity.number(first.time, digits: 2)) at \(Quantity.bytes(first.bytes))"
+                + "\(Quantity.number(smallest.timeRatio, digits: 2)) at \(Quantity.bytes(smallest.bytes))"
                 + (rates.isEmpty ? "" : "; bus bandwidth " + rates.joined(separator: ", ")) + "\n"
         }.joined()
     }

@@ -4,7 +4,7 @@ import Platform
 import Reporting
 
 /// A table for the smallest size and one for the largest. Each has a line for each operation, and a column for each
-/// distance.
+/// distance: how far apart the workers' CPUs are in the machine.
 struct DistanceOutline {
     /// The median time of one operation at one size and distance.
     struct Entry {
@@ -21,7 +21,8 @@ struct DistanceOutline {
         // Take the sizes from the operation that has the most. A barrier has only one size.
         let sizes = operations.map { $0.map(\.bytes).distinct }.max { $0.count < $1.count } ?? []
         let ends = [sizes.first, sizes.last].compactMap(\.self).distinct
-        let others = operations.filter { !$0.contains { ends.contains($0.bytes) } }
+        // An operation that has neither of these sizes gets a table of its own.
+        let others = operations.filter { operation in !operation.contains { ends.contains($0.bytes) } }
         let tables = ends.map { table(at: $0, operations) } + others.map { table(at: $0[0].bytes, [$0]) }
         return tables.joined(separator: "\n")
     }

@@ -21,8 +21,9 @@ extension Placement {
 }
 
 extension BenchmarkResult {
-    /// Adds the times of a cache line to the record. If they have changed, it also adds a note for each pair of CPUs,
-    /// and a warning about rows that lack a round at the usual distance.
+    /// Adds the distances to the record: the times that a cache line takes between two CPUs. The host of a virtual
+    /// machine can change them by moving cores, so a log has a `usual` state and possibly an `other`. After a change,
+    /// this also adds a note for each pair of CPUs, and a warning about rows that lack a round at the usual distance.
     mutating func addDistances(of logs: [DistanceLog], rows: [some PlacedBenchRow]) {
         let commonStates = rows.allSatisfy { $0.compared == nil } ? logs.first?.states : nil
         body = body.merging([
@@ -30,8 +31,10 @@ extension BenchmarkResult {
             "otherCacheLineSeconds": commonStates?.other?.lineSeconds,
         ])
         for log in logs {
-            let rowsOnTheseCPUs = rows.filter {
-                $0.compared.map { [$0.workers.first?.cpu, $0.workers.last?.cpu] == log.cpus } ?? true
+            let rowsOnTheseCPUs = rows.filter { row in
+                // Unless placements are compared, all rows ran on the same CPUs.
+                guard let placement = row.compared else { return true }
+                return [placement.workers.first?.cpu, placement.workers.last?.cpu] == log.cpus
             }
             if let note = Self.note(on: log, rowsOnTheseCPUs) { notes.append(note) }
         }

@@ -12,14 +12,15 @@ struct ExchangeChoice: JSONRecord {
     let best: CollectiveRow
     /// The fastest exchange without a codec, and with 16-bit floats.
     let plain, half: CollectiveRow?
-    /// The best that the user can do without converting the gradient.
+    /// The fastest exchange that sends the gradient in the format in which it is stored.
     let baseline: CollectiveRow?
     /// The best exchange that suits Adam; nil if `best` does.
     let forAdam: CollectiveRow?
-    /// See `Recommendation.fasterExcluded`.
+    /// An exchange that is clearly faster, but above the error limit.
     let fasterExcluded: CollectiveRow?
+    /// Whether `best` leads clearly, ties with others, or leads by less than the noise.
     let place: Contest.Place
-    /// The contestants that noise could make the choice, or else those that tie with it.
+    /// The contestants that might be the choice if the times had no noise. If there are none, those that tie with it.
     let rivals: [CollectiveRow]
 
     /// Nil if no row competes.
@@ -28,6 +29,7 @@ struct ExchangeChoice: JSONRecord {
         let plain = exact.isEmpty ? nil : exact[PlainExchange.indexOfFastest(exact.map(\.done.p50Seconds))]
         let ranked = ([plain].compactMap(\.self) + rows.filter { $0.algorithm.codec != nil })
             .sorted { $0.done.p50Seconds < $1.done.p50Seconds }
+        // A codec has no `entry` unless its error is known to be within the limit.
         let allowed = ranked.filter { $0.entry != nil }
         guard
             let recommendation = Recommendation(
@@ -68,11 +70,11 @@ struct ExchangeChoice: JSONRecord {
 }
 
 extension CollectiveRow {
-    /// The error by which ties are broken. An exchange without a codec ranks before a lossless codec.
+    /// The error by which ties are broken. It is -1 without a codec, to rank before a lossless codec's 0.
     fileprivate var rankedError: Double { algorithm.codec == nil ? -1 : codecError ?? .infinity }
 
-    /// Whether noise leaves open that this row should be the choice. A more accurate one only has to tie with the
-    /// fastest, and a less accurate one has to beat the choice by more than a tie.
+    /// Whether this row might replace `choice` if the times had no noise. A row that is more accurate only has to tie
+    /// with the fastest. Any other row has to beat `choice` by more than a tie.
     fileprivate func mayDisplace(_ choice: CollectiveRow, fastest: CollectiveRow) -> Bool {
         guard let candidate = timing, let chosen = choice.timing, let leader = fastest.timing,
             fastest.done.p50Seconds > 0

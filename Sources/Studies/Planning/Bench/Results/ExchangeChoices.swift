@@ -44,7 +44,7 @@ struct ExchangeChoices {
     }
 
     /// The words that tell a row's N and network from the others.
-    private func place(_ row: CollectiveRow) -> [String] {
+    private func qualifiers(of row: CollectiveRow) -> [String] {
         [
             namesWorkers ? "with \(Quantity.plural(row.workers, "worker"))" : nil,
             row.bitsPerSecond.map { "at \(Quantity.bitRate($0))" },
@@ -57,14 +57,13 @@ struct ExchangeChoices {
 
     private func line(_ choice: ExchangeChoice) -> String {
         let best = choice.best
-        var line = place(best).isEmpty ? "best" : place(best).joined(separator: " ")
-        // The collective of such a codec depends on N and on the network.
+        var line = qualifiers(of: best).isEmpty ? "best" : qualifiers(of: best).joined(separator: " ")
+        // If a codec's messages are summed, its collective depends on N and on the network. So name it.
         let route = best.exchange?.sum != nil && !namesCollectives ? " on \(best.algorithm.name)" : ""
         line += ": \(name(best))\(route), \(Quantity.seconds(best.done.p50Seconds))"
-        if let baseline = choice.baseline, baseline.algorithm != best.algorithm,
-            case let gain = baseline.done.p50Seconds / best.done.p50Seconds, gain.isFinite, gain > 1
-        {
-            line += ", \(Contest.range(gain, gain)) times as fast as \(name(baseline))"
+        if let baseline = choice.baseline, baseline.algorithm != best.algorithm {
+            let gain = baseline.done.p50Seconds / best.done.p50Seconds
+            if gain.isFinite, gain > 1 { line += ", \(Contest.range(gain, gain)) times as fast as \(name(baseline))" }
         }
         let rivals = choice.rivals.count > 2 ? "\(choice.rivals.count) others" : choice.rivals.map(name).listed("and")
         if choice.place == .equal { line += "; smallest error in a tie with \(rivals)" }
@@ -83,9 +82,10 @@ struct ExchangeChoices {
         var fields: [TableField<[CollectiveRow]>] = [
             .text("exchange") { (names[$0[0].algorithm] ?? "") + ($0[0].isWithinErrorLimit == false ? " *" : "") }
         ]
-        // Long names leave no room for the ratio.
-        let hasRoom = first.count < 3 || names.values.allSatisfy { $0.count <= 28 }
-        fields += CollectiveRow.codecFields.suffix(hasRoom ? 2 : 1).map { $0.of { (rows: [CollectiveRow]) in rows[0] } }
+        // The codec's columns are the ratio and the error. Next to three times, long names leave no room for the ratio.
+        let showsRatio = first.count < 3 || names.values.allSatisfy { $0.count <= 28 }
+        let codecFields = CollectiveRow.codecFields.suffix(showsRatio ? 2 : 1)
+        fields += codecFields.map { $0.of { (rows: [CollectiveRow]) in rows[0] } }
         fields += first.evenlySpacedIndices(atMost: 3).map { index -> TableField<[CollectiveRow]> in
             .number(first[index].bitsPerSecond.map { Quantity.bitRate($0) } ?? "time") {
                 index < $0.count ? Quantity.seconds($0[index].done.p50Seconds) : "-"
@@ -94,7 +94,7 @@ struct ExchangeChoices {
         return TextTable(contestants, fields).rendered(width: Terminal.shortWidth)
     }
 
-    /// The table, its legend, and the next steps.
+    /// The table, its legend, and the next steps. `isTimedHere` says whether the codecs' times were measured.
     func text(limit: ErrorLimit, latency: Double?, isTimedHere: Bool) -> String {
         var legend =
             "An average of \(Quantity.bytes(shown[0].bytes)) of float32 among \(Quantity.plural(shown[0].workers, "worker"))"
@@ -103,9 +103,9 @@ struct ExchangeChoices {
             + (latency.map { " and a latency of \(Quantity.seconds($0)) per message" } ?? "")
         legend += "; error: |result - mean|^2 / |mean|^2"
         if shown.contains(where: { $0.isWithinErrorLimit == false }) {
-            let limits = [false, true].map { Quantity.plain(limit.value(withFeedback: $0)) }
-            legend +=
-                "; *: above the limit of \(limits[0])" + (limits[0] == limits[1] ? "" : ", or \(limits[1]) if biased")
+            let unbiased = Quantity.plain(limit.value(withFeedback: false))
+            let biased = Quantity.plain(limit.value(withFeedback: true))
+            legend += "; *: above the limit of \(unbiased)" + (unbiased == biased ? "" : ", or \(biased) if biased")
         }
         if let format = shown.first(where: \.sendsInputAsStored)?.algorithm.codec?.tree?.name {
             legend += ". The input is stored as \(format), so that codec takes no time"
@@ -118,7 +118,7 @@ struct ExchangeChoices {
         let remarks = all.compactMap(\.fasterExcluded).prefix(1).map { row in
             Recommendation<CollectiveRow>.remark(
                 onExcluded: row.algorithm.codec?.description ?? "", seconds: row.done.p50Seconds,
-                place: place(row).map { " " + $0 }.joined())
+                place: qualifiers(of: row).map { " " + $0 }.joined())
         }
         let reason = all.contains { $0.forAdam != nil } ? [AdamAdvice.reason] : []
         let winners = all.flatMap { [$0.best, $0.forAdam].compactMap(\.self) }
@@ -152,13 +152,15 @@ struct ExchangeChoices {
         func answers(_ choices: [ExchangeChoice]) -> [BenchmarkResult.Extra] {
             choices.map { ("answer", BenchmarkResult.text(of: [line($0)])) }
         }
-        let named = Set(all.flatMap { [$0.best, $0.baseline, $0.forAdam] }.compactMap { $0.map(name) })
-        let lines = zip(contestants.map { $0[0] }, table.split(separator: "\n").suffix(contestants.count))
-            .filter { mayOmitCodecs || $0.0.algorithm.codec == nil }
-            .sorted { $0.0.relativeSquaredError ?? .infinity > $1.0.relativeSquaredError ?? .infinity }
-        func exchanges(isNamed: Bool) -> [BenchmarkResult.Extra] {
-            lines.filter { named.contains(name($0.0)) == isNamed }.map { ("exchange", "\($0.1)\n") }
+        let namesInAnswer = Set(all.flatMap { [$0.best, $0.baseline, $0.forAdam] }.compactMap { $0.map(name) })
+        let tableLines = table.split(separator: "\n").suffix(contestants.count)
+        let omittable = zip(contestants, tableLines).map { rows, line in (row: rows[0], line: line) }
+            .filter { mayOmitCodecs || $0.row.algorithm.codec == nil }
+        func errorOrInfinity(_ row: CollectiveRow) -> Double { row.relativeSquaredError ?? .infinity }
+        let byError = omittable.sorted { errorOrInfinity($0.row) > errorOrInfinity($1.row) }
+        func exchanges(isInAnswer: Bool) -> [BenchmarkResult.Extra] {
+            byError.filter { namesInAnswer.contains(name($0.row)) == isInAnswer }.map { ("exchange", "\($0.line)\n") }
         }
-        return answers(unlisted) + exchanges(isNamed: false) + answers(middle) + exchanges(isNamed: true)
+        return answers(unlisted) + exchanges(isInAnswer: false) + answers(middle) + exchanges(isInAnswer: true)
     }
 }

@@ -13,7 +13,7 @@ struct MailboxRow: PlacedBenchRow {
     let messages: Int
     /// The time of a message or a round trip, averaged over a batch; one sample per batch.
     let seconds: Samples
-    /// The median of each round at the usual distance.
+    /// The median of each round that ran at the usual distance between the two cores.
     let roundSeconds: [Double]
     private let hasSeveralRounds: Bool
     let otherDistanceSeconds: Double?
@@ -22,6 +22,7 @@ struct MailboxRow: PlacedBenchRow {
     let copyBytesPerSecond: Double
     var compared: Placement?
 
+    /// Combines the rounds. If `log` shows that the distance between the cores has changed, only some of them count.
     init(_ mailbox: MailboxContest, bytes: Int, _ all: [MailboxRound], in log: DistanceLog? = nil, isChecked: Bool) {
         let sorted = log.sorted(all, by: \.span)
         let rounds = sorted.kept
