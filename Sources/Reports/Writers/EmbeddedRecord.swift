@@ -7,12 +7,12 @@ package enum EmbeddedRecord {
 
     /// The element that holds `json`, without its indentation.
     ///
-    /// In JSON, `<` occurs only within strings, where an escape can stand for it. So no name can end the element.
+    /// In JSON, `<` occurs only within strings, where an escape can stand for it. So no string can end the element.
     package static func element(_ json: [UInt8]) -> String {
         var text = Array(opening.utf8)
         var isIndentation = false
         for byte in json {
-            isIndentation = byte == UInt8(ascii: "\n") || isIndentation && byte == UInt8(ascii: " ")
+            isIndentation = byte == UInt8(ascii: "\n") || (isIndentation && byte == UInt8(ascii: " "))
             if byte == UInt8(ascii: "<") {
                 text += #"\u003c"#.utf8
             } else if !isIndentation {

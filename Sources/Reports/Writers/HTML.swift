@@ -28,12 +28,11 @@ package enum HTML {
     /// A table. On a narrow page each row becomes a list, in which every cell has the name of its column.
     package static func table(_ head: [String], _ rows: [[String]]) -> String {
         let titles = head.map { "<th>\(escaped($0))</th>" }.joined()
-        let lines = rows.map { row in
-            "<tr>"
-                + zip(head, row).map {
-                    "<td data-column=\"\(escaped($0))\"\($1 == "-" ? " class=\"none\"" : "")>\(escaped($1))</td>"
-                }.joined() + "</tr>\n"
+        func cell(column: String, text: String) -> String {
+            let style = text == "-" ? " class=\"none\"" : ""
+            return "<td data-column=\"\(escaped(column))\"\(style)>\(escaped(text))</td>"
         }
+        let lines = rows.map { row in "<tr>" + zip(head, row).map { cell(column: $0, text: $1) }.joined() + "</tr>\n" }
         return "<table>\n<thead><tr>\(titles)</tr></thead><tbody>\n\(lines.joined())</tbody></table>\n"
     }
 }

@@ -53,17 +53,22 @@ struct TimelineLanes {
     private(set) var lanes: [Lane]
 
     init(of timeline: Timeline) {
-        let cost = timeline.cost
         lanes = (0..<timeline.ranks).flatMap { rank in Place.allCases.map { Lane(rank: rank, place: $0) } }
         for (index, stage) in timeline.stages.enumerated() {
             lanes[Self.lane(stage.rank, .stages)].segments.append(
                 Segment(kind: .stage, start: stage.start, end: stage.end, index: index))
         }
         addProcessors(of: timeline)
-        if let links = cost.links, links.hasCapacities {
-            addHolds(of: timeline, over: links)
-            return
+        if let links = timeline.cost.links, links.hasCapacities {
+            addMessages(of: timeline, withPortRatesOf: links)
+        } else {
+            addMessages(of: timeline)
         }
+    }
+
+    /// Adds the messages of a network in which both ports of a message transfer at the rate of its link.
+    private mutating func addMessages(of timeline: Timeline) {
+        let cost = timeline.cost
         for (index, passage) in timeline.passages.enumerated() {
             let send = Self.lane(passage.from, .send)
             let link = cost.between(passage.from, passage.to)
@@ -91,13 +96,13 @@ struct TimelineLanes {
     }
 
     /// The index into `lanes`.
-    private static func lane(_ rank: Int, _ place: Place) -> Int { 4 * rank + place.rawValue }
+    private static func lane(_ rank: Int, _ place: Place) -> Int { Place.allCases.count * rank + place.rawValue }
 
     /// Adds the work of each rank, and fills the time around it with the rank's activities.
     private mutating func addProcessors(of timeline: Timeline) {
         let spans = timeline.spans
         var pending = Dictionary(grouping: spans.indices) { spans[$0].rank }.mapValues { $0[...] }
-        func fill(_ rank: Int, until end: Double) {
+        func addActivities(_ rank: Int, until end: Double) {
             while let index = pending[rank]?.first, spans[index].start < end {
                 let span = spans[index]
                 lanes[Self.lane(rank, .processor)].append(
@@ -107,24 +112,25 @@ struct TimelineLanes {
             }
         }
         for (index, work) in timeline.work.enumerated() {
-            fill(work.rank, until: work.start)
+            addActivities(work.rank, until: work.start)
             lanes[Self.lane(work.rank, .processor)].append(
                 work.isCoding ? .coding : .computing, from: work.start, to: work.end, index: index)
         }
-        for rank in 0..<timeline.ranks { fill(rank, until: .infinity) }
+        for rank in 0..<timeline.ranks { addActivities(rank, until: .infinity) }
     }
 
-    /// Adds the messages of a network whose description has `access` or `site` lines. Each lane shows when its own port
-    /// is busy, which may end long before the message arrives.
-    private mutating func addHolds(of timeline: Timeline, over links: NetworkLinks) {
+    /// Adds the messages of a network in which ports have their own rates, or groups of ranks (sites) share a link.
+    /// Each lane shows when its own port is busy, which may end long before the message arrives.
+    private mutating func addMessages(of timeline: Timeline, withPortRatesOf links: NetworkLinks) {
         let passages = timeline.passages
+        // A hold is the time for which a message occupies a port. It begins `lead` seconds after the message's start.
         let holds = passages.map {
             links.route(from: $0.from, to: $0.to).holds(megabytes: $0.megabytes, timeline.cost.ports)
         }
         func add(_ hold: Route.Hold, of index: Int, from start: Double, to lane: Int) {
-            let begin = start + hold.lead + hold.latency
-            lanes[lane].append(.latency, from: start, to: begin, index: index)
-            lanes[lane].append(.transfer, from: begin, to: begin + hold.transfer, index: index)
+            let transferStart = start + hold.lead + hold.latency
+            lanes[lane].append(.latency, from: start, to: transferStart, index: index)
+            lanes[lane].append(.transfer, from: transferStart, to: transferStart + hold.transfer, index: index)
         }
         for (index, passage) in passages.enumerated() {
             let lane = Self.lane(passage.from, .send)
@@ -139,9 +145,7 @@ struct TimelineLanes {
         }
         func timeAtReceivePort(_ index: Int) -> Double { starts[index] + holds[index].receive.lead }
         for index in passages.indices.sorted(by: { timeAtReceivePort($0) < timeAtReceivePort($1) }) {
-            add(
-                holds[index].receive, of: index, from: starts[index],
-                to: Self.lane(passages[index].to, .receive))
+            add(holds[index].receive, of: index, from: starts[index], to: Self.lane(passages[index].to, .receive))
         }
     }
 }
@@ -177,10 +181,12 @@ package struct TimelineAxis {
         var step = secondsPerUnit
         while step * Double(count) < span { step *= 10 }
         while step / 10 * Double(count) >= span { step /= 10 }
-        step /= [5.0, 2].first { step / $0 * Double(count) >= span } ?? 1
-        marks = (Int((start / step).rounded(.up))...Int((end / step * (1 + 1e-12)).rounded(.down))).map {
-            Double($0) * step
-        }
+        let divisor = [5.0, 2].first { step / $0 * Double(count) >= span } ?? 1
+        step /= divisor
+        let firstMultiple = Int((start / step).rounded(.up))
+        // The tolerance keeps a mark at `end` if the division rounds to just below a whole number.
+        let lastMultiple = Int((end / step * (1 + 1e-12)).rounded(.down))
+        marks = (firstMultiple...lastMultiple).map { Double($0) * step }
     }
 
     /// `seconds` as a number in the axis's unit, without the unit's name.

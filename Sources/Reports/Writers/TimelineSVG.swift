@@ -2,6 +2,14 @@
 
 package import SwitchModel
 
+/// The CSS class and the texts of the rectangle that shows one segment of a lane.
+private struct SegmentLook {
+    let style: String
+    let tooltip: String
+    /// The text inside the rectangle; nil if it has none, or none fits.
+    var label: String?
+}
+
 extension Timeline {
     private static let stageStyles =
         ".fetch { fill: #8a6d3b } .compute { fill: #666 } .communicate { fill: #2b6cb0 } .update { fill: #2f855a }\n"
@@ -39,7 +47,6 @@ extension Timeline {
         let top = 70.0
         let laneHeight = 20.0
         let plotWidth = 1000.0
-        let characterWidth = 6.0
         let bottom = top + Double(lanes.count) * laneHeight
         let axis = TimelineAxis(from: begin, to: end, marks: 12)
         func x(_ seconds: Double) -> Double { left + (end > begin ? (seconds - begin) / (end - begin) * plotWidth : 0) }
@@ -58,19 +65,8 @@ extension Timeline {
             .lane { stroke: #ddd } .mark { stroke: #999 } rect[class] { stroke: #fff; stroke-width: 0.5 }
             </style>
             """)
-        let entries = legend
-        for (index, (style, text)) in entries.enumerated() {
-            let legendX = left + Double(index) * min(140, plotWidth / Double(entries.count))
-            svg += "<rect class=\"\(style)\" x=\"\(svgNumber(legendX))\" y=\"36\" width=\"14\" height=\"12\"/>"
-            svg += "<text x=\"\(svgNumber(legendX + 19))\" y=\"46\">\(text)</text>\n"
-        }
-        for (position, kind) in RankStage.Kind.allCases.filter({ kind in stages.contains { $0.kind == kind } })
-            .enumerated()
-        {
-            let legendX = Int(left) + 140 * position
-            svg += "<rect class=\"\(kind)\" x=\"\(legendX)\" y=\"53\" width=\"14\" height=\"12\"/>"
-            svg += "<text x=\"\(legendX + 19)\" y=\"63\">stage: \(kind)</text>\n"
-        }
+        addLegend(to: &svg, left: left, width: plotWidth)
+        // A bracket above the lanes spans each phase of a ring.
         for phase in RingSteps.Phase.allCases {
             let ofPhase = zip(passages, ring?.steps ?? []).filter { $1.phase == phase }.map(\.0)
             guard let first = ofPhase.map(\.start).min(), let last = ofPhase.map(\.end).max() else { continue }
@@ -105,57 +101,28 @@ extension Timeline {
             for segment in lane.segments.filter({ $0.start < $0.end }) + lane.segments.filter({ $0.start == $0.end }) {
                 var start = x(segment.start)
                 var width = x(segment.end) - x(segment.start)
-                var style = segment.kind.rawValue
-                var tooltip = ""
-                var label = String?.none
-                if lane.place == .stages {
+                let look: SegmentLook
+                switch lane.place {
+                case .stages:
                     let stage = stages[segment.index]
                     if stage.start == stage.end {
-                        start = stage.kind == .fetch ? start : start - 4
+                        // A fetch begins an iteration, so its mark lies after its time. Other marks lie before theirs.
                         width = 4
+                        if stage.kind != .fetch { start -= width }
                     }
-                    style = stage.kind.rawValue
-                    tooltip = "\(HTML.escaped(stage.name)), start \(stage.start) s, end \(stage.end) s"
-                    // If the full name of a communication stage does not fit, use its last word, such as "gradients" or
-                    // "models".
-                    let short = stage.kind == .communicate ? String(stage.name.split(separator: " ").last ?? "") : style
-                    label = [stage.name, short].first { characterWidth * Double($0.count) <= width }.map {
-                        HTML.escaped($0)
-                    }
-                } else if segment.kind == .activity {
-                    let activity = spans[segment.index].activity
-                    style = Self.style(of: activity)
-                    tooltip = "\(activity.name), start \(segment.start) s, end \(segment.end) s"
-                } else if lane.place == .processor {
-                    let tau = work[segment.index].staleness.map { "tau \($0)" }
-                    tooltip = "\(style), \(tau.map { $0 + ", " } ?? "")start \(segment.start) s, end \(segment.end) s"
-                    label = width >= 36 ? tau : nil
-                } else {
-                    let passage = passages[segment.index]
-                    if passage.megabytes != cachedSize.megabytes {
-                        cachedSize = (passage.megabytes, NumberText.plain(passage.megabytes))
-                    }
-                    tooltip = """
-                        \(style): \(names[passage.from]) to \(names[passage.to]), \(cachedSize.text) MB, posted \
-                        \(passage.at) s, start \(passage.start) s, end \(passage.end) s
-                        """
-                    if segment.kind == .transfer {
-                        style = "\(lane.place)"
-                        if width >= 24 {
-                            let (word, peer) = lane.place == .send ? ("to", passage.to) : ("from", passage.from)
-                            let chunk = ring.map { "chunk \($0.steps[segment.index].chunk)" }
-                            let texts = chunk.map { ["\($0) \(word) \(peer)", $0, "#" + $0.drop { !$0.isNumber }] }
-                            label = (texts ?? ["\(word) \(peer)", "\(peer)"]).first {
-                                characterWidth * Double($0.count) <= width
-                            }
-                        }
-                    }
+                    look = Self.stageLook(stage, width: width)
+                case .processor: look = workLook(segment, width: width)
+                case .send, .receive:
+                    let megabytes = passages[segment.index].megabytes
+                    if megabytes != cachedSize.megabytes { cachedSize = (megabytes, NumberText.plain(megabytes)) }
+                    look = messageLook(
+                        segment, at: lane.place, width: width, names: names, sizeText: cachedSize.text, ring: ring)
                 }
                 svg += """
-                    <rect class="\(style)" x="\(svgNumber(start))" y="\(blockTop)" width="\(svgNumber(width))" \
-                    height="\(blockHeight)"><title>\(tooltip)</title></rect>
+                    <rect class="\(look.style)" x="\(svgNumber(start))" y="\(blockTop)" width="\(svgNumber(width))" \
+                    height="\(blockHeight)"><title>\(look.tooltip)</title></rect>
                     """
-                if let label {
+                if let label = look.label {
                     svg += """
                         <text x="\(svgNumber(start + width / 2))" y="\(svgNumber(y + 14))" text-anchor="middle" \
                         fill="#fff">\(label)</text>
@@ -165,6 +132,69 @@ extension Timeline {
             }
         }
         svg += "</svg>\n"
+    }
+
+    /// Appends a line with the entries of `legend`, and a line with the kinds of stages that occur.
+    private func addLegend(to svg: inout GrowingText, left: Double, width: Double) {
+        let entries = legend
+        for (index, (style, text)) in entries.enumerated() {
+            let x = left + Double(index) * min(140, width / Double(entries.count))
+            svg += "<rect class=\"\(style)\" x=\"\(Self.hundredths(x))\" y=\"36\" width=\"14\" height=\"12\"/>"
+            svg += "<text x=\"\(Self.hundredths(x + 19))\" y=\"46\">\(text)</text>\n"
+        }
+        let kinds = RankStage.Kind.allCases.filter { kind in stages.contains { $0.kind == kind } }
+        for (index, kind) in kinds.enumerated() {
+            let x = Int(left) + 140 * index
+            svg += "<rect class=\"\(kind)\" x=\"\(x)\" y=\"53\" width=\"14\" height=\"12\"/>"
+            svg += "<text x=\"\(x + 19)\" y=\"63\">stage: \(kind)</text>\n"
+        }
+    }
+
+    private static func stageLook(_ stage: RankStage, width: Double) -> SegmentLook {
+        let style = stage.kind.rawValue
+        // If the full name of a communication stage does not fit, use its last word, such as "gradients" or "models".
+        let short = stage.kind == .communicate ? String(stage.name.split(separator: " ").last ?? "") : style
+        return SegmentLook(
+            style: style, tooltip: "\(HTML.escaped(stage.name)), start \(stage.start) s, end \(stage.end) s",
+            label: firstLabel(of: [stage.name, short], fitting: width).map { HTML.escaped($0) })
+    }
+
+    private func workLook(_ segment: TimelineLanes.Segment, width: Double) -> SegmentLook {
+        let times = "start \(segment.start) s, end \(segment.end) s"
+        if segment.kind == .activity {
+            let activity = spans[segment.index].activity
+            return SegmentLook(style: Self.style(of: activity), tooltip: "\(activity.name), \(times)")
+        }
+        let style = segment.kind.rawValue
+        let tau = work[segment.index].staleness.map { "tau \($0)" }
+        let tooltip = "\(style), \(tau.map { $0 + ", " } ?? "")\(times)"
+        return SegmentLook(style: style, tooltip: tooltip, label: width >= 36 ? tau : nil)
+    }
+
+    /// `names` has the name of each rank, and `sizeText` the message's size in megabytes.
+    private func messageLook(
+        _ segment: TimelineLanes.Segment, at port: TimelineLanes.Place, width: Double, names: [String],
+        sizeText: String, ring: RingSteps?
+    ) -> SegmentLook {
+        let passage = passages[segment.index]
+        let tooltip = """
+            \(segment.kind.rawValue): \(names[passage.from]) to \(names[passage.to]), \(sizeText) MB, posted \
+            \(passage.at) s, start \(passage.start) s, end \(passage.end) s
+            """
+        guard segment.kind == .transfer else { return SegmentLook(style: segment.kind.rawValue, tooltip: tooltip) }
+        guard width >= 24 else { return SegmentLook(style: "\(port)", tooltip: tooltip) }
+        let (word, peer) = port == .send ? ("to", passage.to) : ("from", passage.from)
+        var labels = ["\(word) \(peer)", "\(peer)"]
+        if let chunk = ring?.steps[segment.index].chunk {
+            labels = ["chunk \(chunk) \(word) \(peer)", "chunk \(chunk)", "#\(chunk)"]
+        }
+        return SegmentLook(style: "\(port)", tooltip: tooltip, label: Self.firstLabel(of: labels, fitting: width))
+    }
+
+    /// The first of `labels` that fits into `width` pixels.
+    private static func firstLabel(of labels: [String], fitting width: Double) -> String? {
+        let characterWidth = 6.0
+        return labels.first { characterWidth * Double($0.count) <= width }
     }
 
     /// Formats `value` with at most two decimals and no trailing zeros. It must be at least 0 and below 2^53.

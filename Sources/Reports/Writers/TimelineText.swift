@@ -3,15 +3,14 @@
 package import SwitchModel
 
 extension Timeline {
-    /// Implements `lanes(width:maximumRanks:rank:)`.
+    /// Draws the lanes in `width` characters. `lanes(width:maximumRanks:rank:)` documents the arguments.
     package func drawnLanes(width: Int, maximumRanks: Int, rank name: (Int) -> String) -> String {
         let all = TimelineLanes(of: self).lanes.filter { !$0.segments.isEmpty }
         guard !all.isEmpty else { return "nothing happens in this timeline\n" }
         let lanes = all.filter { $0.rank < maximumRanks || $0.rank == ranks - 1 }
-        let names = lanes.map {
-            name($0.rank) + [" step ", " work ", " send ", " recv "][$0.place.rawValue]
-        }
+        let names = lanes.map { name($0.rank) + [" step ", " work ", " send ", " recv "][$0.place.rawValue] }
         let margin = names.map(\.terminalWidth).max() ?? 0
+        // Each lane has a `|` at both ends.
         let columns = max(20, width - margin - 2)
         let axis = TimelineAxis(from: begin, to: end, marks: max(5, columns / 10))
         func column(_ seconds: Double) -> Int {
@@ -20,7 +19,7 @@ extension Timeline {
         }
 
         var text = ""
-        for (lane, name) in zip(lanes, names) {
+        for (lane, laneName) in zip(lanes, names) {
             var cells = [Character](repeating: " ", count: columns)
             for segment in lane.segments {
                 let range = column(segment.start)..<column(segment.end)
@@ -32,7 +31,9 @@ extension Timeline {
                 case .stage:
                     let label = ("[" + stages[segment.index].name).prefix(range.count)
                     cells.replaceSubrange(range.prefix(label.count), with: label)
-                case .activity: cells.fill(range, with: ["▒", "-", "="][spans[segment.index].activity.rawValue])
+                case .activity:
+                    // The characters stand for computing, waiting and transfer.
+                    cells.fill(range, with: ["▒", "-", "="][spans[segment.index].activity.rawValue])
                 case .coding: cells.fill(range, with: "▚")
                 case .waiting: cells.fill(range, with: "·")
                 case .latency: cells.fill(range, with: "░")
@@ -43,7 +44,7 @@ extension Timeline {
                     if peer.count < range.count { cells.replaceSubrange(range.prefix(peer.count), with: peer) }
                 }
             }
-            text += String(repeating: " ", count: margin - name.terminalWidth) + name + "|" + String(cells) + "|\n"
+            text += String(repeating: " ", count: margin - laneName.terminalWidth) + "\(laneName)|\(String(cells))|\n"
         }
         text += String(repeating: " ", count: margin) + axisLine(axis, columns: columns, column: column)
         text +=
@@ -61,10 +62,10 @@ extension Timeline {
         var line: [Character] = []
         for mark in axis.marks {
             // A label goes to the right of its mark, or to the left if the line ends there.
-            let place = 1 + column(mark)
+            let caret = 1 + column(mark)
             let label = axis.label(mark) + (mark == axis.marks.first ? " " + axis.unit : "")
-            let isAtEnd = place + 1 + label.count > columns + 2
-            let start = isAtEnd ? min(place, columns) - label.count : place
+            let isAtEnd = caret + 1 + label.count > columns + 2
+            let start = isAtEnd ? min(caret, columns) - label.count : caret
             guard start >= line.count else { continue }
             line += String(repeating: " ", count: start - line.count)
             line += (isAtEnd ? label + "^" : "^" + label) + " "

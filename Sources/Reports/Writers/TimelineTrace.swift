@@ -19,26 +19,29 @@ extension Timeline {
             isFirst = false
         }
         func elapsedNanoseconds(_ seconds: Double) -> Double { ((seconds - begin) * 1e9).rounded() }
-        func micro(_ nanoseconds: Double) -> String { NumberText.exact(nanoseconds / 1e3) }
+        func microseconds(_ nanoseconds: Double) -> String { NumberText.exact(nanoseconds / 1e3) }
 
         for lane in TimelineLanes(of: self).lanes where !lane.segments.isEmpty {
             // Numbers start at 1, because Perfetto takes process 0 and thread 0 for the idle task of Linux.
             let process = lane.rank + 1
-            // The threads are numbered in this order: send port, receive port, work, stages.
-            let thread = [4, 3, 1, 2][lane.place.rawValue]
-            let place = "\"pid\": \(process), \"tid\": \(thread)"
-            add("\"ph\": \"M\", \"name\": \"process_name\", \(place), \"args\": {\"name\": \"\(name(lane.rank))\"}")
-            add("\"ph\": \"M\", \"name\": \"process_sort_index\", \(place), \"args\": {\"sort_index\": \(process)}")
-            add(
-                "\"ph\": \"M\", \"name\": \"thread_name\", \(place), "
-                    + "\"args\": {\"name\": \"\(["stages", "work", "send port", "receive port"][lane.place.rawValue])\"}"
-            )
+            let thread: (number: Int, name: String) =
+                switch lane.place {
+                case .send: (1, "send port")
+                case .receive: (2, "receive port")
+                case .processor: (3, "work")
+                case .stages: (4, "stages")
+                }
+            let ids = "\"pid\": \(process), \"tid\": \(thread.number)"
+            add("\"ph\": \"M\", \"name\": \"process_name\", \(ids), \"args\": {\"name\": \"\(name(lane.rank))\"}")
+            add("\"ph\": \"M\", \"name\": \"process_sort_index\", \(ids), \"args\": {\"sort_index\": \(process)}")
+            add("\"ph\": \"M\", \"name\": \"thread_name\", \(ids), \"args\": {\"name\": \"\(thread.name)\"}")
             for segment in lane.segments {
                 let start = elapsedNanoseconds(segment.start)
+                let duration = microseconds(elapsedNanoseconds(segment.end) - start)
                 func addSlice(_ category: String, _ name: String, _ arguments: String) {
                     add(
-                        "\"ph\": \"X\", \"cat\": \"\(category)\", \"name\": \"\(name)\", \(place), \"ts\": \(micro(start)), "
-                            + "\"dur\": \(micro(elapsedNanoseconds(segment.end) - start)), \"args\": {\(arguments)}")
+                        "\"ph\": \"X\", \"cat\": \"\(category)\", \"name\": \"\(name)\", \(ids), "
+                            + "\"ts\": \(microseconds(start)), \"dur\": \(duration), \"args\": {\(arguments)}")
                 }
                 if lane.place == .stages {
                     addSlice("stage", stages[segment.index].name, "")
@@ -59,10 +62,11 @@ extension Timeline {
                     segment.kind.rawValue, segment.kind == .transfer ? peer : "\(segment.kind.rawValue) \(peer)",
                     "\"message\": \(segment.index), \"megabytes\": \(NumberText.exact(passage.megabytes))")
                 if segment.kind == .transfer {
-                    let phase = lane.place == .send ? "\"ph\": \"s\"" : "\"ph\": \"f\", \"bp\": \"e\""
+                    // `"bp": "e"` binds the arrow's head to the enclosing slice.
+                    let arrowEnd = lane.place == .send ? "\"ph\": \"s\"" : "\"ph\": \"f\", \"bp\": \"e\""
                     add(
-                        "\(phase), \"cat\": \"message\", \"name\": \"message\", \"id\": \(segment.index), \(place), "
-                            + "\"ts\": \(micro(start))")
+                        "\(arrowEnd), \"cat\": \"message\", \"name\": \"message\", \"id\": \(segment.index), \(ids), "
+                            + "\"ts\": \(microseconds(start))")
                 }
             }
         }

@@ -131,8 +131,9 @@ public struct BenchmarkRequest: Sendable {
     /// On the virtual clock, the number of events to keep in the result's timeline.
     public var timelineEvents = 0
 
-    /// Nil if the contestants decide.
+    /// The subject that `init(_:)` got; nil if it follows from the lists of contestants.
     package private(set) var givenSubject: Subject?
+    /// The values that were assigned to `sizes` and `rounds`; nil for the defaults.
     package var givenSizes: [Int]?
     package var givenRounds: Int?
     /// Whether the rows name their placement even if there is only one.

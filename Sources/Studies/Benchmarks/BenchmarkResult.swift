@@ -37,7 +37,7 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
         }
     }
 
-    /// Some whole lines of the output, and a noun for them, such as `codec`.
+    /// Whole lines that the output may leave out, and the noun by which it then counts them, as in `2 more codecs`.
     package typealias Extra = (noun: String, text: String)
 
     private static let screenLines = 40
@@ -87,9 +87,8 @@ public struct BenchmarkResult: @unchecked Sendable, CustomStringConvertible {
         var remaining = whole
         for (index, extra) in extras.enumerated() {
             remaining.replace("\n" + extra.text, with: "\n", maxReplacements: 1)
-            let missing = extras[...index].map(\.noun).grouped(by: \.self).map {
-                Quantity.plural($0.count, "more " + $0[0])
-            }
+            let omittedByNoun = extras[...index].map(\.noun).grouped(by: \.self)
+            let missing = omittedByNoun.map { nouns in Quantity.plural(nouns.count, "more " + nouns[0]) }
             let short = remaining + "--details shows \(missing.listed("and"))\n"
             if fits(short) { return short }
         }

@@ -9,15 +9,16 @@ import Training
 
 /// One worker's vectors, on that worker's memory node. All codecs of a benchmark run use the same vectors.
 final class CodecArena: Sendable {
-    /// The number of different offsets in the input at which a timed vector can start. The offsets are `windowStep`
+    /// The number of different offsets in the input at which a timed vector can start. The offsets are `offsetStep`
     /// elements apart. If every call encoded the same vector, the processor would learn to predict the codec's
     /// branches.
-    static let windows = 16
-    static let windowStep = 64
+    static let offsetCount = 16
+    static let offsetStep = 64
     /// The extra elements at the end of the input, so that the longest vector fits at every offset.
-    static let margin = windows * windowStep
+    static let margin = offsetCount * offsetStep
 
     let input: PageBuffer<Float>
+    /// The vector into which a codec decodes.
     let target: PageBuffer<Float>
     /// A second result vector, for measuring the codec's errors. Only worker 0 measures them, so this buffer is empty
     /// on the other workers.
@@ -52,8 +53,9 @@ package struct CodecBench: Sendable {
         let count = tensor.count
         var values = unsafe MutableSpan(_unsafeStart: input, count: count)
         if let fault = try file.convert(tensor, into: &values) { return fault }
+        // The margin repeats the start of the tensor.
         for i in 0..<CodecArena.margin { unsafe input[count + i] = input[i] }
-        share(0..<count + CodecArena.margin)
+        copyInputToOthers(0..<count + CodecArena.margin)
         return nil
     }
 
@@ -68,35 +70,38 @@ package struct CodecBench: Sendable {
         let stop = harness.stop
         let clock = harness.clock
         var stream = RandomStream(seed: sweeps.first?.seed ?? 0)
-        var filled = 0
+        var filledCount = 0
         let roundsBySweep = try harness.measure(sweeps, on: team.placement, label: \.label) { sweep, round in
-            // Drawing a long input takes seconds, so it grows with the sweeps, and can be stopped.
-            while let input, filled < sweep.count + CodecArena.margin {
+            // Generating a long input takes seconds. So fill only what this sweep needs, in pieces, and check for a
+            // stop request before each piece.
+            while let input, filledCount < sweep.count + CodecArena.margin {
                 if stop.isRequested { throw CancellationError() }
-                let range = filled..<min(filled + (1 << 20), sweep.count + CodecArena.margin)
+                let range = filledCount..<min(filledCount + (1 << 20), sweep.count + CodecArena.margin)
                 unsafe input.fill(arenas[0].input.pointer, range, from: &stream)
-                share(range)
-                filled = range.upperBound
+                copyInputToOthers(range)
+                filledCount = range.upperBound
             }
-            var part = sweep.part(ofRounds: rounds, isFirst: round == 0, stop: stop)
-            part.limitClock = clock
+            var oneRound = sweep.oneRound(of: rounds, isFirst: round == 0, stop: stop)
+            oneRound.limitClock = clock
             var result: (times: CodecSweep.Times, outcome: CodecSweep.Outcome?) = ([], nil)
-            try guarding(sweep.configuration) { result = try run(part, findsErrors: round == 0) }
+            try guarding(sweep.configuration) { result = try run(oneRound, findsErrors: round == 0) }
             return result
         }
-        return roundsBySweep.map { rounds in
-            guard var outcome = rounds.first?.outcome else { return nil }
-            for round in rounds { outcome.add(round.times, on: harness.machine) }
+        return roundsBySweep.map { results in
+            // Only the first round measures errors, and so has an outcome.
+            guard var outcome = results.first?.outcome else { return nil }
+            for result in results { outcome.add(result.times, on: harness.machine) }
             return outcome
         }
     }
 
     /// Times a sweep for one more round, on the same input as before.
     package func addRound(of sweep: CodecSweep, to outcome: inout CodecSweep.Outcome, in harness: BenchHarness) throws {
-        let part = sweep.part(ofRounds: harness.rounds, isFirst: false, stop: harness.stop)
-        outcome.add(try run(part, findsErrors: false).0, on: harness.machine)
+        let oneRound = sweep.oneRound(of: harness.rounds, isFirst: false, stop: harness.stop)
+        outcome.add(try run(oneRound, findsErrors: false).0, on: harness.machine)
     }
 
+    /// Runs the sweep on all workers, and returns worker 0's result. The times are the same on all workers.
     private func run(_ sweep: CodecSweep, findsErrors: Bool) throws -> (CodecSweep.Times, CodecSweep.Outcome?) {
         let lockstep = Lockstep(count: team.count)
         return try team.results { rank in
@@ -105,7 +110,7 @@ package struct CodecBench: Sendable {
     }
 
     /// Copies some elements of worker 0's input to the other workers.
-    private func share(_ range: Range<Int>) {
+    private func copyInputToOthers(_ range: Range<Int>) {
         team.run { rank in
             let target = unsafe arenas[rank].input.pointer
             let first = unsafe arenas[0].input.pointer
@@ -132,12 +137,12 @@ extension CodecSweep {
     fileprivate var label: String { "\(configuration) \(Quantity.bytes(4 * count))" }
 
     /// The share of this sweep that one round measures.
-    fileprivate func part(ofRounds rounds: Int, isFirst: Bool, stop: StopRequest) -> CodecSweep {
+    fileprivate func oneRound(of rounds: Int, isFirst: Bool, stop: StopRequest) -> CodecSweep {
         var effort = effort
         effort.divide(among: rounds, isFirst: isFirst)
-        var part = CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort)
-        part.stop = stop
-        return part
+        var oneRound = CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort)
+        oneRound.stop = stop
+        return oneRound
     }
 }
 
@@ -146,6 +151,7 @@ extension Contest {
     /// vector. It competes if its error is within `limit` in each of them.
     package init(ofCodecs contestants: [[CodecSweep.Outcome]], limit: ErrorLimit) {
         let allowed = contestants.map { $0.allSatisfy { limit.allows($0.relativeError, isUnbiased: $0.isUnbiased) } }
+        // An entry's `field` says what was timed, for the sentence on the winner.
         let field = " to encode and decode" + (allowed.contains(false) ? " within the error limit" : "")
         self.init(
             zip(contestants, allowed).map { outcomes, isAllowed in
@@ -160,6 +166,7 @@ extension Contest.Entry {
     /// One codec's time to encode and decode all its tensors, and to send them in `transferSeconds`.
     package init(ofCodec outcomes: [CodecSweep.Outcome], transferSeconds: Double = 0) {
         let coding = outcomes.reduce(0) { $0 + $1.speed.encode.p50Seconds + $1.speed.decode.p50Seconds }
+        // The sum over the tensors, for each round that all of them have.
         var rounds = [Double](repeating: 0, count: outcomes.map(\.roundSeconds.count).min() ?? 0)
         for outcome in outcomes {
             rounds = zip(rounds, outcome.roundSeconds).map { $0 + $1.encode + $1.decode }

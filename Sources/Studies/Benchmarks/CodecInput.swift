@@ -64,14 +64,14 @@ package enum CodecInput: Sendable {
         case .normal:
             for i in range { unsafe vector[i] = Float(stream.nextNormal()) }
         case .sparse:
-            for i in range {
-                unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0
-            }
+            for i in range { unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0 }
         case .byWorker: preconditionFailure("only collectives take a file for each worker")
         case .recorded(let values, _):
-            for copy in range.lowerBound / values.count...(range.upperBound - 1) / values.count {
-                var places = RandomStream(seed: UInt64(copy))
-                let shift = copy == 0 ? 0 : Int(places.next(upperBound: UInt64(values.count)))
+            let firstCopy = range.lowerBound / values.count
+            let lastCopy = (range.upperBound - 1) / values.count
+            for copy in firstCopy...lastCopy {
+                var shifts = RandomStream(seed: UInt64(copy))
+                let shift = copy == 0 ? 0 : Int(shifts.next(upperBound: UInt64(values.count)))
                 for i in range.clamped(to: copy * values.count..<(copy + 1) * values.count) {
                     unsafe vector[i] = values[(i + shift) % values.count]
                 }
@@ -84,6 +84,7 @@ package enum CodecInput: Sendable {
         if case .recorded(let values, _) = self { return SampleGradient(real: values) }
         // A dedicated server ignores its gradient.
         if case .byWorker(_, let paths, let read) = self { return SampleGradient(real: try read(rank % paths.count)) }
+        // The factor keeps the streams of different seeds apart, for up to that many ranks.
         var stream = RandomStream(seed: seed &* 65_537 &+ UInt64(rank))
         return SampleGradient(count: count) { count in
             var numbers = [Float](repeating: 0, count: count)

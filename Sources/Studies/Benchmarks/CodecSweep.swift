@@ -19,6 +19,7 @@ package struct CodecSweep: Sendable {
     let effort: CodecEffort
     /// After this request, the sweep throws `CancellationError`.
     var stop = StopRequest()
+    /// The clock of the benchmark's time limit. It may pause while errors are measured.
     var limitClock = LimitClock()
 
     package init(configuration: CodecConfiguration, shape: [Int], seed: UInt64, effort: CodecEffort) {
@@ -39,6 +40,7 @@ package struct CodecSweep: Sendable {
         package let count: Int
         /// The number of workers that were timed at once.
         package let workers: Int
+        /// The number of encodings from which `accuracy` was estimated.
         package let draws: Int
         package private(set) var speed: Speed
         package let accuracy: Accuracy
@@ -50,8 +52,10 @@ package struct CodecSweep: Sendable {
 
         /// Adds the times of a round. `speed` then covers all rounds that were added.
         mutating func add(_ measured: Times, on machine: BenchMachine) {
-            let times = measured.enumerated().map {
-                machine.seconds($1, of: "\(configuration)", bytes: 4 * count, round: rounds.count, operation: $0)
+            // `machine` returns the times unchanged, unless a test prescribes them.
+            let times = measured.enumerated().map { operation, seconds in
+                machine.seconds(
+                    seconds, of: "\(configuration)", bytes: 4 * count, round: rounds.count, operation: operation)
             }
             let roundSpeed = Speed(times)
             rounds.append(times)
@@ -65,10 +69,11 @@ package struct CodecSweep: Sendable {
         }
     }
 
-    /// The times of the operations of `Speed`, in the order of its properties.
+    /// For each operation of `Speed`, in the order of its properties: the seconds per call in each sample.
     typealias Times = [[Double]]
 
-    /// For each operation, the time until all workers have finished one call.
+    /// For each operation, the time until all workers have finished one call. The last three use no codec: they
+    /// show the speed of memory, with memcpy, a non-temporal copy and a sum.
     package struct Speed: Sendable {
         package let encode: Samples
         package let decode: Samples
@@ -98,6 +103,7 @@ package struct CodecSweep: Sendable {
     func run(on arena: CodecArena, rank: Int, in lockstep: Lockstep, findsErrors: Bool) throws -> (Times, Outcome?) {
         var codec: (any Codec)?
         var message: Message?
+        // The time is unused. A step of `lockstep` makes all workers throw if one does.
         try lockstep.time(rank: rank) {
             codec = try configuration.makeCodec(shape: shape)
             message = try Message(byteCount: codec!.maximumEncodedBytes)
@@ -128,10 +134,11 @@ package struct CodecSweep: Sendable {
         let seed = seed
         let input = unsafe UnsafePointer(arena.input.pointer)
         let target = unsafe arena.target.pointer
-        func window(_ call: Int) -> UnsafePointer<Float> {
-            unsafe input + CodecArena.windowStep * (call % CodecArena.windows)
+        func shiftedInput(_ call: Int) -> UnsafePointer<Float> {
+            unsafe input + CodecArena.offsetStep * (call % CodecArena.offsetCount)
         }
-        var lastLength = 0
+        // The decoders read the last message that the encoder has written.
+        var messageLength = 0
         // Each operation has its own loop, and uses only constants in it. On a short vector, a call through a closure
         // would add a fifth to the time.
         let operations: [(Range<Int>) throws -> Void] = [
@@ -140,32 +147,33 @@ package struct CodecSweep: Sendable {
                 var length = 0
                 for call in calls {
                     length = try unsafe codec.encode(
-                        Span(_unsafeStart: window(call), count: count), draw: CodecDraw(seed: seed, step: UInt64(call)),
+                        Span(_unsafeStart: shiftedInput(call), count: count),
+                        draw: CodecDraw(seed: seed, step: UInt64(call)),
                         into: &bytes)
                 }
-                lastLength = length
+                messageLength = length
             },
             { calls in
-                let bytes = unsafe RawSpan(_unsafeStart: message, byteCount: lastLength)
+                let bytes = unsafe RawSpan(_unsafeStart: message, byteCount: messageLength)
                 var vector = unsafe MutableSpan(_unsafeStart: target, count: count)
                 for _ in calls { try codec.decode(bytes, into: &vector) }
             },
             { calls in
-                let bytes = unsafe RawSpan(_unsafeStart: message, byteCount: lastLength)
+                let bytes = unsafe RawSpan(_unsafeStart: message, byteCount: messageLength)
                 var vector = unsafe MutableSpan(_unsafeStart: target, count: count)
                 for _ in calls { try codec.decode(bytes, adding: 1, to: &vector) }
             },
             { calls in
                 for call in calls {
-                    unsafe UnsafeMutableRawPointer(target).copyMemory(from: window(call), byteCount: 4 * count)
+                    unsafe UnsafeMutableRawPointer(target).copyMemory(from: shiftedInput(call), byteCount: 4 * count)
                 }
             },
             { calls in
-                for call in calls { unsafe copyPastCaches(into: target, from: window(call), count: count) }
+                for call in calls { unsafe copyPastCaches(into: target, from: shiftedInput(call), count: count) }
             },
             { calls in
                 // Store each sum, because the compiler would remove reads whose result is unused.
-                for call in calls { unsafe target[0] = sum(window(call), count: count) }
+                for call in calls { unsafe target[0] = sum(shiftedInput(call), count: count) }
             },
         ]
         // Encoding and decoding decide the answer, so they get most of the time.
@@ -196,15 +204,17 @@ package struct CodecSweep: Sendable {
         var nanoseconds: UInt64
         repeat {
             nanoseconds = try time(calls: 0..<batch)
+            // Scale the batch to the shortest duration. A trial of at least half that duration is precise enough.
             batch = Int(UInt64(batch) * shortestBatchNanoseconds / nanoseconds) + 1
         } while nanoseconds < shortestBatchNanoseconds / 2
         var seconds: [Double] = []
         var elapsed = 0.0
-        for round in 0..<(effort.rounds ?? 5_000) {
-            if effort.rounds == nil && round >= effort.leastRounds && elapsed > share * effort.seconds { break }
-            let sample = Double(try time(calls: round * batch..<(round + 1) * batch)) / 1e9
-            seconds.append(sample / Double(batch))
-            elapsed += sample
+        // In `effort`, a "round" is one sample.
+        for sample in 0..<(effort.rounds ?? 5_000) {
+            if effort.rounds == nil && sample >= effort.leastRounds && elapsed > share * effort.seconds { break }
+            let batchSeconds = Double(try time(calls: sample * batch..<(sample + 1) * batch)) / 1e9
+            seconds.append(batchSeconds / Double(batch))
+            elapsed += batchSeconds
         }
         return seconds
     }
@@ -224,7 +234,7 @@ package struct CodecSweep: Sendable {
             totalBytes += length
         }
         var errors: [Double] = []
-        var products: [Double] = []
+        var errorProducts: [Double] = []
         let first = unsafe arena.target.pointer
         let second = unsafe arena.other.pointer
         let deadline = monotonicNanoseconds(in: effort.errorSeconds)
@@ -242,14 +252,14 @@ package struct CodecSweep: Sendable {
                 product += a * b
             }
             errors += [firstSquaredError, secondSquaredError]
-            products.append(product)
+            errorProducts.append(product)
         }
         let findsBound = effort.findsBound && monotonicNanoseconds() < deadline
         let accuracy = Accuracy(
             encodedBytes: Double(totalBytes) / Double(errors.count),
             squaredNorm: unsafe sumOfSquares(input, count: count),
             squaredError: EstimatedConstant(meanOf: errors),
-            squaredBias: EstimatedConstant(meanOf: products),
+            squaredBias: EstimatedConstant(meanOf: errorProducts),
             bound: findsBound ? unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)) : nil)
         return (accuracy, errors.count)
     }

@@ -31,13 +31,14 @@ extension RowTable where Row == RunRecord {
         let isLongExchange = isLong && isExchange
         let hasTarget = first.hasTarget
         let isClassification = first.points[0].accuracy != nil
+        let hasNativeClock = (first.exchange?.clock ?? "native") == "native"
         let quality = QualityFields(first.points[0], hasTest: first.test != nil)
         var fields: [Field] = []
         func add(_ field: Field, if isShown: Bool = true) { if isShown { fields.append(field) } }
 
         add(.text("algorithm", width: names.map(\.count).max() ?? 0) { $0.settings.algorithm })
-        let exchangeWidth = max(18, collectives.map(\.count).max() ?? 0)
-        add(.text("collective", width: exchangeWidth) { $0.exchange?.collective ?? "-" }, if: isExchange)
+        let collectiveWidth = max(18, collectives.map(\.count).max() ?? 0)
+        add(.text("collective", width: collectiveWidth) { $0.exchange?.collective ?? "-" }, if: isExchange)
         add(.text("codec", width: max(15, Self.codec(first).count), Self.codec), if: isExchange)
         add(.number("workers") { "\($0.settings.workers)" })
         add(.number("batch") { Quantity.grouped($0.settings.batchSize) })
@@ -47,7 +48,7 @@ extension RowTable where Row == RunRecord {
         add(RunColumn.secondsPerIteration.field(for: first), if: isExchange)
         add(
             .number("predicted") { Self.text($0.exchange?.predictedSecondsPerIteration, Quantity.seconds) },
-            if: isLongExchange && (first.exchange?.clock ?? "native") != "native")
+            if: isLongExchange && !hasNativeClock)
         add(RunColumn.bytesPerIteration.field(for: first), if: isExchange)
         add(RunColumn.pricedBytes.field(for: first), if: first.points[0].pricedBytesSent != nil)
         add(.number("ratio") { Self.text($0.exchange?.compressionRatio) }, if: isLongExchange)
@@ -63,6 +64,7 @@ extension RowTable where Row == RunRecord {
             },
             if: hasTarget)
         add(RunColumn.loss(of: first).field(for: first, width: 7))
+        // `kept` is the evaluation of the model that the run kept as its result.
         add(quality.trainLoss.of(\.kept), if: isLongShared && first.test != nil)
         if let score = RunColumn.score(of: first) { add(score.field(for: first, width: 7)) }
         add(quality.auc.of(\.kept), if: isLongShared && isClassification)
@@ -95,7 +97,8 @@ extension RowTable where Row == RunRecord {
     }
 
     private static func codec(_ record: RunRecord) -> String {
-        (record.exchange?.codec ?? "-") + (record.exchange?.errorFeedback ?? false ? " + feedback" : "")
+        guard let exchange = record.exchange else { return "-" }
+        return (exchange.codec ?? "-") + (exchange.errorFeedback ? " + feedback" : "")
     }
 }
 

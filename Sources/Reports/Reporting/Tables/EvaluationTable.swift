@@ -13,9 +13,11 @@ extension RowTable where Row == TrainingPoint {
         isShort: Bool = false
     ) {
         let quality = QualityFields(start, hasTest: hasTest)
+        // The cap keeps the conversion to `Int` from overflowing.
+        let updatesWidth = Quantity.grouped(Int(min(updates, 1e9))).count
         var fields: [Field] = [
             .number("epoch") { Quantity.number($0.epoch, digits: 3) },
-            .number("updates", width: Quantity.grouped(Int(min(updates, 1e9))).count) { Quantity.grouped($0.updates) },
+            .number("updates", width: updatesWidth) { Quantity.grouped($0.updates) },
             .number("seconds") { Quantity.fixed($0.seconds, decimals: 3) }, quality.loss,
         ]
         if hasTest && hasTrainLoss { fields.append(quality.trainLoss) }
@@ -52,7 +54,9 @@ struct QualityFields {
         let text = Self.lossText(point)
         let name = point.rmse != nil ? "RMSE" : "loss"
         let mark: @Sendable (TrainingPoint) -> String = { $0.sampledRows == nil ? "" : Self.sampleMark }
-        loss = .number((hasTest ? "test " : "") + name, width: hasTest || point.sampledRows == nil ? 7 : 8) {
+        // Only training rows are sampled, so a test loss has no mark. The mark takes one more character.
+        let isLossMarked = !hasTest && point.sampledRows != nil
+        loss = .number((hasTest ? "test " : "") + name, width: isLossMarked ? 8 : 7) {
             (hasTest ? "" : mark($0)) + text($0.loss)
         }
         trainLoss = .number("train " + name) { mark($0) + text($0.trainLoss) }

@@ -7,7 +7,7 @@ package struct PaperTable {
     let head: [String]
     let rows: [[String]]
     var caption: String
-    /// The first columns, which tell the rows apart. Each part of a divided table repeats them.
+    /// The number of leading columns that tell the rows apart. Each part of a divided table repeats them.
     var keyColumns = 1
 
     /// Widths in points: that of LaTeX's narrowest text area, with a small margin, and the gap between two columns.
@@ -26,16 +26,10 @@ package struct PaperTable {
     /// LaTeX that needs no package. To keep the table in one piece, names, then headers and then cells are broken into
     /// lines. Columns that still do not fit go into a further block, and rows into a further table.
     package var latex: String {
-        var layout = layout(headLines: head.map { [$0] })
-        if layout.bands.count > 1 { layout = self.layout(headLines: stackedHead) }
-        if layout.bands.count > 1, case let tight = self.layout(headLines: stackedHead, isTight: true),
-            tight.bands.count == 1
-        {
-            layout = tight
-        }
+        let layout = chosenLayout
         return pages(layout).enumerated().map { number, rows in
-            let blocks = layout.bands.map { block(rows, $0, layout) }
-            // LaTeX can hold back only a few tables.
+            let blocks = layout.blocks.map { tabular(rows, $0, layout) }
+            // LaTeX can queue only a few floating tables, and `\clearpage` empties that queue.
             return (number > 0 ? "\\clearpage\n" : "") + #"""
                 \begin{table*}
                 \caption{\#(number == 0 ? caption.asBreakableLaTeX : "Continued.")}
@@ -54,9 +48,19 @@ package struct PaperTable {
         /// The width in points at which names are broken; nil if no name needs to be broken.
         let nameWidth: Double?
         /// The columns of each block.
-        let bands: [[Int]]
+        let blocks: [[Int]]
         /// Whether cells are broken after commas, and names after each word if necessary.
         let isTight: Bool
+    }
+
+    /// The layout with the fewest line breaks that needs only one block. If none does, the one with stacked headers.
+    private var chosenLayout: Layout {
+        let plain = layout(headLines: head.map { [$0] })
+        if plain.blocks.count == 1 { return plain }
+        let stacked = layout(headLines: stackedHead)
+        if stacked.blocks.count == 1 { return stacked }
+        let tight = layout(headLines: stackedHead, isTight: true)
+        return tight.blocks.count == 1 ? tight : stacked
     }
 
     private func cellWidth(of column: Int, isTight: Bool = false) -> Double {
@@ -79,29 +83,38 @@ package struct PaperTable {
             String($0).printedWidth.rounded(.up)
         }
         let narrowest = isTight ? min(Self.narrowestName, wordWidths.max() ?? 0) : Self.narrowestName
-        let room = max(narrowest, Self.textWidth - widths.dropFirst().reduce(Self.gap) { $0 + Self.gap + $1 })
-        let nameWidth = widths[0] > room ? room.rounded(.down) : nil
+        let widthWithoutNames = widths.dropFirst().reduce(Self.gap) { $0 + Self.gap + $1 }
+        let roomForNames = max(narrowest, Self.textWidth - widthWithoutNames)
+        let nameWidth = widths[0] > roomForNames ? roomForNames.rounded(.down) : nil
         widths[0] = nameWidth ?? widths[0]
+        return Layout(headLines: headLines, nameWidth: nameWidth, blocks: columnBlocks(of: widths), isTight: isTight)
+    }
+
+    /// Divides columns of these widths into blocks that fit the text area. Each block begins with the key columns.
+    private func columnBlocks(of widths: [Double]) -> [[Int]] {
         let keys = Array(0..<keyColumns)
-        var bands = [keys]
+        var blocks = [keys]
         for column in widths.indices.dropFirst(keyColumns) {
-            let currentBand = bands[bands.count - 1]
-            let width = (currentBand + [column]).reduce(0) { $0 + Self.gap + widths[$1] }
-            if currentBand != keys && width > Self.textWidth { bands.append(keys) }
-            bands[bands.count - 1].append(column)
+            let currentBlock = blocks[blocks.count - 1]
+            let width = (currentBlock + [column]).reduce(0) { $0 + Self.gap + widths[$1] }
+            if currentBlock != keys && width > Self.textWidth { blocks.append(keys) }
+            blocks[blocks.count - 1].append(column)
         }
-        return Layout(headLines: headLines, nameWidth: nameWidth, bands: bands, isTight: isTight)
+        return blocks
     }
 
     /// The rows of each page.
     private func pages(_ layout: Layout) -> [[[String]]] {
-        let room = Self.mostLines / layout.bands.count - 1 - (layout.headLines.map(\.count).max() ?? 1)
+        // The blocks share a page, and each has its own header.
+        let headerHeight = 1 + (layout.headLines.map(\.count).max() ?? 1)
+        let room = Self.mostLines / layout.blocks.count - headerHeight
         var pages: [[[String]]] = [[]]
         var usedLines = 0
         for row in rows {
             // Lines break between words, so allow for lines that are only two thirds full.
             let width = row[0].printedWidth
-            let nameLines = layout.nameWidth.map { width > $0 ? Int((1.5 * width / $0).rounded(.up)) : 1 } ?? 1
+            let nameWidth = layout.nameWidth ?? .infinity
+            let nameLines = width > nameWidth ? Int((1.5 * width / nameWidth).rounded(.up)) : 1
             let lines = row.dropFirst().map { $0.lines(isTight: layout.isTight).count }.reduce(nameLines, max)
             if usedLines > 0 && usedLines + lines > room {
                 pages.append([])
@@ -114,7 +127,7 @@ package struct PaperTable {
     }
 
     /// One `tabular` environment with these rows and columns.
-    private func block(_ rows: [[String]], _ columns: [Int], _ layout: Layout) -> String {
+    private func tabular(_ rows: [[String]], _ columns: [Int], _ layout: Layout) -> String {
         func name(_ text: String) -> String {
             guard let width = layout.nameWidth, text.printedWidth > width else { return text.asLaTeX }
             return #"\parbox[t]{\#(Int(width))pt}{\raggedright \#(text.asBreakableLaTeX)\strut}"#
@@ -177,9 +190,9 @@ extension String {
         ]
         return printable.unicodeScalars.map { letter in
             if let name = names[letter] { return "\\text\(name){}" }
+            if "#$%&_{}".unicodeScalars.contains(letter) { return "\\\(letter)" }
             // Put brackets and stars in braces. At the start of a row, LaTeX would read them as arguments of the
             // preceding line break.
-            if "#$%&_{}".unicodeScalars.contains(letter) { return "\\\(letter)" }
             return "[*".unicodeScalars.contains(letter) ? "{\(letter)}" : "\(letter)"
         }.joined()
     }

@@ -69,9 +69,9 @@ package enum Quantity {
         // Rounding can reach the next unit, and these limits take that into account. For example, 999.6 ns is shown as
         // 1.00 us, not as 1000 ns.
         for (unit, name) in [(1e-9, "ns"), (1e-6, "us"), (1e-3, "ms")] where value < 999.5 * unit {
-            return "\(short(value / unit)) \(name)"
+            return "\(wholeOrThreeDigits(value / unit)) \(name)"
         }
-        if value < 59.95 { return "\(short(value)) s" }
+        if value < 59.95 { return "\(wholeOrThreeDigits(value)) s" }
         if value >= 1e9 { return "\(number(value)) s" }
         let whole = Int(value.rounded())
         if whole < 3600 { return "\(whole / 60) min \(twoDigits(whole % 60)) s" }
@@ -95,25 +95,26 @@ package enum Quantity {
         return fixed(100 * share, decimals: 1) + "%"
     }
 
+    /// `value` with the largest prefix that fits. `prefixes[k]` stands for `base` to the power k.
     private static func scaled(_ value: Double, digits: Int, base: Double, prefixes: [String]) -> String {
         guard value.isFinite else { return NumberText.nonFinite(value) }
         var value = value
-        var step = 0
-        // Compares the rounded value, so that 999.9 becomes 1.00 k and not 1000.
-        while step < prefixes.count - 1, abs(value) >= base * (1 - 0.5 * pow(10, -Double(digits))) {
+        var power = 0
+        // Values from here on round up to `base`. So 999.9 becomes 1.00 k and not 1000.
+        let nextPrefixFrom = base * (1 - 0.5 * pow(10, -Double(digits)))
+        while power < prefixes.count - 1, abs(value) >= nextPrefixFrom {
             value /= base
-            step += 1
+            power += 1
         }
-        if step == 0, value == value.rounded() { return fixed(value, decimals: 0) + prefixes[0] }
+        if power == 0, value == value.rounded() { return fixed(value, decimals: 0) + prefixes[0] }
         let magnitude = value == 0 ? 0 : NumberText.exponent(of: value, digits: digits)
-        return fixed(value, decimals: min(digits, max(0, digits - 1 - magnitude))) + prefixes[step]
+        return fixed(value, decimals: min(digits, max(0, digits - 1 - magnitude))) + prefixes[power]
     }
 
-    private static func short(_ value: Double) -> String {
+    private static func wholeOrThreeDigits(_ value: Double) -> String {
         if value == value.rounded() { return fixed(value, decimals: 0) }
         return number(value, digits: 3)
     }
 
     private static func twoDigits(_ value: Int) -> String { value < 10 ? "0\(value)" : "\(value)" }
-
 }

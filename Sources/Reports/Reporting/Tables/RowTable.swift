@@ -17,7 +17,7 @@ package struct RowTable<Row> {
     /// The terminal's width in characters; nil for no limit.
     private let width: Int?
     /// How many columns `line` prints.
-    private let shown: Int
+    private let fittingColumns: Int
     /// The rows so far, for `rest`. Empty if `line` prints all columns.
     private var rows: [Row] = []
 
@@ -25,7 +25,7 @@ package struct RowTable<Row> {
         self.fields = fields
         self.width = width
         widths = fields.map { max($0.column.header.terminalWidth, $0.column.width) }
-        shown = TextTable.bands(of: widths, within: width ?? .max)[0].count
+        fittingColumns = TextTable.blocks(of: widths, within: width ?? .max)[0].count
     }
 
     package var columns: [TextTable.Column] { fields.map(\.column) }
@@ -39,7 +39,7 @@ package struct RowTable<Row> {
 
     /// Formats a row. The line ends with a newline and has no trailing spaces.
     package mutating func line(_ row: Row) -> String {
-        if shown < fields.count { rows.append(row) }
+        if fittingColumns < fields.count { rows.append(row) }
         return text(cells(row))
     }
 
@@ -47,15 +47,15 @@ package struct RowTable<Row> {
     /// the columns that tell the rows apart. Empty if all columns fit.
     package var rest: String {
         if rows.isEmpty { return "" }
-        let keys = fields[..<min(shown, TextTable(rows, fields).keyCount)]
-        return "\n" + RowTable(Array(keys + fields[shown...]), width: width).rendered(rows)
+        let keys = fields[..<min(fittingColumns, TextTable(rows, fields).keyCount)]
+        return "\n" + RowTable(Array(keys + fields[fittingColumns...]), width: width).rendered(rows)
     }
 
     /// The table of all `rows`, in columns as wide as their widest cells.
     package func rendered(_ rows: [Row]) -> String { TextTable(rows, fields).rendered(width: width) }
 
     private func text(_ cells: [String]) -> String {
-        TextTable.line(cells.map(\.printable), columns, widths, 0..<shown)
+        TextTable.line(cells.map(\.printable), columns, widths, 0..<fittingColumns)
     }
 }
 

@@ -9,6 +9,7 @@ struct RunOutline {
 
     /// The column at which the text after a label begins.
     private static let indent = 11
+
     /// The lines, with at most 80 characters each. A line that does not apply to the run is left out.
     var text: String {
         let warnings = TrainingTables.warnings(on: record).map { $0.wrapped() + "\n" }
@@ -18,7 +19,7 @@ struct RunOutline {
             ("algorithm", algorithm),
             ("step size", stepSize),
             ("workers", workers),
-            ("layout", summaries(of: .layout).first),
+            ("layout", explanations(of: .layout).first),
             ("exchange", exchange),
             ("iteration", iteration),
             ("clock", clock),
@@ -53,17 +54,18 @@ struct RunOutline {
         let settings = record.settings
         let hasBatches = !record.has(.usesAllRows)
         let batch: [String] = hasBatches ? ["batch size \(settings.batchSize)"] : []
-        // The lock that ran, unless the name already says it.
-        let lock = settings.algorithmSettings?["lock"].flatMap { lock in
-            let isNamed =
-                settings.algorithm.contains("lock=") ? settings.algorithm.contains("lock=\(lock)") : lock == "fifo"
-            return isNamed ? nil : ["with the lock \(lock)"]
-        }
-        let parts =
-            [settings.algorithm] + (lock ?? []) + batch
-            + optimizer + (record.exchange.map(TrainingTables.stepRule) ?? stepRuleInPlace) + ["seed \(settings.seed)"]
+        let stepRule = record.exchange.map(TrainingTables.stepRule) ?? stepRuleInSharedMemory
+        let parts: [String] = [settings.algorithm] + lock + batch + optimizer + stepRule + ["seed \(settings.seed)"]
         return parts.joined(separator: ", ")
             + (record.modelIn.map { "; started from the model \($0.printable)" } ?? "")
+    }
+
+    /// The lock that ran, unless the algorithm's name implies it. A name without `lock=` implies the default, `fifo`.
+    private var lock: [String] {
+        let name = record.settings.algorithm
+        guard let lock = record.settings.algorithmSettings?["lock"] else { return [] }
+        let isImplied = name.contains("lock=") ? name.contains("lock=\(lock)") : lock == "fifo"
+        return isImplied ? [] : ["with the lock \(lock)"]
     }
 
     /// The optimizer and its warm-up, unless the run takes plain steps.
@@ -76,7 +78,7 @@ struct RunOutline {
     }
 
     /// The momentum, the clipping and the optimizer's state of a run in shared memory.
-    private var stepRuleInPlace: [String] {
+    private var stepRuleInSharedMemory: [String] {
         [
             record.momentum.map { "\(record.isNesterov ? "Nesterov " : "")momentum \(Quantity.plain($0))" },
             record.optimizerState.map { "\($0) state" },
@@ -89,11 +91,11 @@ struct RunOutline {
     private var stepSize: String {
         let search = isGiven(.lineSearch) ? ["a line search can halve it"] : []
         let theorem = record.theory.map { ["from theorem \($0.theorem)"] } ?? []
-        return ([record.settings.stepSize] + theorem + search + summaries(of: .stepSize)).joined(separator: "; ")
+        return ([record.settings.stepSize] + theorem + search + explanations(of: .stepSize)).joined(separator: "; ")
     }
 
     private var workers: String {
-        (["\(record.settings.workers)"] + summaries(of: .workers)).joined(separator: "; ")
+        (["\(record.settings.workers)"] + explanations(of: .workers)).joined(separator: "; ")
     }
 
     /// Whether the workers sent messages, or a modelled clock timed them.
@@ -132,18 +134,20 @@ struct RunOutline {
 
     /// Further notes that a reader needs to understand this run.
     private var notes: [String] {
-        let figures = record.allFigures.filter { $0.summary == nil }.compactMap { $0.text.map(TrainingTables.text) }
-        let isMarked = record.test == nil || isGiven(.trainLoss)
+        let algorithmNotes = record.allFigures.filter { $0.summary == nil }.compactMap(\.text).map(TrainingTables.text)
+        // Only the training loss is estimated from a sample.
+        let showsTrainLoss = record.test == nil || isGiven(.trainLoss)
         let sample = record.sampledRows.flatMap { rows in
-            isMarked
+            showsTrainLoss
                 ? "\(QualityFields.sampleMark) marks an estimate from \(Quantity.grouped(rows)) of "
                     + "\(Quantity.grouped(record.train.rows)) rows" : nil
         }
         let cost = record.staleness.measurementCost.map(TrainingTables.text)
-        return figures + TrainingTables.notesOnExchange(of: record) + [cost, sample].compactMap(\.self)
+        return algorithmNotes + TrainingTables.notesOnExchange(of: record) + [cost, sample].compactMap(\.self)
     }
 
-    private func summaries(of choice: AlgorithmFigure.Summary.Choice) -> [String] {
+    /// The algorithm's own words on how it chose the step size, the workers or the layout.
+    private func explanations(of choice: AlgorithmFigure.Summary.Choice) -> [String] {
         record.allFigures.compactMap(\.summary).filter { $0.choice == choice }.compactMap {
             $0.text.map(TrainingTables.text)
         }

@@ -33,7 +33,7 @@ public struct RunSummary: Codable, Sendable {
             standardError = try object.decodeIfPresent(Double.self, forKey: .standardError)
         }
 
-        /// Averages a metric over `runs`. Returns nil unless every run has a value.
+        /// Combines a metric over `runs`. Nil if no run has a value; a mean is also nil if any run lacks one.
         init?(_ pooling: RunColumn.Pooling, of runs: [RunRecord], _ value: (RunRecord) -> Double?) {
             let values = runs.compactMap(value)
             switch pooling {
@@ -50,10 +50,10 @@ public struct RunSummary: Codable, Sendable {
         }
 
         /// The mean and its standard error, such as `12.3 ± 0.4`. An error that is too small for the mean's digits is
-        /// left out.
-        func text(_ unit: (_ value: Double, _ digits: Int) -> String) -> String {
-            guard let standardError, standardError > 1e-4 * abs(mean) else { return unit(mean, 4) }
-            return unit(mean, 4) + " ± " + unit(standardError, 2)
+        /// left out. `format` gets a value and its number of significant digits.
+        func text(_ format: (_ value: Double, _ digits: Int) -> String) -> String {
+            guard let standardError, standardError > 1e-4 * abs(mean) else { return format(mean, 4) }
+            return format(mean, 4) + " ± " + format(standardError, 2)
         }
     }
 
@@ -107,9 +107,8 @@ public struct RunSummary: Codable, Sendable {
     init(ofAll records: [RunRecord], columns: [RunColumn] = RunColumn.all) {
         let uninterrupted = records.filter { $0.status != .interrupted }
         let runs = uninterrupted.isEmpty ? records : uninterrupted
-        let figures: [String: Figure] = columns.reduce(into: [:]) {
-            $0[$1.key] = Figure($1.pooling, of: runs, $1.value)
-        }
+        var figures: [String: Figure] = [:]
+        for column in columns { figures[column.key] = Figure(column.pooling, of: runs, column.value) }
         self.runs = runs
         self.columns = figures
         interruptedRuns = runs.count < records.count ? records.count - runs.count : nil
@@ -135,14 +134,15 @@ public struct RunSummary: Codable, Sendable {
 
     /// The cell of `column`: the mean, with its standard error unless that is too small for the column to show.
     func text(of column: RunColumn) -> String {
-        if let specialCell = column.cell(runs) { return specialCell }
+        if let specialCell = column.specialCell(runs) { return specialCell }
+        // `Quantity.mean` writes all digits before the point, so a huge mean is left to the column's own format.
         guard column.showsError, let figure = self[column], let error = figure.standardError, abs(figure.mean) < 1e6,
             column.format(error) != column.format(0)
         else { return text(of: column, \.mean) }
         return Quantity.mean(figure.mean, standardError: error, digits: 1)
     }
 
-    /// One statistic of `column`.
+    /// One statistic of `column`. If a seed has diverged, the loss shows `diverged`, and the scores show `-`.
     func text(of column: RunColumn, _ statistic: (Figure) -> Double?) -> String {
         if column.pooling == .result && divergedRuns > 0 {
             return column.isLoss && self[column].flatMap(statistic) != nil ? "diverged" : "-"
@@ -152,9 +152,8 @@ public struct RunSummary: Codable, Sendable {
 
     /// How the runs ended: `completed`, or with counts if they ended differently, such as `4 completed, 1 diverged`.
     var ending: String {
-        var counts = endings.sorted { ($1.value, $0.key) < ($0.value, $1.key) }.map {
-            (status: RunStatus(rawValue: $0.key) ?? .completed, count: $0.value)
-        }
+        let mostFrequentFirst = endings.sorted { $0.value != $1.value ? $0.value > $1.value : $0.key < $1.key }
+        var counts = mostFrequentFirst.map { (status: RunStatus(rawValue: $0.key) ?? .completed, count: $0.value) }
         if let interruptedRuns { counts.append((.interrupted, interruptedRuns)) }
         if counts.count == 1 { return TrainingTables.ending(counts[0].status) }
         return counts.map { "\($0.count) \(TrainingTables.ending($0.status))" }.joined(separator: ", ")

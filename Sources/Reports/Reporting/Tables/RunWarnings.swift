@@ -9,6 +9,7 @@ enum RunWarnings {
     static func busyMachine(during runs: [RunRecord]) -> String? {
         let load = MachineLoad(during: runs)
         guard let finding = load.finding else { return nil }
+        // `mean` is the load that probes measured on the cores. `worst` is the share of tau from interruptions.
         let isSeenByProbes = MachineLoad(mean: load.mean, worst: 0).isBusy
         return (isSeenByProbes ? finding : "over a quarter of tau comes from interruptions") + ": the machine was busy"
     }
@@ -23,8 +24,7 @@ enum RunWarnings {
             diverged == 0 ? nil : divergence,
             poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
-            !takesTurns && sharesCPUs
-                ? "more workers than cores took turns: this is not the time of N cores" : nil,
+            !takesTurns && sharesCPUs ? "more workers than cores took turns: this is not the time of N cores" : nil,
             runs.contains { $0.speedUp?.hasSlowedBaseline == true }
                 ? "\(Setting.straggler) slowed the single worker, too: the speed-up is over one straggler" : nil,
             busyMachine(during: runs),
@@ -46,9 +46,8 @@ enum RunWarnings {
         let silentRuns = finished.count {
             $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
         }
-        let unread = finished.first?.exchange?.unreadOptions
         return [
-            unread,
+            finished.first?.exchange?.unreadOptions,
             fewUpdates.map { "it made only \(Quantity.plural($0, "iteration"))" },
             silentRuns == 0 ? nil : "its workers never communicated" + Quantity.some(silentRuns, of: runs.count),
         ].compactMap(\.self) + onSteps(of: runs)
@@ -66,28 +65,28 @@ enum RunWarnings {
     /// Warns if the tuned step size overfits. The test compares it with the best of the smaller step sizes, and warns
     /// if it improves the test loss by over 10% less.
     private static func overfitting(_ run: RunRecord) -> String? {
-        guard let tuning = run.tuning,
-            let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
-            ),
-            chosen.secondsToTarget == nil, let chosenLoss = chosen.testLoss,
-            let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
+        guard let tuning = run.tuning else { return nil }
+        let chosen = tuning.trials.first { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
+        guard let chosen, chosen.secondsToTarget == nil, let chosenLoss = chosen.testLoss,
+            let bestLoss = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
         // Only built-in models record the loss of a constant prediction.
-        guard chosenLoss - best > 0.1 * abs((run.constantLoss ?? run.points[0].loss) - best) else { return nil }
+        let untrainedLoss = run.constantLoss ?? run.points[0].loss
+        guard chosenLoss - bestLoss > 0.1 * abs(untrainedLoss - bestLoss) else { return nil }
         return "the tuned step size overfits: a smaller one has a lower test loss"
     }
 
-    /// One line for each distinct warning, naming the contestants that it applies to.
+    /// One line for each distinct warning, with the labels that it applies to. At most three are named.
     static func lines(_ notes: [(label: String, texts: [String])]) -> [String] {
         notes.flatMap(\.texts).distinct.map { text in
             let labels = notes.filter { $0.texts.contains(text) }.map(\.label)
             let more = labels.count > 3 ? " and \(labels.count - 3) more" : ""
-            let separator = labels.contains { $0.contains(",") } ? "; " : ", "
-            let names = labels.prefix(3).joined(separator: separator) + more
-            // The warning on few iterations is a sentence whose subject "it" is replaced by the names.
             guard text.hasPrefix("it made ") else {
                 return labels.prefix(3).joined(separator: "; ") + more + ": " + text
             }
+            // The warning on few iterations is a sentence whose subject "it" is replaced by the names.
+            let separator = labels.contains { $0.contains(",") } ? "; " : ", "
+            let names = labels.prefix(3).joined(separator: separator) + more
             let subject =
                 if labels.count == 1 {
                     names
@@ -104,15 +103,15 @@ enum RunWarnings {
     /// run did.
     static func poorEnd(_ runs: [RunRecord]) -> String? {
         let worsened = runs.filter { run in
-            let first = run.points[0]
+            let initial = run.points[0]
             // Allow a wider margin if only one of the two losses was estimated from a sample of the rows.
-            let margin = run.isSampled(first) == run.isSampled(run.kept) ? 1e-4 : 0.05
-            return run.status != .diverged && run.kept.loss > first.loss + margin * abs(first.loss)
+            let margin = run.isSampled(initial) == run.isSampled(run.kept) ? 1e-4 : 0.05
+            return run.status != .diverged && run.kept.loss > initial.loss + margin * abs(initial.loss)
         }
-        guard let first = worsened.first else { return worseThanConstant(runs) }
-        let text = QualityFields.lossText(first.kept)
-        let end = text(first.kept.loss)
-        let start = text(first.points[0].loss)
+        guard let example = worsened.first else { return worseThanConstant(runs) }
+        let format = QualityFields.lossText(example.kept)
+        let end = format(example.kept.loss)
+        let start = format(example.points[0].loss)
         let losses = end == start ? "both round to \(end)" : "\(end) against \(start)"
         let rise =
             runs.count == 1
@@ -123,17 +122,17 @@ enum RunWarnings {
 
     /// Says how many of the runs have ended above the loss of a model that ignores the features; nil if none has.
     private static func worseThanConstant(_ runs: [RunRecord]) -> String? {
-        let constants = runs.compactMap { run -> Double? in
+        let constantLosses = runs.compactMap { run -> Double? in
             guard let constant = run.constantLoss, run.status != .diverged,
                 run.status != .interrupted, !run.isSampled(run.kept)
             else { return nil }
             // The margin allows for rounding, in case the model equals the constant prediction.
             return run.kept.loss > 1.0001 * constant + 1e-9 ? constant : nil
         }
-        guard let first = constants.first else { return nil }
-        let loss =
-            constants.allSatisfy { abs($0 - first) <= 1e-9 * first } ? QualityFields.lossText(runs[0].kept)(first) : nil
-        return (runs.count == 1 ? "the run" : "\(constants.count) of \(runs.count) runs")
+        guard let first = constantLosses.first else { return nil }
+        let areAllEqual = constantLosses.allSatisfy { abs($0 - first) <= 1e-9 * first }
+        let loss = areAllEqual ? QualityFields.lossText(runs[0].kept)(first) : nil
+        return (runs.count == 1 ? "the run" : "\(constantLosses.count) of \(runs.count) runs")
             + " ended worse than the best constant prediction" + (loss.map { " (\($0))" } ?? "")
     }
 
@@ -145,8 +144,7 @@ enum RunWarnings {
     /// Says that coding takes no time in all runs, because one codec declares none.
     private static func freeCoding(in runs: [RunRecord]) -> String? {
         guard let codec = runs.first(where: { $0.has(.lacksCodecTime) })?.exchange?.codec else { return nil }
-        return
-            "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) gives all codecs one"
+        return "all coding is free here, because \(codec) declares no time; \(Setting.codecTime) gives all codecs one"
     }
 
     /// Warns if a comparison of algorithms uses untuned default step sizes, as user-defined algorithms do.
@@ -154,7 +152,7 @@ enum RunWarnings {
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in
-            // A pilot judges the final loss, and not the time to a target.
+            // A pilot (short trials before the run) judges the final loss, and not the time to a target.
             let hasTarget = run.settings.targetLoss != nil || run.targetAccuracy != nil
             let hasPilotTrials = run.pilot?.trials.isEmpty == false
             let isSearched = run.isTuned || (hasPilotTrials && !hasTarget)
@@ -185,5 +183,5 @@ extension StalenessSummary {
     }
 
     /// A remark to append to the fitted distribution if interruptions caused most of tau; otherwise empty.
-    var remarkOnLaw: String { interruptedShare ?? 0 > 0.5 ? "; most of tau is from interruptions" : "" }
+    var remarkOnLaw: String { (interruptedShare ?? 0) > 0.5 ? "; most of tau is from interruptions" : "" }
 }

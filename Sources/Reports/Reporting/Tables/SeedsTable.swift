@@ -8,7 +8,7 @@ package import Measurement
 /// several algorithms it has a line per algorithm.
 package struct SeedsTable: Sendable {
     private let isByAlgorithm: Bool
-    private let fields: [RunColumn]
+    private let metrics: [RunColumn]
     private var table: RunningTable
 
     /// Chooses the columns that apply to `first`, one of the runs. `algorithms` has the names of all algorithms; nil
@@ -25,22 +25,22 @@ package struct SeedsTable: Sendable {
             .loss(of: first), .score(of: first), .seconds, .updatesPerSecond, .meanStaleness,
             hasMergeDelay ? .meanMergeDelay : nil,
         ]
-        fields = all.compactMap(\.self)
+        metrics = all.compactMap(\.self)
         let head: [TextTable.Column] =
             algorithms.map { names in
                 [.text("algorithm", width: names.map(\.count).max() ?? 0), .number("workers"), .number("runs")]
-            } ?? [.text("seed", width: Self.deviation.count)]
+            } ?? [.text("seed", width: Self.deviationLabel.count)]
         // With a line per algorithm, cells look like `0.69 ± 0.01`. They need room for two numbers and the three
         // characters between them.
-        let columns = fields.map { field in
+        let columns = metrics.map { metric in
             TextTable.Column.number(
-                field.header(for: first), width: algorithms == nil ? field.width : 2 * field.width + 3)
+                metric.header(for: first), width: algorithms == nil ? metric.width : 2 * metric.width + 3)
         }
         table = RunningTable(
             head + columns + [.text("ended", width: 9)], width: isShort ? Terminal.shortWidth : Terminal.width)
     }
 
-    private static let deviation = "sd"
+    private static let deviationLabel = "sd"
 
     /// The headers and the rule under them.
     package var header: String { table.header }
@@ -57,18 +57,19 @@ package struct SeedsTable: Sendable {
     /// standard errors. A table with a line per run gets three: means, standard errors and standard deviations.
     package mutating func lines(_ summary: RunSummary) -> String {
         if isByAlgorithm {
-            let cells = fields.map { field in
-                summary.text(of: field, \.mean) + (summary[field]?.standardError.map { " ± " + field.format($0) } ?? "")
+            let cells = metrics.map { metric in
+                summary.text(of: metric, \.mean)
+                    + (summary[metric]?.standardError.map { " ± " + metric.format($0) } ?? "")
             }
             return table.line(
                 [summary.algorithm, "\(summary.workers)", "\(summary.seeds.count)"] + cells + [summary.ending])
         }
         return table.line(["mean"] + cells(summary, \.mean) + [""])
             + table.line(["±"] + cells(summary, \.standardError) + [""])
-            + table.line([Self.deviation] + cells(summary, \.standardDeviation) + [""])
+            + table.line([Self.deviationLabel] + cells(summary, \.standardDeviation) + [""])
     }
 
     private func cells(_ summary: RunSummary, _ value: (RunSummary.Figure) -> Double?) -> [String] {
-        fields.map { summary.text(of: $0, value) }
+        metrics.map { summary.text(of: $0, value) }
     }
 }

@@ -14,15 +14,15 @@ package enum StalenessRemarks {
 
     /// The lines on why tau is not that of N free cores.
     static func onTau(of records: [RunRecord]) -> String {
-        [turns(records), ports(records)].compactMap { $0.map { $0 + "\n" } }.joined()
+        [onTakingTurns(records), onBusyPorts(records)].compactMap { $0.map { $0 + "\n" } }.joined()
     }
 
     /// Options for a network so fast that the modelled server's port is never busy.
-    private static var freePorts: String {
+    private static var freePortOptions: String {
         "\(Setting.latency) 0 \(Setting.bandwidth) 100000Gbps \(Setting.compute) 1ms"
     }
 
-    private static func turns(_ records: [RunRecord]) -> String? {
+    private static func onTakingTurns(_ records: [RunRecord]) -> String? {
         guard records.contains(where: \.workersTookTurns) else { return nil }
         return "\(turnsMark) more workers than cores took turns: this is not the tau or loss of N cores"
     }
@@ -34,29 +34,33 @@ package enum StalenessRemarks {
 
     /// The remark that the server's ports limit tau in some runs; nil if they do not. A worker that queues for a port
     /// has not read the model yet, so its wait adds nothing to tau.
-    private static func ports(_ records: [RunRecord]) -> String? {
-        /// Whether the mean tau of a run with a server is below this share of N - 1.
+    private static func onBusyPorts(_ records: [RunRecord]) -> String? {
+        /// Whether the mean tau of a run with a server is below this share of N - 1, which N busy workers would have.
         func hasTau(_ record: RunRecord, below share: Double) -> Bool {
             // An algorithm's own bound lowers tau, so a low tau does not point to the ports.
             if record.has(.boundsStaleness) { return false }
             let staleness = record.staleness
             let isLongEnough = record.updates > 8 * record.settings.workers
-            return record.has(.hasServer) && record.exchange?.droppedGradients == nil
-                && staleness.meanSecondsUnderWay != nil && isLongEnough
+            let appliesAllGradients = record.exchange?.droppedGradients == nil
+            let hasModelledClock = staleness.meanSecondsUnderWay != nil
+            return record.has(.hasServer) && appliesAllGradients && hasModelledClock && isLongEnough
                 && staleness.all.mean < share * Double(record.settings.workers - 1)
         }
         // A slightly lower tau can have other causes. It counts only beside a run that the ports clearly limit.
         guard records.contains(where: { hasTau($0, below: 0.75) }) else { return nil }
         let limited = records.filter { hasTau($0, below: 0.9) }
         let fewestWorkers = limited.map(\.settings.workers).min() ?? 1
-        let mayOverlap = limited.contains { $0.exchange?.ports != "pipelined" && $0.exchange?.latencySeconds ?? 0 > 0 }
-        let algorithmWithReadSetting = limited.first { $0.settings.algorithmSettings?["read"] != nil }?.settings
-            .algorithmName
+        // Pipelined ports are free during the latency, so they help only if there is one.
+        let pipeliningHelps = limited.contains { record in
+            let latency = record.exchange?.latencySeconds ?? 0
+            return record.exchange?.ports != "pipelined" && latency > 0
+        }
+        let withReadSetting = limited.map(\.settings).first { $0.algorithmSettings?["read"] != nil }
         return
             "from N = \(fewestWorkers) on, the modelled server's ports limit tau, because workers queue before they read; "
-            + (mayOverlap ? "\(Setting.ports) pipelined raises this limit, " : "")
-            + "\(freePorts) removes \(mayOverlap ? "it" : "this limit")"
-            + (algorithmWithReadSetting.map { ", and \($0):read=asked makes them read before they queue" } ?? "")
+            + (pipeliningHelps ? "\(Setting.ports) pipelined raises this limit, " : "")
+            + "\(freePortOptions) removes \(pipeliningHelps ? "it" : "this limit")"
+            + (withReadSetting.map { ", and \($0.algorithmName):read=asked makes them read before they queue" } ?? "")
     }
 
     /// The step sizes that tuning has found, by algorithm and N.
@@ -70,8 +74,8 @@ package enum StalenessRemarks {
     /// A line for each algorithm whose batch size was not the same for all N.
     package static func batchSizes(of records: [RunRecord]) -> String {
         records.map(\.variantName).distinct.map { name in
-            let settings = records.filter { $0.variantName == name && $0.defaults?.hasAutomaticAlgorithm != true }.map(
-                \.settings)
+            let runs = records.filter { $0.variantName == name && $0.defaults?.hasAutomaticAlgorithm != true }
+            let settings = runs.map(\.settings)
             let deviating = settings.filter { $0.batchSize != settings[0].batchSize }.map {
                 "\($0.batchSize) at N = \($0.workers)"
             }

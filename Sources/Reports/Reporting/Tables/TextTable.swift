@@ -55,9 +55,10 @@ package struct TextTable: Sendable {
             ([headers] + rows).map { $0[column].terminalWidth }.max() ?? 0
         }
         let rule = columns.indices.map { String(repeating: "-", count: headers[$0].isEmpty ? 0 : widths[$0]) }
-        let keys = Self.bands(of: widths, within: width ?? .max).count > 1 ? keyCount : 1
-        return Self.bands(of: widths, keys: keys, within: width ?? .max).map { band in
-            ([headers, rule] + rows).map { Self.line($0, columns, widths, band) }.joined()
+        let isSplit = Self.blocks(of: widths, within: width ?? .max).count > 1
+        let keys = isSplit ? keyCount : 1
+        return Self.blocks(of: widths, keys: keys, within: width ?? .max).map { block in
+            ([headers, rule] + rows).map { Self.line($0, columns, widths, block) }.joined()
         }.joined(separator: "\n")
     }
 
@@ -70,28 +71,27 @@ package struct TextTable: Sendable {
     /// Divides the columns into blocks that fit into `width`. Every block begins with the first `keys` columns.
     ///
     /// A block has at least one more column, even if it is then too wide, unless the table has no other.
-    ///
-    /// Columns are two spaces apart.
-    static func bands(of widths: [Int], keys: Int = 1, within width: Int) -> [[Int]] {
-        var bands: [[Int]] = [[]]
-        var bandWidth = 0
+    static func blocks(of widths: [Int], keys: Int = 1, within width: Int) -> [[Int]] {
+        let gap = 2
+        var blocks: [[Int]] = [[]]
+        var blockWidth = 0
         for column in widths.indices {
-            let isFirstOfBand = bands[bands.count - 1].count <= keys
-            if !isFirstOfBand, bandWidth + 2 + widths[column] > width {
-                bands.append(Array(0..<keys))
-                bandWidth = widths[..<keys].reduce(-2) { $0 + 2 + $1 }
+            let hasNonKeyColumn = blocks[blocks.count - 1].count > keys
+            if hasNonKeyColumn, blockWidth + gap + widths[column] > width {
+                blocks.append(Array(0..<keys))
+                blockWidth = widths[..<keys].reduce(0, +) + gap * (keys - 1)
             }
-            bandWidth += bands[bands.count - 1].isEmpty ? widths[column] : 2 + widths[column]
-            bands[bands.count - 1].append(column)
+            blockWidth += blocks[blocks.count - 1].isEmpty ? widths[column] : gap + widths[column]
+            blocks[blocks.count - 1].append(column)
         }
-        return bands
+        return blocks
     }
 
     /// The line with the cells of a block. A cell that is too wide shifts the rest of the line to the right, until
     /// later columns have room to spare.
-    static func line(_ cells: [String], _ columns: [Column], _ widths: [Int], _ band: some Sequence<Int>) -> String {
+    static func line(_ cells: [String], _ columns: [Column], _ widths: [Int], _ block: some Sequence<Int>) -> String {
         var excess = 0
-        return band.map { column in
+        return block.map { column in
             let room = widths[column] - excess
             let cell = cells[column].padded(to: room, columns[column].alignment)
             excess = cell.terminalWidth - room

@@ -4,6 +4,9 @@ public import Measurement
 internal import Platform
 
 extension TrainingTables {
+    /// The table of percentiles has at most this many workers, and as many servers.
+    private static let mostListedRanks = 16
+
     /// The staleness of one run: percentiles by worker, other measurements, histogram, distribution function, and which
     /// workers delayed which.
     public static func staleness(of record: RunRecord) -> String {
@@ -31,11 +34,12 @@ extension TrainingTables {
         let lines: [String?] = [
             causes(staleness), waitingForLock(staleness), staleness.fit.map { text($0) + staleness.remarkOnLaw },
             String(percentiles(of: staleness).dropLast()),
-            staleness.perWorker.count > 16 ? "(the first 16 workers; the JSON record has all)" : nil,
+            staleness.perWorker.count > mostListedRanks
+                ? "(the first \(mostListedRanks) workers; the JSON record has all)" : nil,
             coverage + clock,
             staleness.whileAllWork == true ? "only updates that were made while all workers trained count" : nil,
             staleness.takesTurns == true ? "there were more workers than cores, so they took turns" : nil,
-            shares(staleness), lostUpdates(staleness), staleness.measurementCost.map(text),
+            timeFromReadToWrite(staleness), lostUpdates(staleness), staleness.measurementCost.map(text),
             countsMerges ? "merge delay: updates of other replicas that a replica had yet to merge" : nil,
             concurrency(staleness), neighbours(staleness), tornReads(staleness), lockWaits(staleness),
             overTime(staleness),
@@ -44,7 +48,7 @@ extension TrainingTables {
         let counts = staleness.all.histogram.map { (value: $0[0], count: $0[1]) }
         return summary + "\n"
             + TerminalHistogram(counts, valueHeader: countsMerges ? "merge delay" : "tau (updates)").rendered()
-            + "\n" + TerminalECDF(counts, valueHeader: "updates missed").rendered() + delays(staleness)
+            + "\n" + TerminalECDF(counts, valueHeader: "updates missed").rendered() + delayMatrix(staleness)
             + groups(staleness.perCache, of: staleness, name: "L3")
             + groups(staleness.perNode, of: staleness, name: "node")
     }
@@ -56,12 +60,14 @@ extension TrainingTables {
         ) -> RowTable<Line>.Field {
             .number(name) { $0.values.count == 0 ? "-" : Quantity.grouped(value($0.values)) }
         }
-        let workers = staleness.perWorker.count > 1 ? staleness.perWorker.prefix(16) : []
-        let lines: [Line] =
-            workers.enumerated().map { ("worker \(staleness.id(ofWorker: $0))", $1) }
-            + (staleness.perServer ?? []).prefix(16).map { ("server \($0.server ?? 0)", $0) }
-            + [("all workers", staleness.all)] + (staleness.overlap.map { [("overlap", $0)] } ?? [])
-            + (staleness.readSpan.map { [("read span", $0)] } ?? [])
+        let workers = staleness.perWorker.count > 1 ? staleness.perWorker.prefix(mostListedRanks) : []
+        var lines: [Line] = workers.enumerated().map { ("worker \(staleness.id(ofWorker: $0))", $1) }
+        for server in (staleness.perServer ?? []).prefix(mostListedRanks) {
+            lines.append(("server \(server.server ?? 0)", server))
+        }
+        lines.append(("all workers", staleness.all))
+        if let overlap = staleness.overlap { lines.append(("overlap", overlap)) }
+        if let readSpan = staleness.readSpan { lines.append(("read span", readSpan)) }
         return RowTable<Line>([
             .text(staleness.counts == .mergeDelay ? "merge delay" : "staleness") { $0.name },
             .number("updates") { Quantity.grouped($0.values.count) },
@@ -100,10 +106,10 @@ extension TrainingTables {
         staleness.waitingForLock.map { "of the mean tau, \($0.text) arose while workers waited for the lock" }
     }
 
-    private static func shares(_ staleness: StalenessSummary) -> String? {
+    private static func timeFromReadToWrite(_ staleness: StalenessSummary) -> String? {
         staleness.shareReadToWrite.map { share in
             // In a short run, a large part of the time can pass before the last worker starts and after the first one
-            // ends.
+            // ends. It is mentioned only if it is over 5 percent.
             let together = staleness.shareTogether.flatMap { $0 < 0.95 ? $0 : nil }
             return "from read to write: \(percent(share)) of the workers' time"
                 + (together.map { "; other workers were busy for \(percent($0)) of that time" } ?? "")
@@ -139,9 +145,7 @@ extension TrainingTables {
 
     private static func neighbours(_ staleness: StalenessSummary) -> String? {
         guard let pairs = staleness.perNeighbour, let stalest = pairs.max(by: { $0.mean < $1.mean }), stalest.max > 0
-        else {
-            return nil
-        }
+        else { return nil }
         return
             "oldest neighbour model (of \(Quantity.grouped(pairs.count)) pairs): worker \(stalest.worker) mixes in the "
             + "model of worker \(stalest.neighbour), which is \(Quantity.number(stalest.mean)) iterations behind on average, "
@@ -156,28 +160,27 @@ extension TrainingTables {
 
     private static func lockWaits(_ staleness: StalenessSummary) -> String? {
         guard let waits = staleness.lockWaits else { return nil }
-        func mean(_ part: ArraySlice<StalenessSummary.LockWait>) -> String {
-            let count = part.reduce(0.0) { $0 + Double($1.count) }
-            return Quantity.number(
-                part.reduce(0.0) { $0 + $1.meanStaleness * Double($1.count) } / max(1, count), digits: 3)
+        func meanTau(_ bins: ArraySlice<StalenessSummary.LockWait>) -> String {
+            let updates = bins.reduce(0.0) { $0 + Double($1.count) }
+            let tauSum = bins.reduce(0.0) { $0 + $1.meanStaleness * Double($1.count) }
+            return Quantity.number(tauSum / max(1, updates), digits: 3)
         }
         guard let medianBin = waits.quantile(0.5, weight: { Double($0.count) }),
             let p90Bin = waits.quantile(0.9, weight: { Double($0.count) })
-        else {
-            return nil
-        }
+        else { return nil }
         // A bin ends at twice its lower edge.
         return "waits for the lock: 50% below \(Quantity.seconds(2 * waits[medianBin].atLeastSeconds)), 90% below "
-            + "\(Quantity.seconds(2 * waits[p90Bin].atLeastSeconds)); mean tau \(mean(waits[...medianBin])) for waits up to "
-            + "the median, \(mean(waits[p90Bin...])) for the longest "
+            + "\(Quantity.seconds(2 * waits[p90Bin].atLeastSeconds)); mean tau \(meanTau(waits[...medianBin])) "
+            + "for waits up to the median, \(meanTau(waits[p90Bin...])) for the longest "
             + "(\(Quantity.grouped(waits.reduce(0) { $0 + $1.count })) updates sampled)"
     }
 
-    /// The mean tau over the run as a row of at most 60 bars.
+    /// The mean tau over the run as a row of bars.
     private static func overTime(_ staleness: StalenessSummary) -> String? {
         let means = (staleness.overTime ?? []).compactMap(\.mean)
         guard means.count > 1, let most = means.max(), most > 0, let least = means.min() else { return nil }
-        let meansPerBar = (means.count + 59) / 60
+        let mostBars = 60
+        let meansPerBar = (means.count + mostBars - 1) / mostBars
         let bars = stride(from: 0, to: means.count, by: meansPerBar).map { first -> String in
             let part = means[first..<min(first + meansPerBar, means.count)]
             let mean = part.reduce(0, +) / Double(part.count)
@@ -208,7 +211,7 @@ extension TrainingTables {
     }
 
     /// Which workers delayed which. Empty if this was not recorded.
-    private static func delays(_ staleness: StalenessSummary) -> String {
+    private static func delayMatrix(_ staleness: StalenessSummary) -> String {
         guard let matrix = staleness.delayedBy else { return "" }
         let covered = staleness.delayedByShare
         let updates = staleness.perWorker.map { UInt64((Double($0.count) * covered).rounded()) }
@@ -222,6 +225,6 @@ extension TrainingTables {
 }
 
 extension StalenessSummary {
-    /// The share of the recorded updates that `delayedBy` covers.
+    /// The share of the recorded updates that the matrix `delayedBy` covers.
     var delayedByShare: Double { Double(delayedByCount ?? all.count) / Double(max(1, all.count)) }
 }

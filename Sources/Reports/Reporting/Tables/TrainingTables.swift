@@ -25,9 +25,8 @@ public enum TrainingTables {
     package static func outline(of record: RunRecord) -> String {
         let text = RunOutline(record: record).text
         let staleness = record.staleness
-        guard staleness.method == .exact || staleness.method == .sampled, staleness.all.count > 0,
-            staleness.counts != .mergeDelay
-        else { return text }
+        let wasMeasured = staleness.method == .exact || staleness.method == .sampled
+        guard wasMeasured, staleness.countsTau else { return text }
         var table = StalenessTable(
             first: record, workers: [record.settings.workers], marksTurns: staleness.takesTurns == true)
         return text + "\n" + table.header + table.line([record]) + StalenessRemarks.text(on: [record]).wrapped()
@@ -42,8 +41,8 @@ public enum TrainingTables {
         let representatives = records.filter { seenLabels.insert($0.algorithmLabel).inserted }
         let byAlgorithm = Dictionary(grouping: representatives, by: \.settings.algorithm)
         let lines = representatives.map { record in
-            let name =
-                byAlgorithm[record.settings.algorithm]?.count == 1 ? record.settings.algorithm : record.algorithmLabel
+            let hasOneCodec = byAlgorithm[record.settings.algorithm]?.count == 1
+            let name = hasOneCodec ? record.settings.algorithm : record.algorithmLabel
             let remarks = record.allFigures.filter(\.isRemark).compactMap { $0.text.map(Self.text) }
             return (remarks + [record.remarkOnDelayUnit].compactMap(\.self)).map { "\(name): \($0)\n" }.joined()
                 + (record.staleness.counts == .mergeDelay ? "\(name): \(mergeDelay(of: record))" : "")
@@ -113,8 +112,8 @@ public enum TrainingTables {
                 "the clock has timed all messages as " + RunColumn.pricedBytes.format($0)
             },
         ]
-        return warnings(on: record)
-            + (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
+        let algorithmNotes: [String?] = record.allFigures.map { $0.text.map(text) }
+        return warnings(on: record) + (lines + algorithmNotes + [exchange(of: record)]).compactMap(\.self)
     }
 
     /// The warnings on the loss at the end, and on the steps.
@@ -159,12 +158,11 @@ public enum TrainingTables {
     /// The theorem and the constants that gave the step size.
     private static func text(_ theory: RunRecord.Theory) -> String {
         let letters = theory.letters
-        let parts =
-            [("L", letters.lipschitz), ("sigma", letters.noise), ("f(x_1) - f*", letters.gap)]
-            + [
-                ("sigma'", letters.codecNoise), ("varsigma", letters.spread), ("rho", letters.rho),
-                ("tau", letters.delay),
-            ].filter { $0.1 > 0 }
+        let alwaysShown = [("L", letters.lipschitz), ("sigma", letters.noise), ("f(x_1) - f*", letters.gap)]
+        let shownIfPositive = [
+            ("sigma'", letters.codecNoise), ("varsigma", letters.spread), ("rho", letters.rho), ("tau", letters.delay),
+        ]
+        let parts = alwaysShown + shownIfPositive.filter { $0.1 > 0 }
         return "step size of theorem \(theory.theorem) for T = \(Quantity.plain(theory.iterations)): "
             + parts.map { "\($0) \(Quantity.number($1, digits: 3))" }.joined(separator: ", ")
             + "; the formula printed in the book gives \(Quantity.number(theory.stepSizeAsPrinted))"
@@ -184,6 +182,7 @@ public enum TrainingTables {
         }.joined()
     }
 
+    /// Says whether the same seed gives the same results; nil if they depend on the timing of threads.
     private static func repeatability(of record: RunRecord) -> String? {
         switch record.variesBy {
         case .threads: nil

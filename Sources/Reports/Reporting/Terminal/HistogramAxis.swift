@@ -6,19 +6,22 @@ import Platform
 struct HistogramAxis {
     private static let widestBar = 7
 
+    /// The number of values in a bin.
     private let binWidth: UInt64
     private let bins: Int
+    /// The width of a bar in characters.
     private let barColumns: Int
 
     /// An axis of at most `columns` characters, on which the values up to `last` are told apart.
     init(last: UInt64, columns: Int) {
-        // The label of the last bin needs room, too.
-        let mostBins = UInt64(max(2, columns - "\(last)+".count - 1))
+        // The bin for larger values comes after the regular ones, and its label needs room, too.
+        let mostRegularBins = UInt64(max(2, columns - "\(last)+".count - 1))
         var width: UInt64 = 1
-        while last / width + 1 > mostBins { width = Self.next(after: width) }
+        while last / width + 1 > mostRegularBins { width = Self.next(after: width) }
         binWidth = width
-        bins = Int(last / width) + 2
-        barColumns = max(1, min(Self.widestBar, Int(mostBins + 1) / bins))
+        let regularBins = Int(last / width) + 1
+        bins = regularBins + 1
+        barColumns = max(1, min(Self.widestBar, Int(mostRegularBins + 1) / bins))
     }
 
     /// The number after `step` in the sequence 1, 2, 5, 10, 20 and so on.

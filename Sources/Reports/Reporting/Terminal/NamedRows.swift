@@ -19,12 +19,12 @@ struct NamedRows {
         let widths = columns.indices.map { column in
             ([columns[column].header] + rows.map { $0.cells[column] }).map(\.terminalWidth).max() ?? 0
         }
-        let spare = room - widths.reduce(0) { $0 + Self.gap.count + $1 }
+        let roomForNames = room - widths.reduce(0) { $0 + Self.gap.count + $1 }
         self.columns = columns
         self.rows = rows
         self.widths = widths
         self.room = room
-        nameWidth = rows.map(\.name.terminalWidth).filter { $0 <= spare }.max() ?? 0
+        nameWidth = rows.map(\.name.terminalWidth).filter { $0 <= roomForNames }.max() ?? 0
     }
 
     /// The characters of the header, and of the last line of each row.

@@ -49,7 +49,7 @@ package struct ProgressLine: ~Copyable {
     }
 
     deinit {
-        if isOnScreen { Self.write(erase, to: descriptor) }
+        if isOnScreen { Self.write(eraseAll, to: descriptor) }
     }
 
     /// Shows `text` below the line from now on, after an empty line. What exceeds `height` is cut off, because
@@ -77,12 +77,12 @@ package struct ProgressLine: ~Copyable {
     mutating func show(_ text: @autoclosure () -> String, now: Double = Self.now()) {
         guard isShown, now - lastShown >= 0.1 else { return }
         lastShown = now
-        // `ESC[?7l` turns automatic wrapping off, and `ESC[?7h` turns it on again.
-        let below = isOnScreen || preview.isEmpty ? "" : "\u{1B}[?7l" + previewText
+        let needsPreview = !isOnScreen && !preview.isEmpty
+        let below = needsPreview ? Self.wrappingOff + previewText : ""
         isOnScreen = true
         // Automatic wrapping is turned off, because the erase sequence would leave the first part of a wrapped line on
         // the screen.
-        Self.write("\(below)\(Self.eraseLine)\u{1B}[?7l\(text())\u{1B}[?7h", to: descriptor)
+        Self.write("\(below)\(Self.eraseLine)\(Self.wrappingOff)\(text())\(Self.wrappingOn)", to: descriptor)
     }
 
     /// Erases the line.
@@ -90,7 +90,7 @@ package struct ProgressLine: ~Copyable {
         guard isOnScreen else { return }
         isOnScreen = false
         lastShown = -.infinity
-        Self.write(erase, to: descriptor)
+        Self.write(eraseAll, to: descriptor)
     }
 
     static func text(_ state: State, elapsed: Double) -> String {
@@ -106,11 +106,14 @@ package struct ProgressLine: ~Copyable {
     /// The preview, and the sequence that moves the cursor back up.
     private var previewText: String { preview.map { "\n" + $0 }.joined() + "\u{1B}[\(preview.count)A" }
 
+    private static let wrappingOff = "\u{1B}[?7l"
+    private static let wrappingOn = "\u{1B}[?7h"
     private static let eraseLine = "\r\u{1B}[2K"
     /// The sequence that erases the line and the preview. It first moves the cursor one column to the right, because
     /// tmux copies the screen into its history if erasing begins in the top left corner.
-    private var erase: String { Self.eraseLine + (preview.isEmpty ? "" : "\u{1B}[C\u{1B}[J\r") }
+    private var eraseAll: String { Self.eraseLine + (preview.isEmpty ? "" : "\u{1B}[C\u{1B}[J\r") }
 
+    /// The monotonic clock, in seconds.
     static func now() -> Double { Double(monotonicNanoseconds()) * 1e-9 }
 
     /// Ignores errors: a run continues without its progress line.

@@ -33,6 +33,7 @@ extension String {
             var column = 0
             for (index, word) in line.split(separator: " ", omittingEmptySubsequences: false).enumerated() {
                 let length = String(word).terminalWidth
+                // A line that has no more than its indentation takes the word even if it is too long.
                 if column > 2 && column + 1 + length > width {
                     text += "\n  "
                     column = 2
@@ -52,5 +53,4 @@ extension String {
         let padding = String(repeating: " ", count: max(0, width - terminalWidth))
         return alignment == .left ? self + padding : padding + self
     }
-
 }

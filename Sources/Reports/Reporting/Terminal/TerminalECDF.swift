@@ -17,10 +17,11 @@ package struct TerminalECDF: Sendable {
     package init(_ counts: [(value: UInt64, count: UInt64)], valueHeader: String) {
         let sorted = counts.filter { $0.count > 0 }.sorted { $0.value < $1.value }
         self.counts = sorted
-        isLinear =
-            sorted.quantile(0.5, weight: { Double($0.count) }).map {
-                sorted[sorted.count - 1].value / 8 < max(1, sorted[$0].value)
-            } ?? true
+        if let median = sorted.quantile(0.5, weight: { Double($0.count) }) {
+            isLinear = sorted[sorted.count - 1].value / 8 < max(1, sorted[median].value)
+        } else {
+            isLinear = true
+        }
         self.valueHeader = valueHeader
     }
 
@@ -28,7 +29,8 @@ package struct TerminalECDF: Sendable {
     /// values.
     package func rendered(width: Int = Terminal.drawingWidth, height: Int = 8) -> String {
         guard let largest = counts.last?.value else { return "" }
-        let columns = max(8, width - 8)
+        // The labels of the y axis take 6 characters, and 2 stay free.
+        let columns = max(8, width - 6 - 2)
         let shares = shares(upTo: (0..<columns).map { value(at: $0, of: columns, largest) })
         var lines = ["share of updates with this many \(valueHeader) or fewer"]
         for row in (0..<height).reversed() {

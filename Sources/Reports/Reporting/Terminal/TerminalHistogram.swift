@@ -59,12 +59,12 @@ package struct TerminalHistogram: Sendable {
             ]
         }
         let headers = [valueHeader, countHeader, "share", "cumulative"]
-        let taken = headers.indices.reduce(0) { taken, column in
-            taken + 2 + ([headers] + rows).map { $0[column].terminalWidth }.max()!
-        }
+        let gap = 2
+        let widths = headers.indices.map { column in ([headers] + rows).map { $0[column].terminalWidth }.max()! }
+        let barColumns = max(8, width - widths.reduce(0) { $0 + gap + $1 })
         var table = TextTable(headers.map { .number($0) } + [.text("")])
         for (row, bin) in zip(rows, bins) {
-            table.append(row + [Self.bar(bin.count, of: largest, columns: max(8, width - taken))])
+            table.append(row + [Self.bar(bin.count, of: largest, columns: barColumns)])
         }
         return table.rendered(width: nil)
     }
@@ -88,17 +88,28 @@ package struct TerminalHistogram: Sendable {
     private static func ranges(
         from least: UInt64, to most: UInt64, median: UInt64, lines: UInt64
     ) -> [ClosedRange<UInt64>] {
-        // Growing widths: each bin begins at 2^bits times the start of the one before.
+        let needsRanges = most - least >= lines
+        let hasLongTail = most / 8 >= median
+        if needsRanges && hasLongTail { return growingRanges(from: least, to: most, lines: lines) }
+        return equalRanges(from: least, to: most, lines: lines)
+    }
+
+    private static func growingRanges(from least: UInt64, to most: UInt64, lines: UInt64) -> [ClosedRange<UInt64>] {
+        let zeroBin: [ClosedRange<UInt64>] = least == 0 ? [0...0] : []
+        // Each bin begins at 2^bits times the start of the one before.
         var bits = 1
-        while most - least >= lines && most / 8 >= median {
+        while true {
             let ranges = stride(from: 0, to: 64, by: bits).map { start in
                 // A shift by 64 gives 0, so the last range ends at the largest UInt64.
                 (UInt64(1) << start)...((UInt64(1) << (start + bits)) &- 1)
             }.filter { $0.upperBound >= least && $0.lowerBound <= most }
-            if ranges.count + (least == 0 ? 1 : 0) <= lines { return (least == 0 ? [0...0] : []) + ranges }
+            if zeroBin.count + ranges.count <= lines { return zeroBin + ranges }
             bits += 1
         }
-        // Equal widths: try 1, 2, 5, 10, 20 and so on.
+    }
+
+    private static func equalRanges(from least: UInt64, to most: UInt64, lines: UInt64) -> [ClosedRange<UInt64>] {
+        // Try the widths 1, 2, 5, 10, 20 and so on.
         var width: UInt64 = 1
         while most / width - least / width >= lines { width = "\(width)".hasPrefix("2") ? width / 2 * 5 : width * 2 }
         return (least / width...most / width).map { index in

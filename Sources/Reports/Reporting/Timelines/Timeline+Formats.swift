@@ -5,7 +5,7 @@ package import SwitchModel
 import Writers
 
 extension Timeline {
-    /// The lanes of the timeline, with a time axis and a legend below.
+    /// The timeline as text, with a line (a lane) for each port or processor, and a time axis and a legend below.
     ///
     /// Ports and processors that are never busy have no lane. Only the first `maximumRanks` ranks and the last one,
     /// which may be a server, are shown; the last line counts the lanes left out. `name` returns the name of a rank.
@@ -39,7 +39,7 @@ extension Timeline {
         return svg.text
     }
 
-    /// Writes the document with a time axis that ends at `axisEnd` seconds, or at the last event if that is later.
+    /// Writes the SVG document. Its time axis ends at `axisEnd` seconds, or at the last event if that is later.
     package func writeSVG(
         title: String, to path: String, option: String = "\(Setting.svg)", axisEnd: Double, isRing: Bool = false,
         rank name: (Int) -> String
@@ -85,8 +85,8 @@ extension Timeline {
     /// The maximum numbers of events and ranks in a PDF or PNG. The converter cannot handle many more.
     private static let limits = (events: 50_000, ranks: 256)
 
-    /// The content of a file with the drawing of `svg(title:rank:)`. The time axis ends at `axisEnd` seconds, or at the
-    /// last event if that is later.
+    /// The content of a file with the drawing of `svg(title:isRing:rank:)`. The time axis ends at `axisEnd` seconds,
+    /// or at the last event if that is later.
     ///
     /// Throws `InputError` at `place` if the timeline is too large for the format, or if the converter is not
     /// installed.

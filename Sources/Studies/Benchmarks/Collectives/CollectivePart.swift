@@ -19,7 +19,7 @@ package struct CollectivePart {
     package var errorLimit = ErrorLimit()
     /// If set, the switch model predicts the exchange's time, and the sweep does not run.
     package var pricing: ExchangePricing?
-    /// Nil unless the distance between the workers is watched.
+    /// The log of the time that a cache line takes between the workers' cores; nil if that is not monitored.
     package var distanceLog: DistanceLog?
 
     package init(sweep: CollectiveSweep, placement: Placement?, predictedSeconds: [Double]? = nil) {
@@ -39,6 +39,7 @@ package struct CollectivePart {
 
 extension BenchHarness {
     /// Measures each part's rows, by size. After a stop request, sizes may be missing. Only process 0 gets rows.
+    /// `keep` gets the timeline of each part's first round, if there is one.
     package mutating func rows(
         of parts: [CollectivePart], on placement: Placement?, isChecked: Bool = true,
         timeline keep: (Timeline) -> Void
@@ -58,10 +59,12 @@ extension BenchHarness {
             }
             if let timeline = outcome.timeline, round == 0 { keep(timeline) }
             return outcome.round.map { measured in
-                var size = measured
-                size.span = span
-                size.done = machine.seconds(size.done, of: sweep.collective.label, bytes: size.bytes, round: round)
-                return size
+                var result = measured
+                result.span = span
+                // `machine` returns the times unchanged, unless a test prescribes them.
+                result.done = machine.seconds(
+                    measured.done, of: sweep.collective.label, bytes: measured.bytes, round: round)
+                return result
             }
         }
         func label(_ part: CollectivePart) -> String { "\(part.sweep.collective.label), N = \(part.sweep.workers)" }
@@ -69,6 +72,7 @@ extension BenchHarness {
             try run(part, sizes: part.sweep.sizes, round: round)
         }.map { Array($0.joined()) }
 
+        /// The parts and sizes that need further rounds to decide which is fastest.
         func undecided() -> [(part: Int, bytes: Int)] {
             let all = parts.indices.flatMap { part in
                 parts[part].rows(of: roundsByPart[part]).map { (part: part, row: $0) }
@@ -76,7 +80,7 @@ extension BenchHarness {
             let undecidedRows = Contest(ofCollectives: all.map(\.row)).undecided.map { all[$0] }
             // Further rounds of a codec count for all networks. Otherwise it could seem faster on a slower one.
             func sharesTimes(_ a: Int, _ b: Int) -> Bool {
-                a == b || parts[a].pricing != nil && parts[a].pricing === parts[b].pricing
+                a == b || (parts[a].pricing != nil && parts[a].pricing === parts[b].pricing)
             }
             return all.filter { candidate in
                 undecidedRows.contains { $0.row.bytes == candidate.row.bytes && sharesTimes($0.part, candidate.part) }
@@ -85,7 +89,8 @@ extension BenchHarness {
         }
         try measureFurther(undecided) { cases, round in
             for ofPart in cases.grouped(by: \.part) where !stop.isRequested {
-                roundsByPart[ofPart[0].part] += try run(parts[ofPart[0].part], sizes: ofPart.map(\.bytes), round: round)
+                let part = ofPart[0].part
+                roundsByPart[part] += try run(parts[part], sizes: ofPart.map(\.bytes), round: round)
             }
         }
         return zip(parts, roundsByPart).map { $0.rows(of: $1) }

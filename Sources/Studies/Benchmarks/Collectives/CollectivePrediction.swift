@@ -11,12 +11,13 @@ extension CollectiveSweep {
     package var messageCount: Int {
         if let hierarchy { return workers * hierarchy.rounds }
         if let gossip { return Int(gossip.figures.degree * Double(workers * cycle)) }
+        // With an odd N, the last rank has no partner.
         if collective == .pairs { return workers / 2 * 2 }
-        return boundingPattern?.messageCount(workers: workers, updates: 0) ?? 0
+        return uncompressedPattern?.messageCount(workers: workers, updates: 0) ?? 0
     }
 
     /// The collective's message pattern. For a compressed collective, this is the pattern of the uncompressed exchange.
-    private var boundingPattern: Pattern? {
+    private var uncompressedPattern: Pattern? {
         switch collective {
         case .compressed(let route, _): route.pattern
         case .lists(let algorithm, _): algorithm.pattern
@@ -40,14 +41,15 @@ extension CollectiveSweep {
     package func predictedSeconds(over cost: NetworkCost, bytes: Int, steps: Range<UInt64>) -> [Double] {
         let exchanges = programs(bytes: bytes)
         if collective.isPredictable { return stepSeconds(over: cost, steps: steps) { _ in exchanges } }
-        return predictedSeconds(over: cost, steps: steps) { _ in exchanges }
+        return secondsFromCommonStart(over: cost, steps: steps) { _ in exchanges }
     }
 
-    /// Like `predictedSeconds`. But with `isBackToBack`, it is the time from step to step, as training forecasts it.
+    /// The predicted time of each of `steps`. With `isBackToBack`, it is the steady time from one step to the next, as
+    /// training forecasts it. Otherwise it is `secondsFromCommonStart`, which also describes `exchanges`.
     func stepSeconds(over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms])
         -> [Double]
     {
-        guard isBackToBack else { return predictedSeconds(over: cost, steps: steps, exchanges: exchanges) }
+        guard isBackToBack else { return secondsFromCommonStart(over: cost, steps: steps, exchanges: exchanges) }
         let factors = (0..<workers).map { straggler.factor(rank: $0, step: 0) }
         let computeSeconds = computeSeconds
         let programs = IterationPrograms(exchanges(factors), workers: workers) { rank, _ in
@@ -60,20 +62,19 @@ extension CollectiveSweep {
         return Array(repeating: pace.seconds, count: steps.count)
     }
 
-    /// The time of an exchange from a common start, averaged over a cycle. `exchanges` gets the slowdown factor of each
-    /// worker, and returns the messages of that cycle.
-    private func predictedSeconds(
+    /// The time of an exchange from a common start, averaged over the `cycle` exchanges of an iteration. `exchanges`
+    /// gets the slowdown factor of each worker, and returns the messages of these exchanges.
+    private func secondsFromCommonStart(
         over cost: NetworkCost, steps: Range<UInt64>, exchanges: ([Double]) -> [any RankPrograms]
-    )
-        -> [Double]
-    {
-        func seconds(_ step: UInt64) -> Double {
-            let factors = (step * UInt64(cycle)..<(step + 1) * UInt64(cycle)).map { step in
+    ) -> [Double] {
+        func seconds(_ iteration: UInt64) -> Double {
+            // Each exchange is a step of the straggler model, with a factor for each worker.
+            let factors = (iteration * UInt64(cycle)..<(iteration + 1) * UInt64(cycle)).map { step in
                 (0..<workers).map { straggler.factor(rank: $0, step: step) }
             }
-            let computing = factors.map { $0.map { $0 * computeSeconds } }
-            let rounds = ComputingPrograms(exchanges(factors[0]), computeSeconds: computing)
-            let timeline = Timeline(running: rounds, cost: cost, keepingPassages: false)
+            let computing = factors.map { ofExchange in ofExchange.map { $0 * computeSeconds } }
+            let allPrograms = ComputingPrograms(exchanges(factors[0]), computeSeconds: computing)
+            let timeline = Timeline(running: allPrograms, cost: cost, keepingPassages: false)
             return max(timeline.lastEnd, timeline.programsEnd) / Double(cycle)
         }
         return straggler.isDrawn ? steps.map(seconds) : Array(repeating: seconds(0), count: steps.count)
@@ -87,7 +88,8 @@ extension CollectiveSweep {
         if let gossip {
             return NeighbourPrograms(gossip.mixing.graph, round: round, megabytes: Double(4 * elements) / 1e6)
         }
-        guard let pattern = boundingPattern else {
+        guard let pattern = uncompressedPattern else {
+            // Of the collectives whose messages can be predicted, only `pairs` remains.
             return PairPrograms(rankCount: workers, megabytes: Double(4 * elements) / 1e6)
         }
         return PatternPrograms(
@@ -113,12 +115,12 @@ private struct ComputingPrograms: RankPrograms {
     /// For each exchange, the time that each worker computes.
     private let computeSeconds: [[Double]]
     /// For each exchange but the last, the number of each rank's operations.
-    private let lengths: [[Int]]
+    private let operationCounts: [[Int]]
 
     init(_ exchanges: [any RankPrograms], computeSeconds: [[Double]]) {
         self.exchanges = exchanges
         self.computeSeconds = computeSeconds
-        lengths = exchanges.dropLast().map { exchange in
+        operationCounts = exchanges.dropLast().map { exchange in
             (0..<exchange.rankCount).map { exchange.operations(of: $0).count }
         }
     }
@@ -126,14 +128,16 @@ private struct ComputingPrograms: RankPrograms {
     var rankCount: Int { exchanges[0].rankCount }
 
     func operation(of rank: Int, at step: Int) -> RankOperation? {
+        // Find the exchange that has this step. Position 0 is its computation, and its own operations follow.
         var index = 0
-        var step = step
-        while index < lengths.count, step > lengths[index][rank] {
-            step -= 1 + lengths[index][rank]
+        var position = step
+        while index < operationCounts.count, position > operationCounts[index][rank] {
+            position -= 1 + operationCounts[index][rank]
             index += 1
         }
-        guard step == 0 else { return exchanges[index].operation(of: rank, at: step - 1) }
-        return .compute(seconds: rank < computeSeconds[index].count ? computeSeconds[index][rank] : 0)
+        guard position == 0 else { return exchanges[index].operation(of: rank, at: position - 1) }
+        let isWorker = rank < computeSeconds[index].count
+        return .compute(seconds: isWorker ? computeSeconds[index][rank] : 0)
     }
 }
 

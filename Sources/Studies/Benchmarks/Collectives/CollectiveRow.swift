@@ -16,7 +16,7 @@ package struct CollectiveRound: Sendable {
     let sentBytes: Double
     /// For each iteration, the mean of the ranks' times; nil on modelled clocks.
     var seconds: [Double]?
-    /// The median time of each rank; empty if the exchange was only priced.
+    /// The median time of each rank; empty if the exchange was only predicted.
     var rankSeconds: [Double] = []
     /// See `CollectiveRow.lateSeconds`.
     var lateSeconds: [Double] = []
@@ -24,22 +24,26 @@ package struct CollectiveRound: Sendable {
     var copySeconds = Double.nan
     /// The part of an iteration's time that is the measured time of a codec.
     var codingSeconds = 0.0
-    /// The seconds per megabyte with which a codec was priced; nil if the exchange really ran.
+    /// The seconds per megabyte that a prediction has charged for the codec; nil if the exchange really ran.
     var pricedCodingSeconds: Double?
+    /// The number of wrong elements; nil if the round was not checked.
     var wrong: Int?
     var relativeSquaredError: Double?
     var compressionRatio: Double?
-    /// The times of a cache line around the round; nil if they were not measured.
+    /// The time of a cache line between two cores, before and after the round; nil if it was not measured.
     var span: LineSpan?
 }
 
 /// The measurements of one collective at one size, combined over all rounds.
+///
+/// The distance of two cores is the time that a cache line takes between them. The host of a virtual machine can change
+/// it, so only the rounds at the usual (most frequent) distance count.
 package struct CollectiveRow: Sendable {
     package let algorithm: SweptCollective
     package let workers: Int
     /// The number of groups, if the collective is the hierarchical AllReduce.
     package let groups: Int?
-    /// The figures of the graph, if the collective is gossip.
+    /// How fast the graph mixes, if the collective is gossip.
     package let mixing: GraphMixing?
     package let bytes: Int
     package let iterations: Int
@@ -53,9 +57,9 @@ package struct CollectiveRow: Sendable {
     package let roundSeconds: [Double]?
     /// The median of `done` while the cores had another distance; nil if they never had.
     package let otherDistanceSeconds: Double?
-    /// See `DistanceLog.Sorted`.
+    /// Whether the rounds that count ran at the usual distance, so that the row can be compared with others.
     package let isComparable: Bool
-    /// The ranks with the smallest and the largest median time; nil if the exchange was only priced.
+    /// The ranks with the smallest and the largest median time; nil if the exchange was only predicted.
     package let fastest: (rank: Int, seconds: Double)?
     package let slowest: (rank: Int, seconds: Double)?
     /// For each iteration, the longest time by which a wait overshot its deadline. Empty unless the clock is `wall`.
@@ -66,11 +70,11 @@ package struct CollectiveRow: Sendable {
     /// |result - mean|^2 / |mean|^2 in the verification run. Both are nil without a codec.
     package let compressionRatio: Double?
     package let relativeSquaredError: Double?
-    /// That error, or 0 without a codec and if the codec loses nothing.
+    /// `relativeSquaredError`, but 0 if there is no codec, or if the error comes only from rounding.
     package let codecError: Double?
     /// Nil unless the collective is an AllReduce with a codec.
     package let exchange: CompressedExchange?
-    /// See `CollectiveSweep.sendsInputAsStored`.
+    /// Whether the input already has the codec's 16-bit format, so that coding takes no time.
     package let sendsInputAsStored: Bool
     /// The time that a modelled clock has charged for the codec; nil on other clocks.
     package let codecTime: CodecTime?
@@ -83,10 +87,11 @@ package struct CollectiveRow: Sendable {
     package let predictedSeconds: Double?
     /// The cores on which the ranks ran; nil unless the benchmark compares several placements.
     package let compared: Placement?
-    /// See `CollectivePart.bitsPerSecond`.
+    /// The network's bandwidth, if the benchmark names a winner for each bandwidth.
     package let bitsPerSecond: Double?
-    /// The independent samples of `done`, and the share of it that was not modelled.
+    /// Independent samples of `done`, by which rows are compared.
     let samples: [Double]
+    /// The share of the median of `done` that is subject to noise, from 0 to 1. The rest is modelled exactly.
     let measuredShare: Double
 
     /// Combines the rounds at the usual distance. `all` must not be empty. Its first round has the verification.
@@ -120,10 +125,7 @@ package struct CollectiveRow: Sendable {
         relativeSquaredError = all[0].relativeSquaredError
         exchange = sweep.exchange
         sendsInputAsStored = sweep.sendsInputAsStored
-        let codingSeconds = rounds.compactMap(\.pricedCodingSeconds)
-        let isPriced = sweep.codecTime == .measured && !codingSeconds.isEmpty
-        let chargedTime = isPriced ? CodecTime.perMegabyte(seconds: Samples(codingSeconds).p50Seconds) : sweep.codecTime
-        codecTime = sweep.clock.isModel ? chargedTime : nil
+        codecTime = sweep.clock.isModel ? Self.chargedCodecTime(of: sweep, in: rounds) : nil
         let measuredError = all[0].relativeSquaredError.map { sweep.isLossless || $0 <= ErrorLimit.rounding ? 0 : $0 }
         codecError = sweep.collective.codec == nil ? 0 : measuredError
         isWithinErrorLimit = measuredError.map { part.errorLimit.allows($0, isUnbiased: !sweep.hasFeedback) }
@@ -132,10 +134,11 @@ package struct CollectiveRow: Sendable {
         copyBytesPerSecond = bytes > 0 && copy > 0 ? Double(bytes) / copy : nil
 
         // Every round draws the same stragglers, so only its iterations differ.
-        let isDrawn = sweep.straggler.isDrawn || sweep.clock.isVirtual && sweep.collective.density != nil
-        samples = isDrawn ? rounds[0].done : rounds.map { Samples($0.done).p50Seconds }
-        // The part of the median time that is subject to noise.
-        let measured =
+        let hasVirtualSparseLists = sweep.clock.isVirtual && sweep.collective.density != nil
+        let differsByIteration = sweep.straggler.isDrawn || hasVirtualSparseLists
+        samples = differsByIteration ? rounds[0].done : rounds.map { Samples($0.done).p50Seconds }
+        // On the virtual clock, only a codec's time is measured. On `wall`, only the deviation from the model is.
+        let noisySeconds =
             if sweep.straggler.isDrawn || !sweep.clock.isModel {
                 done.p50Seconds
             } else if sweep.clock.isVirtual {
@@ -143,7 +146,14 @@ package struct CollectiveRow: Sendable {
             } else {
                 abs(done.p50Seconds - (predictedSeconds ?? 0))
             }
-        measuredShare = done.p50Seconds > 0 ? min(1, max(0, measured / done.p50Seconds)) : 1
+        measuredShare = done.p50Seconds > 0 ? min(1, max(0, noisySeconds / done.p50Seconds)) : 1
+    }
+
+    /// The sweep's codec time. If predictions have measured it, this is the median of their seconds per megabyte.
+    private static func chargedCodecTime(of sweep: CollectiveSweep, in rounds: [CollectiveRound]) -> CodecTime {
+        let secondsPerMegabyte = rounds.compactMap(\.pricedCodingSeconds)
+        guard sweep.codecTime == .measured, !secondsPerMegabyte.isEmpty else { return sweep.codecTime }
+        return .perMegabyte(seconds: Samples(secondsPerMegabyte).p50Seconds)
     }
 
     /// The exchanges that reduce the workers' disagreement tenfold; nil if the collective does not, or if a codec slows
@@ -153,6 +163,6 @@ package struct CollectiveRow: Sendable {
         return algorithm.codec == nil ? mixing?.roundsToTenth : nil
     }
 
-    /// The time of these exchanges.
+    /// The time that `exchangesToTenth` exchanges take.
     package var secondsToTenth: Double? { exchangesToTenth.map { Double($0) * done.p50Seconds } }
 }

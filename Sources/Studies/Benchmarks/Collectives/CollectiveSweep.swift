@@ -16,6 +16,7 @@ package struct CollectiveSweep: Sendable {
     /// The number of workers, without a dedicated server.
     package let workers: Int
     let clock: FabricClock
+    /// The time that a worker computes before each exchange.
     let computeSeconds: Double
     let straggler: Straggler
     /// The sizes of the vectors in bytes.
@@ -41,12 +42,13 @@ package struct CollectiveSweep: Sendable {
     package var codecTime = CodecTime.measured
     /// Whether the input already has the codec's 16-bit format, so that `codecTime` is `none`.
     package var sendsInputAsStored = false
-    /// Whether a priced worker begins each step as soon as it has finished the one before, as in training.
+    /// Whether predictions let a worker begin each step as soon as it has finished the one before, as in training.
     package var isBackToBack = false
+    /// The clock of the benchmark's time limit. It may pause while errors are measured.
     var limitClock = LimitClock()
     /// After this request, the sweep ends with the sizes that it has finished.
     var stop = StopRequest()
-    /// The graph of gossip and its figures. `prepare` sets them.
+    /// The graph of gossip, and how fast it mixes. `prepare` sets them.
     private(set) var gossip: (mixing: Mixing, figures: GraphMixing)?
     /// Whether the codec is biased, and so has error feedback. `prepare` sets it.
     package private(set) var hasFeedback = false
@@ -60,7 +62,7 @@ package struct CollectiveSweep: Sendable {
     /// The exchanges in one iteration. A graph that changes from round to round goes through its whole cycle, and its
     /// times and bytes are the mean of that cycle.
     var cycle: Int { gossip?.mixing.graph.period ?? 1 }
-    /// Whether the clock advances in steps, as under Hyper-V. Short exchanges are then timed in batches.
+    /// Whether the machine's clock advances in steps, as under Hyper-V. Short exchanges are then timed in batches.
     package var hasCoarseClock = ClockCost.isCoarse
 
     /// The exchanges between two readings of the clock.
@@ -68,8 +70,8 @@ package struct CollectiveSweep: Sendable {
         // Several processes never batch, because the clocks of their machines could differ.
         let isBatched = hasCoarseClock && !clock.isModel && processes == nil && bytes <= 64 << 10
         // With steps of 100 ns, a batch resolves the time of one exchange to 3 ns.
-        let batchLength = 37
-        return cycle * (isBatched ? batchLength : 1)
+        let cyclesPerBatch = 37
+        return cycle * (isBatched ? cyclesPerBatch : 1)
     }
 
     package init(
@@ -93,15 +95,18 @@ package struct CollectiveSweep: Sendable {
     /// and the other ranks load it after the barrier. They may see a later iteration's number early, but that does not
     /// change what they do.
     private final class Cutoffs: Sendable {
+        /// The first timed iteration, and the first one that does not run. `Int.max` until a limit is reached.
         let firstTimed = Atomic(Int.max)
         let end = Atomic(Int.max)
     }
 
     /// The measurements of one rank at one size.
     private struct Times {
+        /// When each timed iteration began and ended, in seconds.
         var starts: [Double] = []
         var ends: [Double] = []
-        var late: [Double] = []
+        /// On the wall clock: the longest time by which a wait overshot its deadline, for each iteration.
+        var lateness: [Double] = []
         var copySeconds: [Double] = []
         var check = CollectiveCheck(wrong: 0)
         var compressionRatio: Double?
@@ -112,7 +117,7 @@ package struct CollectiveSweep: Sendable {
 
         init() {}
 
-        /// The message has no codec metrics, because the results need only those of rank 0.
+        /// Reads one rank's times. They have no codec metrics: the results need only those of rank 0.
         init(from message: inout ControlMessage) {
             starts = message.takeAll()
             ends = message.takeAll()
@@ -128,8 +133,8 @@ package struct CollectiveSweep: Sendable {
         }
     }
 
-    /// Makes what all ranks share. Throws if the graph or the codec does not suit the collective, N or a size. Errors
-    /// about the collective are at `place`.
+    /// Builds the graph of gossip, and finds the codec's properties. Throws if the graph or the codec does not suit the
+    /// collective, N or a size. Errors about the collective name `place` as their source.
     package mutating func prepare(at place: String) throws(InputError) {
         if let mixing = try collective.graph(workers: workers, seed: seed, at: place)?.mixing {
             // `ring-exchange` is also run with thousands of workers, whose eigenvalues would take long.
@@ -139,6 +144,7 @@ package struct CollectiveSweep: Sendable {
             hasFeedback = try codec.needsFeedback(count: largest / 4)
             isLossless = try codec.makeCodec(count: largest / 4).relativeErrorBound == 0
         }
+        // Build one rank's codecs for each size, only to see whether that throws.
         for bytes in sizes {
             do { _ = try codedMessages(rank: 0, elements: bytes / 4) } catch {
                 guard error.place == "\(Setting.collective)" else { throw error }
@@ -155,6 +161,7 @@ package struct CollectiveSweep: Sendable {
             let ofAllRounds = min(max((256 << 20) / (workers * bytes + (16 << 10)), 20), 5_000)
             return max(ofAllRounds / rounds, 4)
         }
+        // The rounds share 0.2 seconds for each size. Rounds beyond the usual number add to that time.
         secondsPerSize = min(seconds, 0.2 / Double(min(rounds, BenchHarness.usualRounds)))
         warmupSeconds = secondsPerSize / 4
     }
@@ -183,8 +190,9 @@ package struct CollectiveSweep: Sendable {
     /// The approximate memory for the ranks' vectors and the messages between them.
     package var memoryBytes: Int {
         // The virtual clock copies each message. Codecs have messages, their own buffers and residuals.
-        let copies = clock.isModel ? Int((gossip?.figures.degree ?? 1).rounded(.up)) : 0
-        var vectors = 1 + (needsSpare ? 1 : 0) + copies + (collective.codec == nil ? 0 : 4)
+        let messageCopies = clock.isModel ? Int((gossip?.figures.degree ?? 1).rounded(.up)) : 0
+        let codecVectors = collective.codec == nil ? 0 : 4
+        var vectors = 1 + (needsSpare ? 1 : 0) + messageCopies + codecVectors
         switch collective {
         case .allReduce(.recursiveDoubling): vectors += 1
         // Chunks that wrap around are copied.
@@ -207,6 +215,7 @@ package struct CollectiveSweep: Sendable {
             codecTime: clock.isModel ? codecTime : .none)
     }
 
+    /// One rank's codecs for an AllReduce.
     func average(by exchange: CompressedExchange, rank: Int, elements: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
             exchange, elements: elements, rank: rank, workers: workers, seed: seed,
@@ -223,6 +232,7 @@ package struct CollectiveSweep: Sendable {
         let cutoffs = sizes.map { _ in Cutoffs() }
         var times = try fabric.run(on: team) { try measureSizes($0, cutoffs, isChecked: isChecked) }
         if let group = processes?.group {
+            // Each process sends its number of ranks, and their times at each size.
             var message = ControlMessage(times.count)
             for time in times.joined() { time.add(to: &message) }
             let all = try group.gather(message).flatMap { message in
@@ -230,6 +240,7 @@ package struct CollectiveSweep: Sendable {
                 return (0..<message.take(Int.self)).map { _ in sizes.map { _ in Times(from: &message) } }
             }
             if !group.isLeader { return ([], nil) }
+            // The leader's own times come first, and it has them already.
             times += all.dropFirst(times.count)
         }
         let rounds = times[0].indices.map { i in round(of: times.map { $0[i] }, bytes: sizes[i], isChecked: isChecked) }
@@ -238,24 +249,24 @@ package struct CollectiveSweep: Sendable {
 
     /// Combines the times of all ranks at one size.
     private func round(of all: [Times], bytes: Int, isChecked: Bool) -> CollectiveRound {
-        let busy = all.prefix(collective.busyRanks(workers: workers))
+        let activeRanks = all.prefix(collective.busyRanks(workers: workers))
         let iterations = all[0].starts.indices
-        let cycle = Double(exchangesPerTiming(bytes: bytes))
-        let durations = busy.map { rank in zip(rank.ends, rank.starts).map { ($0 - $1) / cycle } }
+        let batchLength = Double(exchangesPerTiming(bytes: bytes))
+        let durations = activeRanks.map { rank in zip(rank.ends, rank.starts).map { ($0 - $1) / batchLength } }
         // On real clocks, compare durations and not moments, because the clocks of processes differ.
         let done = iterations.map { i in
             clock.isModel
-                ? (all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!) / cycle
+                ? (all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!) / batchLength
                 : durations.map { $0[i] }.max()!
         }
-        let exchanges = cycle * Double(iterations.count)
+        let exchanges = batchLength * Double(iterations.count)
         var round = CollectiveRound(
             bytes: bytes, done: done, sentBytes: Double(all.reduce(0) { $0 + $1.sentBytes }) / exchanges)
         if !clock.isModel {
             round.seconds = iterations.map { i in durations.reduce(0) { $0 + $1[i] } / Double(durations.count) }
         }
         round.rankSeconds = durations.map { Samples($0).p50Seconds }
-        if !all[0].late.isEmpty { round.lateSeconds = iterations.map { i in all.map { $0.late[i] }.max()! } }
+        if !all[0].lateness.isEmpty { round.lateSeconds = iterations.map { i in all.map { $0.lateness[i] }.max()! } }
         round.copySeconds = all.map { Samples($0.copySeconds).p50Seconds }.max()!
         round.compressionRatio = all[0].compressionRatio
         if codecTime == .measured { round.codingSeconds = all.map(\.codingSeconds).max()! / exchanges }
@@ -275,7 +286,8 @@ package struct CollectiveSweep: Sendable {
             let spare = try Vector(count: needsSpare ? vector.count : 0)
             func measureAll(_ timed: some TimedCollective) throws -> Times? {
                 var times = try measure(
-                    timed, communicator, count: iterations[i], cycle: exchangesPerTiming(bytes: sizes[i]), cutoffs[i])
+                    timed, communicator, count: iterations[i], batchLength: exchangesPerTiming(bytes: sizes[i]),
+                    cutoffs[i])
                 // A stop request may come before the first timed iteration.
                 if times.ends.isEmpty { return nil }
                 times.compressionRatio = timed.coded?.compressionRatio
@@ -293,7 +305,7 @@ package struct CollectiveSweep: Sendable {
         return all
     }
 
-    /// The part with which this rank would exchange such a vector in training.
+    /// This rank's side of the collective, as training would run it on such a vector.
     func part(of communicator: Communicator, vector: Vector, spare: Vector) throws -> any TimedCollective {
         let coded = try codedMessages(rank: communicator.rank, elements: vector.count)
         let gradient = coded == nil ? nil : try input.gradient(count: vector.count, seed: seed, rank: communicator.rank)
@@ -310,13 +322,14 @@ package struct CollectiveSweep: Sendable {
         guard case .lists(let algorithm, let density) = collective else {
             return ExactCollective(self, communicator, vector: vector, spare: spare)
         }
-        // A sum of lists needs an element for each worker.
+        // The remaining case sums sparse vectors as lists of their nonzeros. It needs an element for each worker.
         let elements = max(workers, vector.count)
+        // The price is the size that a message counts as. A modelled clock charges only for the nonzeros.
         var price: SparseSum.Price = clock.isModel ? .list : .dense
-        if clock.isModel, let priced = CompressedCollective(rawValue: algorithm.rawValue) {
+        if clock.isModel, let route = CompressedCollective(rawValue: algorithm.rawValue) {
             price = .nonzeros(
                 try CompressedAverage(
-                    priced, codec: CodecConfiguration(parsing: NonzerosCodec.facts.name), hasFeedback: false,
+                    route, codec: CodecConfiguration(parsing: NonzerosCodec.facts.name), hasFeedback: false,
                     elements: elements, rank: communicator.rank, workers: workers, seed: seed))
         }
         let sum = SparseSum(
@@ -325,50 +338,52 @@ package struct CollectiveSweep: Sendable {
         return ListAllReduce(sum, elements: elements, density: density, workers: workers, seed: seed, communicator)
     }
 
-    /// Runs the warm-ups and up to `count` timed iterations on one rank. Each iteration has `cycle` exchanges.
+    /// Runs the warm-ups and up to `count` timed iterations on one rank. Each iteration has `batchLength` exchanges.
     private func measure(
-        _ timed: some TimedCollective, _ communicator: Communicator, count: Int, cycle: Int, _ cutoffs: Cutoffs
-    ) throws
-        -> Times
-    {
+        _ timed: some TimedCollective, _ communicator: Communicator, count: Int, batchLength: Int, _ cutoffs: Cutoffs
+    ) throws -> Times {
         var times = Times()
         times.starts.reserveCapacity(count)
         times.ends.reserveCapacity(count)
-        var firstStart = 0.0
-        var end = 0.0
+        var warmupStart = 0.0
+        var latestEnd = 0.0
         for iteration in 0..<warmups + count {
             // Without this barrier, ranks that finish early would rewrite their vectors while the others still need the
             // processors to meet the modelled times.
             if clock.isModel { try communicator.barrier() }
             timed.prepare(iteration: iteration)
+            // Apply the time limits. Processes share no memory, so they agree on the end once, after four timed
+            // iterations. Within one process, rank 0 decides before each iteration.
             if processes != nil {
                 if times.ends.count == 4 { try agree(on: cutoffs, before: iteration, after: times, communicator) }
             } else if communicator.rank == 0 {
                 if stop.isRequested {
                     cutoffs.end.min(iteration, ordering: .relaxed)
-                } else if let start = times.starts.first {
-                    if end - start > secondsPerSize { cutoffs.end.store(iteration, ordering: .relaxed) }
-                } else if end - firstStart > warmupSeconds {
+                } else if let timingStart = times.starts.first {
+                    if latestEnd - timingStart > secondsPerSize { cutoffs.end.store(iteration, ordering: .relaxed) }
+                } else if latestEnd - warmupStart > warmupSeconds {
                     cutoffs.firstTimed.store(iteration, ordering: .relaxed)
                 }
             }
             let sentBefore = communicator.sent.bytes
             let codingBefore = timed.coded?.codecSeconds ?? 0
+            // This is the barrier that begins the iteration.
             let start = try communicator.beginInOrder()
             if iteration >= cutoffs.end.load(ordering: .relaxed) { break }
-            for step in iteration * cycle..<(iteration + 1) * cycle {
+            for step in iteration * batchLength..<(iteration + 1) * batchLength {
                 if computeSeconds > 0, communicator.rank < workers {
                     try communicator.compute(seconds: computeSeconds) {}
                 }
-                end = try timed.perform(from: start, iteration: step)
+                latestEnd = try timed.perform(from: start, iteration: step)
             }
-            if iteration == 0 { firstStart = start }
-            if iteration < min(warmups, cutoffs.firstTimed.load(ordering: .relaxed)) { continue }
+            if iteration == 0 { warmupStart = start }
+            let isWarmup = iteration < min(warmups, cutoffs.firstTimed.load(ordering: .relaxed))
+            if isWarmup { continue }
             times.starts.append(start)
-            times.ends.append(end)
+            times.ends.append(latestEnd)
             times.sentBytes += communicator.sent.bytes - sentBefore
             times.codingSeconds += (timed.coded?.codecSeconds ?? 0) - codingBefore
-            if case .wall = clock { times.late.append(communicator.largestLatenessSeconds) }
+            if case .wall = clock { times.lateness.append(communicator.largestLatenessSeconds) }
             if times.ends.count == count { break }
         }
         return times
@@ -380,9 +395,10 @@ package struct CollectiveSweep: Sendable {
         throws
     {
         let secondsPerIteration = (times.ends[times.ends.count - 1] - times.starts[0]) / Double(times.ends.count)
-        var number = [Float(min(secondsPerSize / secondsPerIteration, 1e7))]
-        try unsafe number.withUnsafeMutableBufferPointer { try unsafe communicator.broadcast($0) }
-        cutoffs.end.store(max(iteration, warmups + Int(number[0])) + 1, ordering: .relaxed)
+        // The limit may be infinite. The cap keeps the conversion to `Int` from trapping.
+        var fittingIterations = [Float(min(secondsPerSize / secondsPerIteration, 1e7))]
+        try unsafe fittingIterations.withUnsafeMutableBufferPointer { try unsafe communicator.broadcast($0) }
+        cutoffs.end.store(max(iteration, warmups + Int(fittingIterations[0])) + 1, ordering: .relaxed)
     }
 
     /// Times a memcpy of the vector while all workers copy at once. The memcpy rate is the upper limit for the speed of
