@@ -11,6 +11,7 @@ package final class ClockSection: OptionSection {
     /// Verbs that use real time by default. Their network options need `--clock virtual` or `--clock wall`.
     private static let clocked: Set<Verb> = [.train, .staleness, .benchCollectives]
 
+    // Help texts that several verbs share.
     private static let severalBandwidths =
         "Bandwidth of each worker's port: one rate, a list such as 1Gbps,10Gbps, or a range such as 1Gbps-100Gbps. Default: 10Gbps."
 
@@ -133,7 +134,7 @@ package final class ClockSection: OptionSection {
         OptionTraits(rare: true), in: 0...3_600)
 
     package var rules: [OptionRule] {
-        let modelled = [
+        let needModelledClock = [
             latency.facts, bandwidth.facts, transferPerMb.facts, ports.facts,
             codecTime.facts, asParameters.facts, network.facts, overlap.facts, fetchTime.facts, updateTime.facts,
         ]
@@ -166,12 +167,15 @@ package final class ClockSection: OptionSection {
             OptionRule($0, excludes: clock.facts, of: ["mpi"], verbs: [.train, .staleness])
         }
         return [bandwidth.excludes(transferPerMb)] + notWithMPI + excluded + needs
-            + modelled.map { OptionRule($0, needs: clock.facts, of: ["virtual", "wall"], verbs: Self.clocked) }
+            + needModelledClock.map {
+                OptionRule($0, needs: clock.facts, of: ["virtual", "wall"], verbs: Self.clocked)
+            }
     }
 
     /// Throws if `hogwild` gets a network. Call this before the rules, which would ask for a clock that it cannot have.
     func refuseNetworkForHogwild(_ given: GivenOptions, for verb: Verb) throws(InputError) {
         guard verb == .train || verb == .staleness else { return }
+        // These characters separate algorithms from each other and from their settings.
         let names = given.text(of: Options.run.algorithm.facts)?.split { ",;:".contains($0) } ?? []
         let ofNetwork = [latency.facts, bandwidth.facts, transferPerMb.facts, network.facts]
         guard names.contains("hogwild"), let option = ofNetwork.first(where: given.has) else { return }

@@ -26,9 +26,10 @@ package enum CountText {
         guard number.allSatisfy({ "0123456789+-.eE".contains($0) }), let value = Double(number) else {
             throw refusal("a whole number such as 64, 100k or 25M")
         }
-        let rounded = (value * (unit ?? 1)).rounded(.toNearestOrEven)
-        // The product must be whole apart from rounding errors, and must fit into an Int.
-        guard abs(value * (unit ?? 1) - rounded) < 1e-6, abs(rounded) < 9e18 else {
+        let product = value * (unit ?? 1)
+        let rounded = product.rounded(.toNearestOrEven)
+        // The product must be whole apart from rounding errors, and must fit into an Int, which ends at 9.2e18.
+        guard abs(product - rounded) < 1e-6, abs(rounded) < 9e18 else {
             throw refusal("a whole number such as 64, 100k or 25M")
         }
         guard range.contains(Int(rounded)) else { throw refusal(bounds) }

@@ -2,6 +2,7 @@
 
 import Platform
 
+/// The options about data. `.reading` and `.problems` are the sets of verbs that accept an option; see `Verb`.
 package final class DataSection: OptionSection {
     package let title = "Data"
 

@@ -59,6 +59,7 @@ struct OptionTraits {
     var rare = false
     /// The verbs whose short help hides the option. Ignored if `rare` is true.
     var rareVerbs: Set<Verb> = []
+    /// See `OptionFacts` for this and for `separator`.
     var soughtAs: [String] = []
     var separator: String?
     /// Replacement help texts for verbs in which the option means something else or has another default.
@@ -129,14 +130,15 @@ func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: Optio
         (text, place) throws(InputError) in
         var settings = try NamedSettings(parsing: text, at: place)
         guard choices.contains(settings.name) else { throw InputError(at: place, unknown: text, expected: choices) }
-        let trials = try settings.integer("trials", default: 0, in: 1...80)
+        let notGiven = 0
+        let trials = try settings.integer("trials", default: notGiven, in: 1...80)
         let criterion = settings.take("by")
         let criteria = ["training", "held-out"]
         if let criterion, !criteria.contains(criterion) {
             throw InputError(at: place, unknown: criterion, expected: criteria)
         }
         try settings.finish()
-        return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: criterion.map { $0 == criteria[1] })
+        return StepSearch(trials: trials == notGiven ? nil : trials, byHeldOutRows: criterion.map { $0 == "held-out" })
     }
 }
 
@@ -145,7 +147,8 @@ func count(
     _ name: Setting, value valueName: String = "count", in range: ClosedRange<Int> = 1...1_000_000_000, _ help: String,
     _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<Int> {
-    declared(name, valueName, help, verbs, traits, example: "\(min(max(2, range.lowerBound), range.upperBound))") {
+    let example = min(max(2, range.lowerBound), range.upperBound)
+    return declared(name, valueName, help, verbs, traits, example: "\(example)") {
         (text, place) throws(InputError) in try CountText.count(parsing: text, in: range, at: place)
     }
 }

@@ -43,10 +43,10 @@ package enum Options {
     package static let rules: [OptionRule] = sections.flatMap(\.rules)
 
     /// The option with this name.
-    package static func named(_ name: String) -> OptionFacts? { places[name].map { all[$0].facts } }
+    package static func named(_ name: String) -> OptionFacts? { indexByName[name].map { all[$0].facts } }
 
     /// Maps the name of each option to its index in `all`.
-    fileprivate static let places = Dictionary(uniqueKeysWithValues: zip(all.map(\.facts.name), all.indices))
+    fileprivate static let indexByName = Dictionary(uniqueKeysWithValues: zip(all.map(\.facts.name), all.indices))
 }
 
 /// An option without the type of its value.
@@ -60,6 +60,7 @@ package struct AnyOption: Sendable {
     }
 }
 
+/// Lets reflection recognise a `DeclaredOption`, whatever the type of its value.
 private protocol AnyDeclaredOption { var untyped: AnyOption { get } }
 extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption { AnyOption(self) } }
 
@@ -67,6 +68,7 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
 ///
 /// Values and combinations are valid as far as this can be checked without data.
 @dynamicMemberLookup package struct GivenOptions: Sendable {
+    /// Both are keyed by the option's name: `values` has what was parsed, and `texts` what was typed.
     private var values: [String: any Sendable] = [:]
     private var texts: [String: String] = [:]
 
@@ -79,8 +81,8 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
     /// Throws for an invalid value, and for options that cannot be combined.
     package init(_ texts: [String: String], for verb: Verb) throws(InputError) {
         // A sweep parses thousands of variants, so this visits only the given options.
-        for place in Set(texts.keys.compactMap { Options.places[$0] }).sorted() {
-            let option = Options.all[place]
+        for index in Set(texts.keys.compactMap { Options.indexByName[$0] }).sorted() {
+            let option = Options.all[index]
             let facts = option.facts
             guard let text = texts[facts.name] else { continue }
             self.texts[facts.name] = text

@@ -33,9 +33,10 @@ package struct OptionRule: Sendable {
     func check(_ given: GivenOptions, for verb: Verb) throws(InputError) {
         guard verbs.contains(verb), given.has(option) else { return }
         let value = given.text(of: other)
-        let isOtherGiven = given.has(other) && (values.map { $0.contains(value ?? "") } ?? true)
+        let isValueCovered = values?.contains(value ?? "") ?? true
+        let isOtherGiven = given.has(other) && isValueCovered
         if isNeed && !isOtherGiven {
-            let wanted = values.map { $0.map { "\(other) \($0)" }.joined(separator: " or ") } ?? "\(other)"
+            let wanted = values?.map { "\(other) \($0)" }.joined(separator: " or ") ?? "\(other)"
             throw InputError(at: option.description, "needs \(wanted)")
         }
         if !isNeed && isOtherGiven {

@@ -2,26 +2,26 @@
 
 import Platform
 
-// Help texts, or their beginnings, that several verbs share.
-private let onePerCore = "N, the number of workers. Default: one per core."
-private let threads = "The number of threads. Default: by the size of the file."
-private let eight = "N, the number of workers. Default: 8."
-private let algorithms = """
+// Help texts, or their beginnings, that several verbs share. `\u{20}` is a space at the end of a line.
+private let onePerCoreHelp = "N, the number of workers. Default: one per core."
+private let threadsHelp = "The number of threads. Default: by the size of the file."
+private let eightWorkersHelp = "N, the number of workers. Default: 8."
+private let algorithmHelp = """
     One algorithm, or several to compare, such as asgd,hogwild. `relaxed algorithms` lists them. Settings and options \
     for one algorithm follow its name and a colon: dsgd:topology=torus,epochs=2. Default:\u{20}
     """
-private let gamma = """
+private let stepSizeHelp = """
     The step size (learning rate): a number, a schedule such as 0.1/t, auto (estimated from the data), pilot (found by \
     short trial runs) or theory (from the book's theorems). Default:\u{20}
     """
-private let swept = """
+private let sweepHelp = """
     Make a run for each value of an option or setting, such as l2=0,0.01. Several sweeps make a grid. Some options \
     take a list directly: --step-size 0.01,0.1.
     """
-private let shortened =
+private let maxSecondsHelp =
     "Make fewer iterations, and leave out large sizes, so that the benchmark takes about this long at most."
-private let repeated = "Repeat each run with this many seeds, or with the seeds of a list such as 1,2,7."
-private let roundsOfSweep = """
+private let seedsHelp = "Repeat each run with this many seeds, or with the seeds of a list such as 1,2,7."
+private let roundsHelp = """
     Repeat the whole sweep this many times, at most 1000. -n and -w apply to each round. `bench compare` estimates the \
     noise from the rounds. Default: 5, and more for undecided leaders; with -n, --clock or a file of tensors, usually 1.
     """
@@ -39,8 +39,8 @@ package final class RunSection: OptionSection {
         OptionTraits(
             soughtAs: ["algo", "method"],
             help: [
-                .train: algorithms + "chosen from the data.",
-                .staleness: algorithms + "asgd,hogwild.",
+                .train: algorithmHelp + "chosen from the data.",
+                .staleness: algorithmHelp + "asgd,hogwild.",
                 .theory: "Algorithms, separated by commas. Default: seven that cover all theorems.",
                 .advise: "Compare only these algorithms, such as csgd,diloco:period=500.",
                 .benchCollectives: "The collectives to time, separated by commas.",
@@ -58,15 +58,15 @@ package final class RunSection: OptionSection {
             soughtAs: ["threads", "jobs", "np", "num-workers", "processes", "cores"],
             help: [
                 .train: "N, the number of workers, or all for one per core. Default: chosen for the job.",
-                .machine: onePerCore, .survey: "The largest number of workers. Default: one per core.",
+                .machine: onePerCoreHelp, .survey: "The largest number of workers. Default: one per core.",
                 .benchCollectives:
                     "N, the number of workers, or a range: 2-16 means 2, 4, 8 and 16. Default: one per core; on the virtual clock, 8.",
                 .staleness:
                     "N, the number of workers, or a range: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, up to all cores.",
                 .advise: "N, the number of workers, or a range: 2-16 means 2, 4, 8 and 16. Default: 8.",
-                .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",
-                .predict: threads,
-                .dataInfo: threads,
+                .theory: eightWorkersHelp, .topology: eightWorkersHelp, .generateQuadratic: eightWorkersHelp,
+                .simulate: "N, the number of workers.",
+                .predict: threadsHelp, .dataInfo: threadsHelp,
                 .benchCodecs:
                     "N, the number of workers that encode at once and share the memory's bandwidth. Default: 1.",
             ]),
@@ -87,7 +87,7 @@ package final class RunSection: OptionSection {
         .training.union(Set<Verb>.benchmarks),
         OptionTraits(
             rare: true,
-            help: [.benchCodecs: roundsOfSweep, .benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
+            help: [.benchCodecs: roundsHelp, .benchCollectives: roundsHelp, .benchMailboxes: roundsHelp]))
 
     package let steps = count(
         "steps", "End when the workers have computed this many minibatches each, on average.",
@@ -117,8 +117,8 @@ package final class RunSection: OptionSection {
         OptionTraits(
             soughtAs: ["lr", "learning-rate", "gamma", "eta", "step"],
             help: [
-                .train: gamma + "pilot.",
-                .staleness: gamma + "the best for each algorithm and N, falling to 0.",
+                .train: stepSizeHelp + "pilot.",
+                .staleness: stepSizeHelp + "the best for each algorithm and N, falling to 0.",
             ]),
         example: "0.1")
 
@@ -131,7 +131,7 @@ package final class RunSection: OptionSection {
         .seeds, "count or list",
         "Repeat each run with this many seeds, or with a list of seeds such as 1,2,7.",
         .training,
-        OptionTraits(soughtAs: ["repeats", "repeat", "runs"], help: [.train: repeated, .staleness: repeated]),
+        OptionTraits(soughtAs: ["repeats", "repeat", "runs"], help: [.train: seedsHelp, .staleness: seedsHelp]),
         example: "2")
 
     package let sweep = text(
@@ -142,7 +142,7 @@ package final class RunSection: OptionSection {
         and --latency take lists as a short form.
         """, .training,
         OptionTraits(
-            soughtAs: ["grid", "vary"], separator: "\n", help: [.train: swept, .staleness: swept]),
+            soughtAs: ["grid", "vary"], separator: "\n", help: [.train: sweepHelp, .staleness: sweepHelp]),
         example: "epochs=1,2")
 
     package let tune = search(
@@ -186,8 +186,8 @@ package final class RunSection: OptionSection {
         OptionTraits(
             rare: true, soughtAs: ["timeout", "time-limit"],
             help: [
-                .machine: "Give up --measure-latency if it would take longer than this.", .benchCodecs: shortened,
-                .benchCollectives: shortened,
+                .machine: "Give up --measure-latency if it would take longer than this.", .benchCodecs: maxSecondsHelp,
+                .benchCollectives: maxSecondsHelp,
             ]), in: 1e-9...1e9)
 
     package let earlyStop = count(

@@ -23,6 +23,7 @@ package struct ShellCommand: CustomStringConvertible {
     package func wrapped(to width: Int) -> String {
         var lines = ["  " + parts[0]]
         for part in parts.dropFirst() {
+            // The space before the part, and the space and backslash after it, take 3 columns.
             if lines[lines.count - 1].count + 3 + part.count <= width {
                 lines[lines.count - 1] += " " + part
             } else {

@@ -12,7 +12,7 @@ extension GivenOptions {
         var counts: [Int] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             let ends = part.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map {
-                Int(Self.spelledOut($0))
+                Int(Self.resolvingAll($0))
             }
             guard let first = ends[0], let last = ends[ends.count - 1], first <= last, bounds.contains(first),
                 bounds.contains(last)
@@ -31,12 +31,12 @@ extension GivenOptions {
     /// Parses --workers for verbs that take a single count. Returns nil if the option was not given.
     package func workerCount(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> Int? {
         try self.workers.map { text throws(InputError) in
-            try CountText.count(parsing: Self.spelledOut(text[...]), in: bounds, at: "\(Options.run.workers)")
+            try CountText.count(parsing: Self.resolvingAll(text[...]), in: bounds, at: "\(Options.run.workers)")
         }
     }
 
-    /// `all` stands for the number of usable cores.
-    private static func spelledOut(_ count: Substring) -> String {
+    /// Replaces `all` by the number of usable cores, and returns any other text unchanged.
+    private static func resolvingAll(_ count: Substring) -> String {
         guard count == "all", let machine = try? Topology.ofThisMachine() else { return String(count) }
         return "\(machine.defaultWorkerCount)"
     }
@@ -44,6 +44,7 @@ extension GivenOptions {
     /// The lower bound, doubled repeatedly while it stays in the range, and then the upper bound.
     private static func doubling(_ ends: ClosedRange<Int>) -> [Int] {
         let last = ends.upperBound
-        return Array(sequence(first: ends.lowerBound) { $0 > last / 2 ? nil : 2 * $0 }.prefix { $0 < last }) + [last]
+        let doubled = sequence(first: ends.lowerBound) { $0 > last / 2 ? nil : 2 * $0 }
+        return Array(doubled.prefix { $0 < last }) + [last]
     }
 }

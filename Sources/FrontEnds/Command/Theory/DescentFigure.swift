@@ -10,7 +10,7 @@ extension Figure {
         let curves = [
             Curve("f", profile.losses.map { Point($0.stepSize, $0.loss) }, color: 0),
             Curve("quadratic bound", steps.map { Point($0, profile.bound(at: $0)) }, color: 1, isDashed: true),
-            // Draw only the start of the tangent. The rest would take up most of the figure's height.
+            // The first 11 steps reach 1/L. The rest of the tangent would take up most of the figure's height.
             Curve("tangent", steps.prefix(11).map { Point($0, profile.tangent(at: $0)) }, color: 2, isDashed: true),
         ]
         self.init(

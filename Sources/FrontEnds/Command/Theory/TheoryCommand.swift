@@ -31,6 +31,7 @@ struct TheoryCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
+        // With the sizes of the gradient and the model, the command compares the implementations of section 2.1.2.
         let defaultAlgorithms =
             given.vectorSizes == nil
             ? "gd,sgd,gradient-aggregation,csgd,ec-sgd,asgd,dsgd"
@@ -45,8 +46,8 @@ struct TheoryCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: plan.inputs)
         let figure = try given.file(ofFigure: "descent").map { path throws(InputError) in try FigureFile(path) }
         let cost = try given.networkCost().placingServers(after: workers)
-        let servers = algorithms.contains { $0.facts.evaluates == .window } ? 1 : 0
-        output.note(cost.notes(workers: workers, servers: servers))
+        let keepsModelOnServer = algorithms.contains { $0.facts.evaluates == .window }
+        output.note(cost.notes(workers: workers, servers: keepsModelOnServer ? 1 : 0))
         let straggler = try given.stragglers(workers: workers, seed: seed)
         let environment = console.environment(seed: seed)
         let (rows, team) = try plan.readProblem(output)
@@ -74,6 +75,7 @@ struct TheoryCommand: VerbCommand {
             return try survey.forecast(options, workers: workers)
         }
         let implementations = given.vectorSizes.map { ImplementationCosts($0, workers: workers, over: cost) }
+        // The vector sizes exclude --algorithm, so there is one forecast per implementation, in the same order.
         for (index, line) in (implementations?.lines ?? []).enumerated() {
             forecasts[index].secondsPerIteration = computeSeconds + line.seconds
         }
@@ -102,7 +104,7 @@ struct TheoryCommand: VerbCommand {
                 at: "\(Options.run.partition)", found: algorithms.map(\.name).listed("and"),
                 expected: "an algorithm whose theorem has varsigma, such as dsgd")
         }
-        try SettingUse.check(
-            algorithms, given.settings.intersection(Options.exchange.options.map(\.facts.setting)), clock: .virtual)
+        let exchangeSettings = given.settings.intersection(Options.exchange.options.map(\.facts.setting))
+        try SettingUse.check(algorithms, exchangeSettings, clock: .virtual)
     }
 }

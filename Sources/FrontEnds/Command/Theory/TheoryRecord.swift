@@ -11,6 +11,7 @@ import Training
 
 /// The constants of a problem, and what the theorems predict from them for each algorithm.
 struct TheoryRecord: JSONRecord {
+    /// One forecast for each algorithm; never empty.
     let forecasts: [RateForecast]
     /// The value of `--accuracy`.
     let givenAccuracy: Double?
@@ -33,7 +34,8 @@ struct TheoryRecord: JSONRecord {
         return givenAccuracy ?? (hundredth < Self.leastAccuracy ? 0 : hundredth)
     }
 
-    /// The constants of all forecasts combined. Each forecast has only those that its theorem needs.
+    /// The constants of all forecasts combined. Each forecast has only those that its theorem needs. They are measured
+    /// at two `places`: first at x_1, and then at the end of a gradient descent.
     private var constants: ProblemConstants {
         var all = forecasts[0].problem
         all.batchSize = batchSize
@@ -50,7 +52,8 @@ struct TheoryRecord: JSONRecord {
         return all
     }
 
-    private var algorithms: [Row] {
+    /// A row for each algorithm, and a second one if it also has a bound by its mean delay.
+    private var tableRows: [Row] {
         let accuracy = accuracy
         let operations = data.problem.operationsPerRow
         return forecasts.flatMap { forecast in
@@ -68,7 +71,9 @@ struct TheoryRecord: JSONRecord {
         /// Whether the bound uses sqrt(mean delay * largest delay) as its delay. The theorem itself uses the largest
         /// delay, which gives a looser bound.
         let byMeanDelay: Bool
+        /// Infinite if the accuracy is 0.
         let iterationsToAccuracy: Double
+        /// The cause of the bound's largest term.
         let dominantTerm: String
         private let operationsPerRow: Double
 
@@ -111,7 +116,7 @@ struct TheoryRecord: JSONRecord {
             "data": data.name, "rows": data.rowCount, "workers": workers, "batchSize": batchSize, "epochs": epochs,
             "latencySeconds": cost.latencySeconds, "secondsPerMegabyte": cost.secondsPerMegabyte,
             "computeSeconds": computeSeconds, "computeWasMeasured": computeWasMeasured, "accuracy": accuracy,
-            "constants": constants, "algorithms": algorithms, "network": cost.links?.name,
+            "constants": constants, "algorithms": tableRows, "network": cost.links?.name,
             "links": cost.links?.lines, "operationsPerRow": data.problem.operationsPerRow,
         ]
         return fields.merging(implementations?.json ?? [:])
@@ -125,12 +130,12 @@ struct TheoryRecord: JSONRecord {
         let constants = constants
         let accuracy = accuracy
         let start = constants.places[0]
-        let known: [String] = [
+        let constantTexts: [String] = [
             ("L", start.lipschitz), ("sigma^2", start.noiseVariance), ("varsigma^2", start.spreadVariance),
             ("f(x_1) - f*", constants.gap),
         ].compactMap { name, constant in constant.map { "\(name) \(Quantity.number($0.value))" } }
         let table = TextTable(
-            algorithms,
+            tableRows,
             [
                 .text("algorithm") { $0.name }, .text("theorem") { $0.forecast.theorem.rawValue },
                 .number("step size") { Quantity.number($0.forecast.stepSize(.corrected)) },
@@ -147,38 +152,40 @@ struct TheoryRecord: JSONRecord {
             accuracy > 0
             ? "iterations: upper bound to reach a squared gradient norm of \(Quantity.number(accuracy, digits: 3)); "
                 + "training usually needs far fewer"
-            : times
-        return (head + "\n" + known.joined(separator: "   ")).wrapped() + "\n\n"
-            + table.rendered(width: Terminal.shortWidth) + (goal + "\n" + operations).wrapped() + "\n" + comparison
+            : timesText
+        return (head + "\n" + constantTexts.joined(separator: "   ")).wrapped() + "\n\n"
+            + table.rendered(width: Terminal.shortWidth) + (goal + "\n" + operationsText).wrapped() + "\n"
+            + implementationsText
     }
 
-    private var operations: String {
+    private var operationsText: String {
         let perRow = Quantity.plain(data.problem.operationsPerRow, digits: 4)
-        let totals = algorithms.filter { accuracy > 0 && !$0.byMeanDelay }.map {
+        let totals = tableRows.filter { accuracy > 0 && !$0.byMeanDelay }.map {
             "\($0.name) \(Quantity.number($0.operationsToAccuracy, digits: 3))"
         }
         return "floating-point operations: \(perRow) for one row's gradient"
             + (totals.isEmpty ? "" : "; in all, \(totals.joined(separator: ", "))")
     }
 
-    private var comparison: String { implementations.map { "\n" + $0.text } ?? "" }
+    private var implementationsText: String { implementations.map { "\n" + $0.text } ?? "" }
 
     /// The output of `--details`.
     var text: String {
         """
-        \(constantsTable.rendered())\(notes)
+        \(constantsTable.rendered())\(notesOnConstants)
 
         \(stepsTable.rendered())
-        \(times); a minibatch of \(batchSize) rows takes \
+        \(timesText); a minibatch of \(batchSize) rows takes \
         \(Quantity.seconds(computeSeconds))\(computeWasMeasured ? ", measured on this machine" : "")
-        \(operations)
-        \(comparison)
+        \(operationsText)
+        \(implementationsText)
         \(ordersTable.rendered())\(OrderRate.conditions.wrapped())
 
         """
     }
 
-    private var times: String {
+    /// The table of times, or a note on why there is none.
+    private var timesText: String {
         accuracy > 0
             ? timesTable.rendered()
                 + "epsilon, the squared gradient norm to reach, is \(Quantity.number(accuracy))"
@@ -194,7 +201,7 @@ struct TheoryRecord: JSONRecord {
             ])
     }
 
-    private var notes: String {
+    private var notesOnConstants: String {
         let method =
             constants.lipschitzMethod == .hessian
             ? "L: largest eigenvalue of the Hessian, by power iteration"
@@ -215,6 +222,7 @@ struct TheoryRecord: JSONRecord {
             table.append(
                 [name]
                     + found.flatMap { constant in
+                        // With error feedback, a codec's variance is nil at a place where the error keeps growing.
                         guard let constant else { return ["grows", ""] }
                         return [Quantity.number(constant.value), Quantity.number(constant.standardError, digits: 2)]
                     })
@@ -241,10 +249,10 @@ struct TheoryRecord: JSONRecord {
     }
 
     private var stepsTable: TextTable {
-        let causes = RateCause.allCases.map(\.rawValue).filter { cause in algorithms.contains { $0.terms[cause] != nil }
-        }
+        let allCauses = RateCause.allCases.map(\.rawValue)
+        let causes = allCauses.filter { cause in tableRows.contains { $0.terms[cause] != nil } }
         return TextTable(
-            algorithms,
+            tableRows,
             [
                 .text("algorithm") { $0.name }, .text("theorem") { $0.forecast.theorem.rawValue },
                 .number("T") { Quantity.count($0.forecast.iterations) },
@@ -256,7 +264,7 @@ struct TheoryRecord: JSONRecord {
 
     private var timesTable: TextTable {
         TextTable(
-            algorithms,
+            tableRows,
             [
                 .text("algorithm") { $0.name },
                 .number("iterations", unit: "to epsilon") { Quantity.number($0.iterationsToAccuracy, digits: 3) },

@@ -13,8 +13,9 @@ struct GraphFigures: JSONRecord {
     private let mixing: Mixing
     private let spectrum: Spectrum
     private let cost: NetworkCost
+    /// The size of each message.
     private let megabytes: Double
-    /// The time of one round, averaged over a period.
+    /// The time of one round, averaged over a period: the rounds after which the graph's edges repeat.
     private let roundSeconds: Double
     /// The time of a ring AllReduce of vectors of the same size.
     private let allReduceSeconds: Double
@@ -30,11 +31,11 @@ struct GraphFigures: JSONRecord {
         self.megabytes = megabytes
         self.hasMatrices = hasMatrices
         spectrum = try Spectrum(mixing)
-        let rounds = (0..<mixing.period).map { round in
+        let roundTimes = (0..<mixing.period).map { round in
             let programs = NeighbourPrograms(mixing.graph, round: round, megabytes: megabytes)
             return Timeline(running: programs, cost: cost, keepingPassages: false).makespan
         }
-        roundSeconds = rounds.reduce(0, +) / Double(rounds.count)
+        roundSeconds = roundTimes.reduce(0, +) / Double(roundTimes.count)
         allReduceSeconds =
             PatternPrograms(.ringAllReduce, workers: mixing.workers, megabytes: megabytes)
             .timeline(over: cost, keepingPassages: false).makespan
@@ -72,6 +73,7 @@ struct GraphFigures: JSONRecord {
 
     private var consensusText: String {
         if let rounds = spectrum.roundsToConsensus { return Quantity.grouped(UInt64(rounds)) }
+        // A connected graph may need more rounds than `Spectrum` simulates.
         return diameter != nil ? "over \(Quantity.grouped(UInt64(Spectrum.mostRounds)))" : "never"
     }
 

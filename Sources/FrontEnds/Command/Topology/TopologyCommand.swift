@@ -40,8 +40,8 @@ struct TopologyCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: graph.map { SettingValue(parsing: $0).paths } ?? [])
         let environment = console.environment(seed: seed)
         if let graph {
-            let choice = try GraphChoice(parsing: graph, at: "relaxed topology")
             let place = "relaxed topology"
+            let choice = try GraphChoice(parsing: graph, at: place)
             let builtGraph: any Graph
             if given.workers == nil {
                 builtGraph = try choice.make(usualWorkers: workers, most: Self.mostWorkers, seed: seed, at: place)
@@ -58,14 +58,17 @@ struct TopologyCommand: VerbCommand {
                 let isShown = output.isDetailed || matrix.count { $0 == "\n" } <= Self.mostLines
                 output.show(figures.table.rendered() + (isShown ? "\n" + matrix : ""))
             }
-            if let svg = given.svg {
-                let title = "\(name), \(builtGraph.workers) workers"
-                let text = drawing.svg(title: title)
-                try FigureFile(converting: svg)?.write(svg: text)
-                    ?? AtomicFile.write(text, to: console.file(svg), option: "\(Options.files.svg)")
+            if let path = given.svg {
+                let svg = drawing.svg(title: "\(name), \(builtGraph.workers) workers")
+                if let pdfOrPNG = FigureFile(converting: path) {
+                    try pdfOrPNG.write(svg: svg)
+                } else {
+                    try AtomicFile.write(svg, to: console.file(path), option: "\(Options.files.svg)")
+                }
             }
             return try output.writeJSON(figures, environment)
         }
+        // No graph was named, so compare all built-in graphs.
         if given.svg != nil { throw InputError(at: "\(Options.files.svg)", "needs a graph, such as ring") }
         var all: [GraphFigures] = []
         var line = ProgressLine(isQuiet: output.isQuiet)

@@ -15,6 +15,7 @@ enum GradientFile {
                 name: "tensor\(zeros)\(index)", shape: shape, type: .float32, byteCount: 4 * shape.reduce(1, *))
         }
         let name = path.lowercased()
+        // NPY and safetensors are a header and the floats. NPZ is an archive, and has no `TensorFormat`.
         let format = TensorFormat.allCases.first { name.hasSuffix($0.rawValue) }
         guard format != nil || name.hasSuffix(".npz") else {
             return try FloatVectorFile.write(values, to: path, option: option)
@@ -39,6 +40,7 @@ enum GradientFile {
         func fields(_ list: (value: Int, bytes: Int)...) -> [UInt8] {
             list.flatMap { field in (0..<field.bytes).map { UInt8(truncatingIfNeeded: field.value >> (8 * $0)) } }
         }
+        // Zip has 32-bit offsets and a 16-bit count of files. Allow 1,024 bytes for the headers of each tensor.
         guard values.byteCount + 1_024 * tensors.count < UInt32.max, tensors.count < UInt16.max else {
             throw InputError(at: option, found: "a gradient too large for .npz", expected: "a .safetensors file")
         }
@@ -57,19 +59,20 @@ enum GradientFile {
             checksum.add(numbers)
             let size = header.count + tensor.byteCount
             // Version 2.0, no flags, no compression, and midnight of 1 January 1980.
-            let entry =
-                fields((20, 2), (0, 2), (0, 2), (0, 2), (33, 2))
-                + fields((Int(checksum.value), 4), (size, 4), (size, 4), (name.count, 2), (0, 2))
+            let formatAndDate = fields((20, 2), (0, 2), (0, 2), (0, 2), (33, 2))
+            // The checksum, the compressed and the plain size, and the lengths of the name and of the extra field.
+            let entry = formatAndDate + fields((Int(checksum.value), 4), (size, 4), (size, 4), (name.count, 2), (0, 2))
             let head = fields((localHeaderSignature, 4)) + entry + name + header
             try unsafe file.write(head.span.bytes)
             try file.write(numbers)
-            directory +=
-                fields((directoryEntrySignature, 4), (20, 2)) + entry + fields((0, 6), (0, 4), (archiveOffset, 4))
-                + name
+            // No comment, disk 0, no file attributes, and the offset of the local header.
+            let location = fields((0, 6), (0, 4), (archiveOffset, 4))
+            directory += fields((directoryEntrySignature, 4), (20, 2)) + entry + location + name
             archiveOffset += head.count + tensor.byteCount
             valuesOffset += tensor.byteCount
         }
         let count = tensors.count
+        // Disk 0, the files on this disk and in all, the directory's size and offset, and no comment.
         directory += fields(
             (directoryEndSignature, 4), (0, 4), (count, 2), (count, 2), (directory.count, 4), (archiveOffset, 4), (0, 2)
         )

@@ -37,7 +37,9 @@ struct TrainCommand: VerbCommand {
         let (requests, output) = try grid.requests(data: data, purpose: .training)
         let seeds = requests[0].seeds
         let environment = console.environment(seed: seeds[0])
+        // The other processes of MPI only join the runs, and then get nil.
         guard var plan = try ExperimentRun.plan(requests, output) else { return }
+        // A series has the runs that differ only in their seeds.
         let series = plan.series
         if output.given.modelOut != nil {
             let rows = series[0].loaded.rows
@@ -46,10 +48,11 @@ struct TrainCommand: VerbCommand {
             try MemoryEstimate.requireRoomForModel(
                 of: rows.problem.parameterCount, copies: copies, at: "\(Options.files.modelOut)")
         }
+        // The JSON is either a list of runs, or the record of the only run.
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
         // Warn about too few updates only for a single series. A comparison prints this warning with its verdict.
-        let warning = series.count == 1 ? series[0].loaded.fewUpdates(in: series[0].runs[0]) : nil
-        if let warning { plan.series[0].runs[0].origin.notes.append(warning) }
+        let fewUpdates = series.count == 1 ? series[0].loaded.fewUpdates(in: series[0].runs[0]) : nil
+        if let fewUpdates { plan.series[0].runs[0].origin.notes.append(fewUpdates) }
         let execution = try ExperimentRun(grid, plan, output, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
             var records = RunRecords(groups.flatMap(\.self), summary: summary, isList: isList)
@@ -59,7 +62,7 @@ struct TrainCommand: VerbCommand {
         let display = TrainingDisplay(output.running(), grid, series.map(\.runs), isDetailed: output.isDetailed)
         display.begin(
             series[0].loaded.rows, plan.team.placement,
-            plan.head + (warning.map { $0.description.wrapped() + "\n" } ?? ""))
+            plan.head + (fewUpdates.map { $0.description.wrapped() + "\n" } ?? ""))
 
         try execution.run(
             evaluated: display.evaluations(of: series[0].runs[0], series[0].loaded.rows),
@@ -69,6 +72,7 @@ struct TrainCommand: VerbCommand {
         execution.save()
         execution.attempt { try output.writeCSV(PointRow.all(of: execution.records)) }
         display.end(execution.experiment)
+        // A model that was trained further may have forgotten its earlier rows. One such warning is enough.
         let warnings = execution.experiment.series.lazy.compactMap { index, records in
             series[index].loaded.forgettingWarning(records[0])
         }

@@ -10,7 +10,7 @@ import Reporting
 import SwitchModel
 import Training
 
-/// The result of a run.
+/// The result of a run, with the data and the threads that are needed to write its files.
 struct TrainedModel {
     private let result: TrainingResult
     private let rows: any TrainingRows
@@ -27,39 +27,39 @@ struct TrainedModel {
     func write(_ output: OutputPlan) -> [any Error] {
         let given = output.given
         let names = Options.files
-        func write(_ option: DeclaredOption<String>, _ body: (_ path: String, _ option: String) throws -> Void) throws {
+        /// Calls `body` if the user has named a file with `option`.
+        func ifGiven(_ option: DeclaredOption<String>, _ body: (_ path: String, _ name: String) throws -> Void) throws {
             guard let path = given.text(of: option.facts) else { return }
             try Stage.writing.time { try body(console.file(path), "\(option)") }
         }
-        let files: [() throws -> Void] = [
-            { try write(names.modelOut) { try writeModel(to: $0, option: $1, output) } },
+        let writers: [() throws -> Void] = [
+            { try ifGiven(names.modelOut) { try writeModel(to: $0, option: $1, output) } },
             {
-                try write(names.gradientOut) {
+                try ifGiven(names.gradientOut) {
                     let gradient = try result.gradient(of: rows.problem, team: team)
                     try GradientFile.write(gradient, shapes: rows.problem.parameterShapes, to: $0, option: $1)
                 }
             },
-            { try write(names.recordOrder) { path, _ in try result.order?.write(to: path) } },
-            { try write(names.stalenessOut) { path, _ in try StalenessFile.write(record.staleness, to: path) } },
-            { try write(names.updateLog) { try AtomicFile.write(result.updateLogText, to: $0, option: $1) } },
+            { try ifGiven(names.recordOrder) { path, _ in try result.order?.write(to: path) } },
+            { try ifGiven(names.stalenessOut) { path, _ in try StalenessFile.write(record.staleness, to: path) } },
+            { try ifGiven(names.updateLog) { try AtomicFile.write(result.updateLogText, to: $0, option: $1) } },
             {
                 let settings = record.settings
                 try result.timeline.map { try output.write($0, title: settings.algorithm, workers: settings.workers) }
             },
-            { try write(names.computeTrace) { path, _ in try writeComputeTrace(to: path, output) } },
+            { try ifGiven(names.computeTrace) { path, _ in try writeComputeTrace(to: path, output) } },
         ]
-        return files.compactMap { write in
-            do {
-                try write()
-                return nil
-            } catch { return error }
+        var errors: [any Error] = []
+        for writeFile in writers {
+            do { try writeFile() } catch { errors.append(error) }
         }
+        return errors
     }
 
     /// Saves the model. If the run did not finish, a finished model at `path` is first kept as a copy.
     private func writeModel(to path: String, option: String, _ output: OutputPlan) throws {
         var rows = rows
-        rows.remember(result)
+        rows.remember(result)  // The file also gets what further training needs, such as the optimizer's state.
         guard record.status == .interrupted || record.status == .diverged else {
             return try rows.write(result.parameters, to: path, option: option)
         }

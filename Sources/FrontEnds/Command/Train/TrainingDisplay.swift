@@ -17,8 +17,9 @@ import Training
 ///   has different columns.
 final class TrainingDisplay {
     private let running: RunningOutput?
+    /// The label of each series. A series has the runs that differ only in their seeds.
     private let algorithms: [String]
-    /// The first run of each series. The other runs of a series differ only in their seeds.
+    /// The first run of each series.
     private let runs: [PreparedRun]
     private let given: GivenOptions
     /// The names of the axes of the sweep.
@@ -27,15 +28,16 @@ final class TrainingDisplay {
     private let isOneTable: Bool
     /// The number of seeds per algorithm.
     private let seeds: Int
+    /// The columns of a comparison: on communication if all algorithms are data-parallel, otherwise those all share.
     private let kind: ComparisonTable.Kind
-    /// The table for these runs. It is created when the first results are known.
+    /// At most one of these three tables is used. It is created when the first results are known.
     private var evaluationTable: EvaluationTable?
     private var comparison: ComparisonTable?
     private var seedsTable: SeedsTable?
     /// Whether to print everything (`--details`), or only what fits on a screen.
     private let isDetailed: Bool
     /// The last evaluation, if its line was left out.
-    private var hidden: TrainingPoint?
+    private var omittedEvaluation: TrainingPoint?
     /// Without `--details`, at most this many evaluations have a line of their own, and so does the last one.
     private static let mostEvaluations = 12
     /// Without `--details`, seeds have a line each only if there are at most this many.
@@ -43,7 +45,7 @@ final class TrainingDisplay {
     /// The records of the finished runs.
     private var records: [RunRecord] = []
     /// The records that the next summary over seeds will cover.
-    private var pending: [RunRecord] = []
+    private var unsummarised: [RunRecord] = []
 
     /// Prints nothing if `running` is nil.
     init(_ running: RunningOutput?, _ grid: OptionGrid, _ series: [[PreparedRun]], isDetailed: Bool) {
@@ -54,21 +56,22 @@ final class TrainingDisplay {
         runs = series.map { $0[0] }
         seeds = series[0].count
         algorithms = runs.map(\.label)
-        let isUntunedSingleVariant = grid.isSingleVariant && given.tune == nil
-        isOneTable = !swept.isEmpty || algorithms.count > 1 && !(isDetailed && isUntunedSingleVariant)
+        // In a single variant, all algorithms have the same options.
+        let hasDetailedColumns = isDetailed && grid.isSingleVariant && given.tune == nil
+        isOneTable = !swept.isEmpty || (algorithms.count > 1 && !hasDetailedColumns)
         kind = runs.allSatisfy(\.options.algorithm.facts.isDataParallel) ? .exchange : .shared
     }
 
     /// Prints the description of the data and the model. If the user did not choose the loss function, it also says
-    /// which one is used.
-    func begin(_ rows: any TrainingRows, _ placement: Placement, _ workers: String) {
+    /// which one is used. `planText` follows these lines.
+    func begin(_ rows: any TrainingRows, _ placement: Placement, _ planText: String) {
         let source =
             given.modelIn == nil
             ? "chosen from the labels; \(Options.model.objective) changes it" : "from the saved model"
         let loss = given.objective == nil ? rows.lossName.map { "loss   \($0), \(source)\n" } : nil
-        let reader =
-            given.workers != nil && swept.isEmpty && [.native, .wall].contains(given.clockKind) ? "worker" : "thread"
-        running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + workers + "\n")
+        let readersAreWorkers = given.workers != nil && swept.isEmpty && [.native, .wall].contains(given.clockKind)
+        let reader = readersAreWorkers ? "worker" : "thread"
+        running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + planText + "\n")
     }
 
     /// Returns the function that prints the evaluations of a run; nil if they are not shown.
@@ -76,7 +79,7 @@ final class TrainingDisplay {
         guard let running, !isOneTable, algorithms.count == 1, seeds == 1 else { return nil }
         let options = run.options
         let evaluations = 1 + options.epochs * max(1, options.evaluationsPerEpoch)
-        let step = isDetailed ? 1 : (evaluations + Self.mostEvaluations - 1) / Self.mostEvaluations
+        let evaluationsPerLine = isDetailed ? 1 : (evaluations + Self.mostEvaluations - 1) / Self.mostEvaluations
         var count = 0
         return { [self] point in
             if evaluationTable == nil {
@@ -89,9 +92,9 @@ final class TrainingDisplay {
                 evaluationTable = table
                 running.show(table.header)
             }
-            hidden = count.isMultiple(of: step) ? nil : point
+            omittedEvaluation = count.isMultiple(of: evaluationsPerLine) ? nil : point
             count += 1
-            if hidden == nil { running.show(evaluationTable?.line(point) ?? "") }
+            if omittedEvaluation == nil { running.show(evaluationTable?.line(point) ?? "") }
         }
     }
 
@@ -115,7 +118,7 @@ final class TrainingDisplay {
             running.show(comparison?.line(record) ?? "")
             return
         }
-        if pending.last?.identity?.series != record.identity?.series { showSummary() }
+        if unsummarised.last?.identity?.series != record.identity?.series { showSummary() }
         if seedsTable == nil {
             let table = SeedsTable(
                 first: record, algorithms: algorithms.count > 1 ? algorithms : nil, isShort: !isDetailed)
@@ -125,26 +128,27 @@ final class TrainingDisplay {
         if algorithms.count == 1 && (isDetailed || seeds <= Self.mostSeeds) {
             running.show(seedsTable?.line(record) ?? "")
         }
-        pending.append(record)
-        if pending.count == seeds { showSummary() }
+        unsummarised.append(record)
+        if unsummarised.count == seeds { showSummary() }
     }
 
     /// Prints means and standard deviations over the seeds of the last algorithm that ran.
     private func showSummary() {
-        if let summary = RunSummary(of: pending) { running?.show(seedsTable?.lines(summary) ?? "") }
-        pending = []
+        if let summary = RunSummary(of: unsummarised) { running?.show(seedsTable?.lines(summary) ?? "") }
+        unsummarised = []
     }
 
     /// Call this after all runs. There must be at least one run.
     func end(_ experiment: Experiment) {
         guard let running, let first = records.first else { return }
-        if let hidden { running.show(evaluationTable?.line(hidden) ?? "") }
+        if let omittedEvaluation { running.show(evaluationTable?.line(omittedEvaluation) ?? "") }
         if isOneTable || algorithms.count > 1, let table = experiment.table(swept: swept) {
             running.show(isOneTable ? table.rendered(isDetailed: isDetailed) : table.head)
             records.forEach(showLine)
         }
         // If the runs were stopped before the last seed, this summary has not been shown yet.
         showSummary()
+        // `rest` has the columns that did not fit on the terminal.
         running.show(evaluationTable?.rest ?? comparison?.rest ?? seedsTable?.rest ?? "")
         if algorithms.count == 1 && seedsTable != nil {
             running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped() + TrainingTables.warning(on: records))
@@ -153,8 +157,10 @@ final class TrainingDisplay {
         running.show(results)
         running.show(TimeSharesTable.text(of: first, isDetailed: isDetailed))
         if isDetailed {
+            // With `--partition by:COLUMN`, each worker has one value of the column. Show each such assignment once.
             var shown: Set<[String?]> = []
-            for record in records where record.partition?.values.map({ shown.insert($0).inserted }) == true {
+            for record in records {
+                guard let values = record.partition?.values, shown.insert(values).inserted else { continue }
                 running.show(TrainingTables.workerValues(of: record))
             }
             running.show(StagesTable.text())

@@ -6,6 +6,7 @@ package import Platform
 
 /// The result of `relaxed bench compare`.
 package struct BenchComparison: Sendable {
+    /// The result for one row, or for the median of all rows.
     package enum Verdict: String, Codable, Sendable {
         /// The change exceeds both the threshold and the noise.
         case slower, faster
@@ -54,6 +55,7 @@ package struct BenchComparison: Sendable {
 
     /// The rows that occur in both records, in the order of the new record. Never empty.
     package let rows: [Row]
+    /// The numbers of rows that occur in only one of the records.
     package let onlyOld: Int
     package let onlyNew: Int
     /// How the machine itself changed between the runs: the new time divided by the old one, for memcpy and for passing
@@ -94,8 +96,9 @@ package struct BenchComparison: Sendable {
     package var answer: String {
         let factor = Quantity.number(medianTimeRatio, digits: 3)
         let together = "all rows together take \(factor) times as long; judged one by one:\n"
-        let isShifted = rows.count > 1 && shift.rawValue == conclusion.rawValue && shift != .same
-        return "\(conclusion.rawValue): " + (reason.map { $0 + "\n" } ?? (isShifted ? together : ""))
+        // The two enums have the same raw values for `slower` and `faster`.
+        let medianAgrees = rows.count > 1 && shift.rawValue == conclusion.rawValue && shift != .same
+        return "\(conclusion.rawValue): " + (reason.map { $0 + "\n" } ?? (medianAgrees ? together : ""))
             + "\(count(.slower)) of \(Quantity.plural(rows.count, "row")) slower and \(count(.faster)) faster, "
             + "by more than \(Quantity.plain(100 * threshold))% and beyond their noise"
     }
@@ -123,9 +126,9 @@ package struct BenchComparison: Sendable {
         }
         self.threshold = threshold
         let noise = BenchNoise(pairs, old: old, new: new)
-        // `noise` allows for the number of rows, each of which could raise an alarm. Equality needs no such allowance.
-        func verdict(_ ratio: Double, noise: Double, _ error: RatioError) -> Verdict {
-            switch TimeRatio(ratio, noise: noise).verdict(tolerance: threshold) {
+        // `noiseRatio` allows for a false alarm in any of the rows. Equality needs no such allowance.
+        func verdict(_ ratio: Double, noiseRatio: Double, _ error: RatioError) -> Verdict {
+            switch TimeRatio(ratio, noise: noiseRatio).verdict(tolerance: threshold) {
             case .slower: return .slower
             case .faster: return .faster
             case .equal, .undecided:
@@ -141,26 +144,26 @@ package struct BenchComparison: Sendable {
             return Row(
                 subject: pair.new.subject, oldSeconds: pair.old.seconds, newSeconds: pair.new.seconds,
                 relativeError: error.standardError, noiseRatio: limit.ratio, noiseSource: limit.source,
-                verdict: verdict(pair.new.seconds / pair.old.seconds, noise: limit.ratio, error))
+                verdict: verdict(pair.new.seconds / pair.old.seconds, noiseRatio: limit.ratio, error))
         }
-        let error = areExact.contains(false) ? noise.errorOfShift : RatioError()
-        let limit = error.limit(probability: Self.falseAlarms.shift)
-        let shift = verdict(exp(noise.shift), noise: limit.ratio, error)
+        let shiftError = areExact.contains(false) ? noise.errorOfShift : RatioError()
+        let shiftLimit = shiftError.limit(probability: Self.falseAlarms.shift)
+        let shift = verdict(exp(noise.shift), noiseRatio: shiftLimit.ratio, shiftError)
         self.rows = rows
         medianTimeRatio = exp(noise.shift)
-        shiftNoiseRatio = limit.ratio
+        shiftNoiseRatio = shiftLimit.ratio
         self.shift = shift
 
         let verdicts = rows.map(\.verdict) + [shift]
-        let doubtful = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 + threshold }.max {
-            $0.timeRatio < $1.timeRatio
-        }
-        let couldHideShift = limit.ratio > 1 + threshold + 1e-9 && shift != .faster
+        let possiblySlower = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 + threshold }
+        let doubtful = possiblySlower.max { $0.timeRatio < $1.timeRatio }
+        let roundingAllowance = 1e-9
+        let couldHideShift = shiftLimit.ratio > 1 + threshold + roundingAllowance && shift != .faster
         if verdicts.contains(.slower) {
             conclusion = .slower
             reason = nil
         } else if couldHideShift || doubtful != nil {
-            let (ratio, source) = couldHideShift ? limit : (doubtful?.noiseRatio ?? 1, doubtful?.noiseSource)
+            let (ratio, source) = couldHideShift ? shiftLimit : (doubtful?.noiseRatio ?? 1, doubtful?.noiseSource)
             conclusion = .inconclusive
             reason =
                 "noise could hide a factor of \(Quantity.number(ratio, digits: 3)) in \(couldHideShift ? "all rows" : "a row"), "
@@ -174,18 +177,19 @@ package struct BenchComparison: Sendable {
         copyTimeRatio = noise.copyTimeRatio
         latencyRatio = noise.latencyRatio
         differences = old.differences(to: new)
-        let methods = pairs.first { $0.old.method != $0.new.method }.map {
+        let methodWarning = pairs.first { $0.old.method != $0.new.method }.map {
             "the records were timed by different methods (\($0.old.method), then \($0.new.method)), so a change may "
                 + "come from the benchmark, and not from the code that it times"
         }
         warnings =
-            [methods].compactMap(\.self) + (oldRecord.content.warnings ?? []).map { "in the old record, " + $0 }
+            [methodWarning].compactMap(\.self) + (oldRecord.content.warnings ?? []).map { "in the old record, " + $0 }
             + (newRecord.content.warnings ?? []).map { "in the new record, " + $0 }
         let vanished = old.timings.map(\.subject).distinct.filter { unpaired[$0]?.isEmpty == false }
         changes = pairs.flatMap(Self.changes) + vanished.map { "\($0.nameAndSize) has vanished" }
     }
 
-    /// Lines on an error or on bytes that have changed by more than 1 percent, and by more than their draws explain.
+    /// A line each if a codec's error or the bytes of its messages have changed by more than 1 percent. The error is
+    /// estimated from random draws, so it must also have changed by more than 4 standard errors.
     private static func changes(old: BenchTimes.Timing, new: BenchTimes.Timing) -> [String] {
         func line(_ quantity: String, _ before: Double?, _ after: Double?, noise: Double) -> String? {
             guard let before, let after, abs(after - before) > max(0.01 * max(before, after), noise) else { return nil }

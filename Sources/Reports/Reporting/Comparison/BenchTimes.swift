@@ -25,7 +25,7 @@ struct BenchTimes: Decodable, Sendable {
     /// Two reference times that hardly depend on our code: a cache line transfer, and a round trip of 8 bytes.
     let cacheLineSeconds: Double?
     let pingPongSeconds: Double?
-    /// The settings on which times depend, by name.
+    /// The settings on which times depend, by name. All records have the same names in the same order.
     let settings: [(name: String, value: String?)]
     /// The given options, by name; nil if the record has no such list.
     private let options: [String: String]?
@@ -107,7 +107,7 @@ struct BenchTimes: Decodable, Sendable {
         settings = [
             ("processor", record.machine?.processor), ("placement", record.placement?.policy),
             ("number of CPUs", record.machine.map { "\($0.onlineCPUs)" }),
-            // The memory that a kernel reports varies a little between two starts of a machine.
+            // Rounded to the nearest GiB, because the memory that a kernel reports varies a little between two starts.
             ("memory", record.machine.map { "\(($0.memoryBytes / (1 << 29) + 1) / 2) GiB" }),
             ("kernel", record.machine?.kernel),
             ("build", record.toolchain.map { $0.debug ? "debug" : "release" }), ("input", record.input),
@@ -133,6 +133,7 @@ struct BenchTimes: Decodable, Sendable {
             "\($0.name): \($0.value ?? "none"), then \($1.value ?? "none")"
         }
         guard let old = options, let new = later.options else { return ofSettings }
+        // A flag that was given has an empty value.
         func text(_ value: String?) -> String { value == "" ? "yes" : value ?? "default" }
         let names = Set(old.keys).union(new.keys).subtracting(Self.shownOptions).filter { old[$0] != new[$0] }
         return ofSettings
@@ -142,10 +143,12 @@ struct BenchTimes: Decodable, Sendable {
     /// The settings and options that the rows do not show, such as `latency 50 us`, apart from those of the machine.
     var circumstances: [String] {
         let usual = ["build": "release", "ports": "occupied", "computation": Quantity.seconds(0)]
-        let placement = settings[1]
-        let unusual = ([placement] + settings.dropFirst(Self.machineSettingCount)).compactMap { name, value in
+        let placement = settings[1]  // the only one of the machine's settings that is listed
+        let listed = [placement] + settings.dropFirst(Self.machineSettingCount)
+        let unusual = listed.compactMap { name, value -> String? in
             let isIrrelevant = name == "placement" && clock == "virtual"
-            return value.flatMap { usual[name] == $0 || isIrrelevant ? nil : "\(name) \($0)" }
+            guard let value, value != usual[name], !isIrrelevant else { return nil }
+            return "\(name) \(value)"
         }
         let others = (options ?? [:]).filter { !Self.shownOptions.contains($0.key) }.sorted { $0.key < $1.key }
         return unusual + others.map { [Self.spelledOut[$0] ?? $0, $1].filter { !$0.isEmpty }.joined(separator: " ") }

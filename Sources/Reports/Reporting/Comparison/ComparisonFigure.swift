@@ -57,11 +57,10 @@ extension ReportFigures {
         guard let rows = stored ?? comparison?.rows.map(StoredRatio.init) else { return [] }
         let files = stored == nil ? StoredRecord.shortNames(of: timedRecords) : ["old", "new"]
         let series = Dictionary(grouping: rows, by: \.subject.series)
-        var seen: Set<String> = []
-        var curves = rows.map(\.subject.series).filter { seen.insert($0).inserted }.enumerated().map { index, name in
+        var curves = rows.map(\.subject.series).distinct.enumerated().map { index, name in
             let seriesRows = series[name, default: []]
             let points = seriesRows.map { row in
-                // The error is relative, so its bar is symmetric on the logarithmic axis.
+                // The error is relative, so its bar is symmetric on the logarithmic axis. It ends at a factor of e^3.
                 let factor = exp(min(row.standardError / row.timeRatio, 3))
                 return Figure.Point(
                     Double(row.subject.bytes), row.timeRatio, low: row.timeRatio / factor, high: row.timeRatio * factor)
@@ -82,6 +81,7 @@ extension ReportFigures {
                     "no change", [.init(first / 2, 1), .init(2 * last, 1)], color: Figure.Curve.grey, isDashed: true))
         }
         var y = Figure.Axis("time, \(files[1]) / \(files[0])", .logarithmic)
+        // The largest factor by which an error bar leaves 1. The labels near 1 would collide on a long axis.
         let widest = curves.flatMap(\.points).map { max($0.high ?? 1, 1 / ($0.low ?? 1)) }.max() ?? 1
         if widest < 10 { y.tics = [0.125, 0.25, 0.5, 0.67, 0.8, 0.9, 1, 1.1, 1.25, 1.5, 2, 4, 8] }
         if widest > 2 { y.tics.removeAll { [0.8, 0.9, 1.1, 1.25].contains($0) } }

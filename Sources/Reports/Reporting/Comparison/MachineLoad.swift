@@ -14,7 +14,7 @@ package struct MachineLoad: Sendable {
 
     /// The mean over the cores.
     package let mean: Double
-    /// The share of the most disturbed core; for training, the share of tau that comes from interruptions.
+    /// The share of the most disturbed core; for training, the share of the staleness that comes from interruptions.
     package let worst: Double
 
     package var isBusy: Bool { mean >= Self.limits.ofAllCores || worst >= Self.limits.ofOneWorker }
@@ -44,8 +44,8 @@ package struct MachineLoad: Sendable {
     init(during runs: [RunRecord]) {
         let longEnough = runs.filter { run in
             let wakeUps = Double(run.settings.workers) * Double(max(1, run.settings.epochs))
-            return run.seconds >= Self.shortestBusySeconds
-                || Double(run.staleness.parts?.interruptedUpdates ?? 0) > 3 * wakeUps
+            let interruptions = Double(run.staleness.parts?.interruptedUpdates ?? 0)
+            return run.seconds >= Self.shortestBusySeconds || interruptions > 3 * wakeUps
         }
         let shares = runs.contains(where: \.workersTookTurns) ? [] : longEnough.compactMap(\.staleness.interruptedShare)
         self.init(

@@ -5,6 +5,7 @@ import Measurement
 
 /// The error of the logarithm of a time ratio, split into independent parts whose squares add up.
 struct RatioError: Sendable {
+    /// The causes of noise, which `BenchNoise` describes.
     enum Source: Sendable { case rounds, scatter, outlier, drift, floor }
 
     struct Part: Sendable {
@@ -26,6 +27,8 @@ struct RatioError: Sendable {
         let parts = parts.filter { $0.standardError > 0 }
         let widths = parts.map { $0.standardError * StudentT.quantile(above: probability, freedom: $0.freedom) }
         let width = widths.reduce(0) { $0 + $1 * $1 }.squareRoot()
-        return (exp(min(width, 100)), zip(parts, widths).max { $0.1 < $1.1 }?.0.source)
+        let widestPart = zip(parts, widths).max { $0.1 < $1.1 }?.0
+        // The cap keeps the ratio finite.
+        return (exp(min(width, 100)), widestPart?.source)
     }
 }

@@ -5,6 +5,7 @@ import Platform
 
 /// The modelled network of a run. Runs compete only if theirs are equal.
 struct RunNetwork: Hashable {
+    /// Phrases for `name`, such as `latency 50 us`; nil if they do not apply. `pricedModel` is `--as-parameters`.
     private let latency, bandwidth, ports, file, pricedModel: String?
     private let links: [String]?
 
@@ -14,7 +15,8 @@ struct RunNetwork: Hashable {
             let secondsPerMegabyte = exchange.secondsPerMegabyte
         else { return nil }
         let isUniform = exchange.network == nil
-        let rate = secondsPerMegabyte > 0 ? Quantity.bitRate(8e6 / secondsPerMegabyte) : "unlimited"
+        let bitsPerMegabyte = 8e6
+        let rate = secondsPerMegabyte > 0 ? Quantity.bitRate(bitsPerMegabyte / secondsPerMegabyte) : "unlimited"
         latency = isUniform ? "latency \(Quantity.seconds(seconds))" : nil
         bandwidth = isUniform ? "bandwidth \(rate)" : nil
         ports = exchange.ports.map { "\($0) ports" }

@@ -12,11 +12,12 @@ package struct RunVerdict: Encodable, Sendable {
     /// A contestant's results. Lower is better.
     private struct Score {
         let label: String
-        /// `values` has the result of each seed, and `least` a lower bound on each result.
-        let values, least: [Double]
+        /// `values` has the result of each seed, and `lowerBounds` the least that it can really have been.
+        let values, lowerBounds: [Double]
         /// False if some seeds have missed the target.
         var canWin = true
-        var isBound = false
+        /// Whether a time is only an upper bound, because the evaluations around the target were far apart.
+        var isUpperBound = false
 
         var mean: Double { Double.mean(of: values) }
     }
@@ -67,8 +68,10 @@ package struct RunVerdict: Encodable, Sendable {
         let isCutShort = uninterrupted.count < all.count || first.unfinished != nil
         let usable = uninterrupted.filter { $0.summary.loss.mean.isFinite }
         let runs = usable.flatMap(\.summary.runs)
+        // If any run reached its target, contestants are ranked by the time to it. Otherwise the final loss counts.
         let isByTime = runs.contains { $0.secondsToTarget != nil }
-        if isByTime && Set(runs.map { [$0.settings.targetLoss, $0.targetAccuracy] }).count > 1 {
+        let targets = Set(runs.map { [$0.settings.targetLoss, $0.targetAccuracy] })
+        if isByTime && targets.count > 1 {
             text = "no winner: the runs have different targets"
             return
         }
@@ -79,29 +82,29 @@ package struct RunVerdict: Encodable, Sendable {
         let loss = RunColumn.loss(of: first)
         var scores = usable.compactMap { isByTime ? Self.time(of: $0) : Self.score(of: $0, in: loss) }
             .sorted { $0.mean < $1.mean }
-        guard let place = scores.firstIndex(where: \.canWin) else {
+        guard let bestIndex = scores.firstIndex(where: \.canWin) else {
             let goal = isByTime ? "reached the target" : "ended with a finite loss"
             text =
                 isCutShort
                 ? "no winner, because runs were interrupted" : "no winner: nothing \(goal) with every seed"
             return
         }
-        let best = scores.remove(at: place)
-        let boundMark = best.isBound ? "< " : ""
+        let best = scores.remove(at: bestIndex)
+        let boundMark = best.isUpperBound ? "< " : ""
         let result =
             isByTime
             ? "first at the target: \(boundMark)\(Quantity.seconds(best.mean)) with \(best.label)"
             : "lowest \(loss.header(for: first)): \(loss.format(best.mean)) with \(best.label)"
         let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
-        let isMissed = !isByTime && (first.settings.targetLoss != nil || first.targetAccuracy != nil)
-        let remark = (work.map { "; " + $0.text } ?? "") + (isMissed ? "; no run reached the target" : "")
+        let allMissedTarget = !isByTime && (first.settings.targetLoss != nil || first.targetAccuracy != nil)
+        let remark = (work.map { "; " + $0.text } ?? "") + (allMissedTarget ? "; no run reached the target" : "")
         if isCutShort {
             text = result + "; no winner, because runs were interrupted"
         } else if let work, work.favoursBest {
             text = result + "; no winner, because " + work.text
         } else if uninterrupted.contains(where: { $0.summary.runs.count < 2 }) {
             text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
-        } else if case let close = scores.filter({ !Self.leads(best.values, $0.least) }), !close.isEmpty {
+        } else if case let close = scores.filter({ !Self.leads(best.values, $0.lowerBounds) }), !close.isEmpty {
             text = result + "; " + Self.doubt(about: best, against: close) + remark
         } else if !isByTime, let runnerUp = scores.first, runnerUp.mean - best.mean < Self.errorOfPilots(in: runs) {
             text =
@@ -115,8 +118,8 @@ package struct RunVerdict: Encodable, Sendable {
         }
     }
 
-    /// The loss that a pilot may give up for safety, if pilots have chosen the step sizes of different algorithms;
-    /// otherwise 0. It is 1% of the first loss.
+    /// A pilot chooses a step size by short trial runs, and may give up 1% of the initial loss for safety. Returns this
+    /// loss if the runs compare different algorithms and any had a pilot; otherwise 0.
     private static func errorOfPilots(in runs: [RunRecord]) -> Double {
         let comparesAlgorithms = runs.contains { $0.algorithmLabel != runs[0].algorithmLabel }
         return comparesAlgorithms && runs.contains { $0.pilot != nil } ? 0.01 * abs(runs[0].points[0].loss) : 0
@@ -127,13 +130,13 @@ package struct RunVerdict: Encodable, Sendable {
     private static func doubt(about best: Score, against others: [Score]) -> String {
         let shown = others.prefix(3).map(\.label) + (others.count > 3 ? ["\(others.count - 3) more"] : [])
         let names = shown.joined(separator: " and ")
-        let isBound = others.contains(where: \.isBound)
+        let hasUpperBounds = others.contains(where: \.isUpperBound)
         let areEqual = others.allSatisfy { other in
             other.canWin && other.values.elementsEqual(best.values) { abs($0 - $1) <= 1e-4 * abs($1) }
         }
-        if areEqual && !isBound { return "a tie with \(names), seed by seed" }
+        if areEqual && !hasUpperBounds { return "a tie with \(names), seed by seed" }
         return "undecided against \(names), within the noise of the seeds"
-            + (isBound ? " and the gaps between evaluations" : "")
+            + (hasUpperBounds ? " and the gaps between evaluations" : "")
     }
 
     /// Warns if one contestant computed gradients for over 25% more rows than another. Gradients that a server dropped
@@ -150,17 +153,18 @@ package struct RunVerdict: Encodable, Sendable {
             .sorted { $0.rows < $1.rows }
         guard let least = work.first else { return nil }
         let larger = work.filter { $0.rows > 1.25 * least.rows }
+        // Name the best contestant if it did more work, and otherwise the one that did the most.
         guard let more = larger.first(where: { $0.label == best }) ?? larger.last else { return nil }
         let ratio = Quantity.number(more.rows / least.rows, digits: 3)
-        return (
-            "\(more.label) computed the gradients of \(ratio) times as many rows as \(least.label)", more.label == best
-        )
+        let text = "\(more.label) computed the gradients of \(ratio) times as many rows as \(least.label)"
+        return (text: text, favoursBest: more.label == best)
     }
 
+    /// Scores a contestant by its values in `column`; nil if a run has none.
     private static func score(of contestant: Contestant, in column: RunColumn) -> Score? {
         let values = contestant.summary.runs.compactMap(column.value)
         return values.count < contestant.summary.runs.count
-            ? nil : Score(label: contestant.label, values: values, least: values)
+            ? nil : Score(label: contestant.label, values: values, lowerBounds: values)
     }
 
     /// Scores a contestant by its time to the target; nil if no seed reached it. A seed that missed the target counts
@@ -171,8 +175,8 @@ package struct RunVerdict: Encodable, Sendable {
         if reached == 0 { return nil }
         return Score(
             label: contestant.label, values: runs.map { $0.secondsToTarget ?? $0.seconds },
-            least: runs.map { $0.targetCrossing?.earliestSeconds ?? $0.secondsToTarget ?? $0.seconds },
-            canWin: reached == runs.count, isBound: runs.contains { $0.targetCrossing?.isBound == true })
+            lowerBounds: runs.map { $0.targetCrossing?.earliestSeconds ?? $0.secondsToTarget ?? $0.seconds },
+            canWin: reached == runs.count, isUpperBound: runs.contains { $0.targetCrossing?.isBound == true })
     }
 
     /// Whether the mean of `a` is below that of `b` by more than chance. Both have at least two values.

@@ -9,6 +9,7 @@ struct UnlikeMessages {
     /// Messages are ignored if they take less than this share of a run's time.
     private static let smallestShare = 0.1
 
+    /// The runs with several workers on a modelled network.
     private let runs: [RunRecord]
     /// The runs that spend much of their time on sending dense vectors.
     private let dense: [RunRecord]
@@ -42,10 +43,11 @@ struct UnlikeMessages {
     /// The warning that an algorithm used a single server, although it can divide its model among several.
     private var onServer: (fact: String, option: String)? {
         func servers(_ run: RunRecord) -> String? { run.settings.algorithmSettings?["servers"] }
-        let hasDefault = runs.compactMap(servers).allSatisfy { $0 == "1" }
-        let hasServerlessRun = runs.contains { !$0.has(.hasServer) && $0.exchange?.messagesPerIteration ?? 0 > 0 }
+        func sendsMessages(_ run: RunRecord) -> Bool { (run.exchange?.messagesPerIteration ?? 0) > 0 }
+        let noneHasSeveralServers = runs.compactMap(servers).allSatisfy { $0 == "1" }
+        let hasServerlessRun = runs.contains { !$0.has(.hasServer) && sendsMessages($0) }
         let served = dense.filter { servers($0) != nil }.map(\.settings)
-        guard hasDefault, hasServerlessRun, let largest = served.max(by: { $0.workers < $1.workers }) else {
+        guard noneHasSeveralServers, hasServerlessRun, let largest = served.max(by: { $0.workers < $1.workers }) else {
             return nil
         }
         let name = largest.algorithmName
@@ -59,6 +61,7 @@ struct UnlikeMessages {
             exchange.secondsPerIteration > 0
         else { return 0 }
         let senders = run.has(.hasServer) ? 2 : run.settings.workers
-        return perMegabyte * exchange.bytesPerIteration / 1e6 / Double(senders) / exchange.secondsPerIteration
+        let secondsOfAllPorts = perMegabyte * exchange.bytesPerIteration / 1e6
+        return secondsOfAllPorts / Double(senders) / exchange.secondsPerIteration
     }
 }

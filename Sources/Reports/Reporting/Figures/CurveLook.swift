@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A colour, a dash pattern and a shade.
+/// A colour, a dash pattern and a shade. A hue is the colour of an algorithm, which its curves keep if they can.
 struct CurveLook {
     /// The number of distinguishable curves per colour: five dash patterns in three shades.
     private static let mostOfOneHue = 15
@@ -20,9 +20,9 @@ struct CurveLook {
 }
 
 extension CurveLook {
-    /// The look of curve number `place` among the curves of one hue. Dash patterns vary first and shades last, because
-    /// pale dots are hard to see in print.
-    init(hue: Int, place: Int) { self.init(color: hue, dash: place % 5, shade: place / 5 % 3) }
+    /// The look of curve number `index` among the curves of one hue. The 5 dash patterns vary first and the 3 shades
+    /// last, because pale dots are hard to see in print.
+    init(hue: Int, place index: Int) { self.init(color: hue, dash: index % 5, shade: index / 5 % 3) }
 
     /// The look of each curve, given the hue of its algorithm. If too many curves share a hue (see `fit`), each curve
     /// gets its own colour instead.
@@ -38,6 +38,7 @@ extension CurveLook {
     /// distinguish the curves better.
     static func fit(_ hues: [Int]) -> Bool {
         let counts = hues.grouped { $0 }.map(\.count)
-        return counts.allSatisfy { $0 <= (counts.count == 1 ? 5 : mostOfOneHue) }
+        let limit = counts.count == 1 ? 5 : mostOfOneHue
+        return counts.allSatisfy { $0 <= limit }
     }
 }

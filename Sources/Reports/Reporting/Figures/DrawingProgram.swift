@@ -31,7 +31,7 @@ struct DrawingProgram {
     func run(
         _ input: String, as format: Gnuplot.Format, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> [UInt8] {
-        // Temporary files for the standard input, output and error of the process.
+        // Temporary files for the process, indexed by its descriptors: 0 for input, 1 for output and 2 for errors.
         let files = unsafe (0..<3).compactMap { _ in unsafe tmpfile() }
         defer { for index in unsafe files.indices { unsafe fclose(files[index]) } }
         guard unsafe files.count == 3, unsafe fputs(input, files[0]) >= 0, unsafe fflush(files[0]) == 0 else {
@@ -55,7 +55,7 @@ struct DrawingProgram {
         var status: Int32 = 0
         while unsafe waitpid(process, &status, 0) < 0 && errno == EINTR {}
         guard status == 0 else {
-            // Exit code 127 means that the program could not be executed.
+            // Exit code 127 means that the program could not be executed. `status` has the code in its second byte.
             if status == 127 << 8 { throw notInstalled }
             let message = String(decoding: unsafe Self.content(of: files[2]), as: UTF8.self)
             throw FileWriteError(path: "\(name)'s drawing", reason: message.printable)

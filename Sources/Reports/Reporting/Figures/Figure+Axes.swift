@@ -5,7 +5,7 @@ import Platform
 import Writers
 
 extension Figure {
-    /// The unit of each axis, and its label with that unit.
+    /// The unit of each axis, and its label with that unit. Values are drawn divided by `size`, such as 1e-3 for ms.
     var units: (x: (size: Double, label: String), y: (size: Double, label: String)) {
         let points = curves.flatMap(\.points)
         let heights = points.map { min(max($0.y, y.least ?? -.infinity), y.most ?? .infinity) }
@@ -21,7 +21,9 @@ extension Figure {
     func heightOfSlantedTics(width: Double) -> Double {
         // In pixels, at about 7.5 for a character.
         let longest = 7.5 * Double((x.ticNames.map(\.count).max() ?? 0) + 1)
-        let isCrowded = Double(min(x.ticNames.count, Axis.mostTics)) * longest > width - (heatMap == nil ? 110 : 170)
+        // The margins take some of the width, and so does the colour scale of a heat map.
+        let axisLength = width - (heatMap == nil ? 110 : 170)
+        let isCrowded = Double(min(x.ticNames.count, Axis.mostTics)) * longest > axisLength
         return isCrowded && !x.ticNames.isEmpty ? 0.65 * longest : 0
     }
 
@@ -84,7 +86,9 @@ extension Figure.Axis {
     /// The gnuplot command that keeps the labels of a horizontal axis from overlapping; empty if they have enough room.
     fileprivate func shortTics(for values: [Double], isNarrow: Bool) -> String {
         guard let first = values.min(), let last = values.max(), (1e-12...1e18).contains(last) else { return "" }
-        if scale == .logarithmic { return horizontalLogarithmicTics(from: first, to: last, marks: isNarrow ? 4 : 7) }
+        if scale == .logarithmic {
+            return horizontalLogarithmicTics(from: first, to: last, intervals: isNarrow ? 4 : 7)
+        }
         return scale == .linear && least == 0 && isNarrow ? "set xtics \(Self.step(to: last))\n" : ""
     }
 
@@ -94,10 +98,10 @@ extension Figure.Axis {
         guard scale == .logarithmic, let least, let most else { return "set ytics \(step / unit)\n" }
         // List the labels. Given a factor, gnuplot 6 draws none within one decade, and gnuplot 5 loops over all small
         // marks, even if they are turned off.
-        // The exponents of the axis's two ends, and of the ratio between labels.
-        let powers = [least, most, step].map { Int(log10($0).rounded()) }
-        let factors: [Double] = powers[1] - powers[0] > 2 ? [1] : [1, 2, 5]
-        let values = stride(from: powers[0], through: powers[1], by: powers[2]).flatMap { power in
+        func exponent(_ powerOfTen: Double) -> Int { Int(log10(powerOfTen).rounded()) }
+        let decades = exponent(most) - exponent(least)
+        let factors: [Double] = decades > 2 ? [1] : [1, 2, 5]
+        let values = stride(from: exponent(least), through: exponent(most), by: exponent(step)).flatMap { power in
             factors.map { $0 * pow(10, Double(power)) }
         }
         return "set ytics (\(list(of: values)))\n"
@@ -106,16 +110,18 @@ extension Figure.Axis {
     /// The axis labels in gnuplot's list syntax.
     fileprivate var ticList: String {
         if ticNames.isEmpty { return tics.map { Quantity.plain($0) }.joined(separator: ", ") }
+        let ticsPerLabel = (tics.count - 1) / Self.mostTics + 1
         // gnuplot reads each label as a printf format.
-        return stride(from: 0, to: tics.count, by: (tics.count - 1) / Self.mostTics + 1)
-            .map { "\(Gnuplot.text(ticNames[$0].replacing(scalar: "%", with: "%%"))) \(tics[$0])" }.joined(
-                separator: ", ")
+        return stride(from: 0, to: tics.count, by: ticsPerLabel)
+            .map { "\(Gnuplot.text(ticNames[$0].replacing(scalar: "%", with: "%%"))) \(tics[$0])" }
+            .joined(separator: ", ")
     }
 
     /// A unit such as thousands that keeps the numbers on a linear axis short, and the axis label with that unit.
     fileprivate func unit(for values: [Double]) -> (size: Double, label: String) {
         let most = values.filter(\.isFinite).map(abs).max() ?? 0
         if isTime, tics.isEmpty {
+            // On a logarithmic axis, each number has its own unit, such as `10 us`.
             if scale == .logarithmic { return (1, label.replacing("seconds", with: "time")) }
             let units = [(1e-6, "microseconds"), (1e-3, "milliseconds")]
             if scale == .linear, most > 0, let (size, name) = units.first(where: { most < 100 * $0.0 }) {

@@ -11,6 +11,7 @@ extension Figure {
         let corners = points.map { (x: $0.x, low: $0.low ?? $0.y, high: $0.high ?? $0.y) }
         var band = Array(corners.prefix(1))
         for (from, to) in zip(corners, corners.dropFirst()) {
+            // Where the band's two edges reach the frame, as fractions of the way between these two corners.
             let shares = [y.least, y.most].compactMap(\.self).flatMap { limit in
                 [y.share(of: limit, from: from.low, to: to.low), y.share(of: limit, from: from.high, to: to.high)]
             }

@@ -52,17 +52,18 @@ extension Figure {
     /// The figure with a short legend, for a file. Minor curves are grey and share one entry, and so do predictions.
     var withShortKey: Figure {
         var colors = (0...).lazy.map(Curve.color(ofSeries:)).makeIterator()
-        let hasMinor = curves.count { $0.isMinor && !$0.isRenamed } > 1
-        let hasPredictions = curves.count(where: \.isPrediction) > 1
+        // An entry is shared only if it stands for several curves.
+        let mergesMinor = curves.count { $0.isMinor && !$0.isRenamed } > 1
+        let mergesPredictions = curves.count(where: \.isPrediction) > 1
         let short = withCurves { curve in
-            if curve.isPrediction && hasPredictions && !curve.isRenamed { curve.label = "predicted" }
-            guard hasMinor, !curve.isDashed else { return }
+            if curve.isPrediction && mergesPredictions && !curve.isRenamed { curve.label = "predicted" }
+            guard mergesMinor, !curve.isDashed else { return }
             let isGrey = curve.isMinor && !curve.isRenamed
             curve.color = isGrey ? Curve.grey : colors.next() ?? 0
             guard isGrey else { return }
             curve.label = curve.minorGroup.label
             curve.dash = curve.minorGroup.dash
-            curve.shade = 2
+            curve.shade = 2  // the palest
             curve.pointNames = []
         }
         guard case .curves(let all, let marks) = short.content else { return short }
@@ -87,7 +88,7 @@ extension Figure.Curve {
     /// With more curves, only the best are named.
     static let mostInKey = 8
 
-    /// If there are many curves, marks those as minor that are not among the lowest at any x.
+    /// If there are many curves, marks those as minor that are not among the two lowest at any x.
     static func emphasisingLowest(_ curves: [Self]) -> [Self] {
         guard curves.count > mostInKey else { return curves }
         let lowest = curves.flatMap(\.points).grouped(by: \.x).flatMap { $0.sorted { $0.y < $1.y }.prefix(2) }

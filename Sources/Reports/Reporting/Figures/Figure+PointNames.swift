@@ -17,37 +17,39 @@ extension Figure {
     /// has logarithmic axes, and its size is in pixels.
     static func dropCrowdedNames(of curves: inout [Curve], plot: (width: Double, height: Double) = (440, 300)) {
         // The size of one character, as fractions of the plot's width and height.
-        let letter = 7.5 / plot.width
-        let line = 12 / plot.height
+        let letterWidth = 7.5 / plot.width
+        let lineHeight = 12 / plot.height
         let points = curves.filter { !$0.isDashed }.flatMap(\.points)
         func span(_ values: [Double]) -> Double { max(1, log((values.max() ?? 1) / (values.min() ?? 1))) }
-        let width = 1.2 * span(points.map(\.x))
-        let height = 1.4 * span(points.map(\.y))
+        // The lengths of the axes in logarithms. They are estimated as somewhat more than the span of the points.
+        let xRange = 1.2 * span(points.map(\.x))
+        let yRange = 1.4 * span(points.map(\.y))
         // Positions are fractions of the plot's size, too.
-        func place(_ point: Point) -> (x: Double, y: Double) { (log(point.x) / width, log(point.y) / height) }
-        var occupied = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
+        func place(_ point: Point) -> (x: Double, y: Double) { (log(point.x) / xRange, log(point.y) / yRange) }
+        var occupied = points.map(place).map { (x: $0.x - letterWidth / 2..<$0.x + letterWidth / 2, y: $0.y) }
         let segments = curves.filter { !$0.isMinor }.flatMap { zip($0.points, $0.points.dropFirst()) }
         let samplesOfLines = segments.flatMap { first, second in
             let (a, b) = (place(first), place(second))
             return stride(from: 0, to: 1, by: 0.02).map { (x: a.x + $0 * (b.x - a.x), y: a.y + $0 * (b.y - a.y)) }
         }
-        let edge = Curve.rightEdge(of: curves)
+        let startOfLeftLabels = Curve.startOfLeftLabels(of: curves)
         // The axis reaches at least as far as the curves, and a little beyond the outermost points.
         let ends = curves.flatMap(\.points).map { place($0).x }
-        let room = (ends.min() ?? 0) - letter...(ends.max() ?? 0) + letter
+        let room = (ends.min() ?? 0) - letterWidth...(ends.max() ?? 0) + letterWidth
         for curve in curves.indices {
             for (index, name) in curves[curve].pointNames.enumerated() where !name.isEmpty {
                 let point = curves[curve].points[index]
                 let (x, y) = place(point)
-                let length = letter * Double(name.count)
+                let length = letterWidth * Double(name.count)
                 // Curves fall, so a label has room above the point at its right, or below the point at its left.
-                let (start, middle) = point.x < edge ? (x + letter, y + line / 2) : (x - letter - length, y - line / 2)
+                let isAtRight = point.x < startOfLeftLabels
+                let start = isAtRight ? x + letterWidth : x - letterWidth - length
+                let middle = isAtRight ? y + lineHeight / 2 : y - lineHeight / 2
                 let box = (x: start..<start + length, y: middle)
-                let isCrossed = samplesOfLines.contains { box.x.contains($0.x) && abs($0.y - box.y) < 0.4 * line }
+                let isCrossed = samplesOfLines.contains { box.x.contains($0.x) && abs($0.y - box.y) < 0.4 * lineHeight }
                 let isOutside = !room.contains(start) || !room.contains(start + length)
-                if isOutside || isCrossed
-                    || occupied.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line })
-                {
+                let coversOther = occupied.contains { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * lineHeight }
+                if isOutside || isCrossed || coversOther {
                     curves[curve].pointNames[index] = ""
                 } else {
                     occupied.append(box)

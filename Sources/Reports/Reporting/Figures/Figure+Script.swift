@@ -9,7 +9,7 @@ extension Figure {
     private static let mostCrossRows = 8
 
     /// The top of a vertical axis for values from `low` to `high`, with room above them for the crosses of diverged
-    /// runs.
+    /// runs. The part of the axis below the crosses is 1.1 times as long as the values need.
     static func top(of y: Axis, from low: Double, to high: Double, curves: [Curve]) -> Double {
         let crossRows = min(mostCrossRows, curves.count { !$0.divergedAt.isEmpty })
         return y.value(at: 1.1 / (1 - crossHeight * Double(crossRows)), from: low, to: high)
@@ -46,11 +46,10 @@ extension Figure {
         }
         // Each curve gets its own row of crosses for its diverged runs.
         for (index, curve) in diverged.enumerated() {
+            let height = 0.98 - Self.crossHeight * Double(index % Self.mostCrossRows)
             for place in curve.divergedAt {
-                script +=
-                    "set label at first \(place / units.x.size), graph \(0.98 - Self.crossHeight * Double(index % Self.mostCrossRows)) front "
-                script +=
-                    "point pointtype 2 linewidth 2 linecolor rgb '\(curve.color(in: colors))'\n"
+                script += "set label at first \(place / units.x.size), graph \(height) front "
+                script += "point pointtype 2 linewidth 2 linecolor rgb '\(curve.color(in: colors))'\n"
             }
         }
         if case .curves(_, let marks) = content {
@@ -59,10 +58,11 @@ extension Figure {
                 let x = mark.x / units.x.size
                 let rightmost = curves.flatMap(\.points).map(\.x).max() ?? mark.x
                 let side = mark.x > 0.7 * rightmost ? "right offset -0.6,0" : "offset 0.6,0"
+                // Successive labels take four different heights, so that those of close marks do not overlap.
+                let height = 0.06 + 0.07 * Double(index % 4)
                 script += """
                     set arrow from first \(x), graph 0 to first \(x), graph 1 nohead linecolor rgb '\(colors.ink)' dashtype 3
-                    set label \(Gnuplot.text(mark.label)) at first \(x), graph \(0.06 + 0.07 * Double(index % 4)) \
-                    \(side) noenhanced \(ink)
+                    set label \(Gnuplot.text(mark.label)) at first \(x), graph \(height) \(side) noenhanced \(ink)
 
                     """
             }
@@ -70,44 +70,44 @@ extension Figure {
         return script + self.script(of: curves, colors, units: (units.x.size, units.y.size))
     }
 
-    /// The commands that draw all panels under `title`, or only `single`.
+    /// The commands that draw all panels under `title`, or only `onlyPanel`.
     ///
     /// Unless the panels are separate, they share their axis ranges, and a curve is named only in the first panel that
     /// has it.
-    private func panelScript(_ colors: FigurePalette, title: String, only single: String?) -> String {
+    private func panelScript(_ colors: FigurePalette, title: String, only onlyPanel: String?) -> String {
         let (rows, columns) = panelLayout
+        let keyLines = Double(Set(curves.map(\.label)).count)
         let ink = "noenhanced textcolor rgb '\(colors.ink)'"
         var script = x.scale == .linear ? "" : "set xtics (0, \((0...15).map { "1e\($0)" }.joined(separator: ", ")))\n"
         if hasSeparatePanels {
             // Above a narrow panel, the legend extends left into the margin of the axis labels.
-            let left = single != nil || panels.count > 1 ? -0.2 : 0
+            let left = onlyPanel != nil || panels.count > 1 ? -0.2 : 0
             script += "set key at graph \(left), graph 1.05 left bottom vertical Left reverse samplen 1.5 \(ink)\n"
             script += "set tmargin \(Double(panelKeyLines) + 2.8)\nset lmargin 10\n"
         } else {
             script += commonRanges
             // Put the legend above the panel, where it covers no curve. All panels reserve the same height for it.
-            let lines = Double(Set(curves.map(\.label)).count)
-            if single == nil {
-                script +=
-                    "set key at graph 0, graph 1.02 left bottom vertical Left reverse \(ink)\nset tmargin \(lines + 2.5)\n"
+            if onlyPanel == nil {
+                script += "set key at graph 0, graph 1.02 left bottom vertical Left reverse \(ink)\n"
+                script += "set tmargin \(keyLines + 2.5)\n"
             }
         }
-        if single == nil { script += "set multiplot layout \(rows),\(columns) \(title)\n" }
+        if onlyPanel == nil { script += "set multiplot layout \(rows),\(columns) \(title)\n" }
         var named: Set<String> = []
-        for panel in panels where single == nil || panel == single {
+        for panel in panels where onlyPanel == nil || panel == onlyPanel {
             let panelCurves = curves.filter { $0.panel == panel }
             if hasSeparatePanels {
                 script +=
                     "unset label\nset label 1 \(Gnuplot.text(panel)) at graph -0.2, graph 1.05 offset 1,\(Double(panelCurves.count) + 0.7) "
                 script += "\(ink)\n" + ranges(ofBars: panelCurves, colors)
             } else {
-                let lift = single == nil ? Double(Set(curves.map(\.label)).count) - 0.3 : 0
+                let lift = onlyPanel == nil ? keyLines - 0.3 : 0
                 script += "set title \(Gnuplot.text(panel)) offset 0,\(lift) \(ink)\n"
             }
             script += self.script(of: panelCurves, colors, withoutNames: named)
             if !hasSeparatePanels { named.formUnion(panelCurves.map(\.label)) }
         }
-        return script + (single == nil ? "unset multiplot\n" : "")
+        return script + (onlyPanel == nil ? "unset multiplot\n" : "")
     }
 
     /// The commands that give all panels the same ranges.
@@ -121,7 +121,10 @@ extension Figure {
             + "set yrange [\(least):\(most)]\n" + (y.scale == .logarithmic ? y.decadeTics(from: least, to: most) : "")
     }
 
-    /// The commands that plot some curves. Their coordinates are divided by `units`.
+    /// The commands that plot some curves. Their coordinates are divided by `units`. Curves whose label is in `named`
+    /// get no entry in the legend.
+    ///
+    /// Curve i has up to three blocks of inline data: `$di` for its points, `$bi` for its band, `$oi` for its outline.
     func script(
         of curves: [Curve], _ colors: FigurePalette, units: (x: Double, y: Double) = (1, 1),
         withoutNames named: Set<String> = []
@@ -129,13 +132,15 @@ extension Figure {
         var script = ""
         var plots: [String] = []
         var named = named
-        let edge = Curve.rightEdge(of: curves)
+        let startOfLeftLabels = Curve.startOfLeftLabels(of: curves)
         for (index, curve) in curves.enumerated() {
             let points = drawnPoints(of: curve)
             if points.isEmpty { continue }
+            let laterCurves = curves.dropFirst(index + 1)
+            // A histogram has the columns `x y width`, and any other curve `x y low high`.
             script += "$d\(index) << EOD\n"
             for (point, width) in zip(points, curve.barWidths) { script += "\(point.x) \(point.y) \(width)\n" }
-            for point in points where curve.barWidths.isEmpty {
+            for point in points where !curve.isHistogram {
                 let heights = [point.y, point.low ?? point.y, point.high ?? point.y].map { "\($0 / units.y)" }
                 script += "\(point.x / units.x) \(heights.joined(separator: " "))\n"
             }
@@ -143,12 +148,12 @@ extension Figure {
             let color = "linecolor rgb '\(curve.shadedColor(in: colors))'"
             for (point, name) in zip(curve.points, curve.pointNames) where isDrawn(point) && !name.isEmpty {
                 script += "set label \(Gnuplot.text(name)) at first \(point.x / units.x), first \(point.y / units.y) "
-                script += point.x < edge ? "offset 0.7,0.4" : "right offset -0.7,-0.4"
+                script += point.x < startOfLeftLabels ? "offset 0.7,0.4" : "right offset -0.7,-0.4"
                 script += " noenhanced front textcolor rgb '\(curve.color(in: colors))'\n"
             }
             if let target {
                 for place in curve.reachedAt {
-                    let size = dotSize(at: place, under: curves.dropFirst(index + 1))
+                    let size = dotSize(at: place, under: laterCurves)
                     script += "set label at first \(place / units.x), first \(target / units.y) front "
                     script += "point pointtype 7 pointsize \(size) \(color)\n"
                 }
@@ -165,32 +170,38 @@ extension Figure {
                 plots.append(
                     "$b\(index) using 1:2:3 with filledcurves fs transparent solid 0.2 noborder \(color) notitle")
             }
-            if !curve.barWidths.isEmpty {
+            if curve.isHistogram {
                 script += "$o\(index) << EOD\n" + curve.outline.map { "\($0.x) \($0.y)\n" }.joined() + "EOD\n"
                 plots.append("$o\(index) with lines linewidth 0.8 \(dash) \(color) notitle")
             }
-            let style =
-                switch curve.style {
-                case _ where !curve.barWidths.isEmpty: "boxes fs transparent solid 0.22 noborder"
-                case .line where curve.hasMarkers:
-                    "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize \(markerSize(of: curve, under: curves.dropFirst(index + 1)))"
-                case .line where curve.round > 0:
-                    "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 0.8 pointnumber 6 \(dash)"
-                case .line where points.count < 40 && curve.hasErrorBars && !x.ticNames.isEmpty:
-                    "linespoints linewidth 1.8 pointtype 7 pointsize 0.6 \(dash)"
-                case .line where points.count < 40 && !curve.isDashed:
-                    "linespoints linewidth 1.8 pointtype 7 pointsize \(points.count == 1 ? 0.7 : 0.35) \(dash)"
-                case .line: "lines linewidth 1.8 \(dash)"
-                case .steps: "steps linewidth 1.8 \(dash)"
-                case .points: "points pointtype \(curve.marker.gnuplot) pointsize 0.8"
-                }
+            let style = plotStyle(of: curve, pointCount: points.count, dash: dash, under: laterCurves)
             // A dashed line of one point is not visible.
             let isHidden = curve.isDashed && curve.style == .line && points.count == 1
             let name = isHidden || named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
             if !isHidden { named.insert(curve.label) }
-            plots.append("$d\(index) using 1:2\(curve.barWidths.isEmpty ? "" : ":3") with \(style) \(color) \(name)")
+            plots.append("$d\(index) using 1:2\(curve.isHistogram ? ":3" : "") with \(style) \(color) \(name)")
         }
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"
+    }
+
+    /// How gnuplot draws `curve`. A line with few points gets a disc (point type 7) at each of them.
+    private func plotStyle(of curve: Curve, pointCount: Int, dash: String, under later: ArraySlice<Curve>) -> String {
+        if curve.isHistogram { return "boxes fs transparent solid 0.22 noborder" }
+        let hasFewPoints = pointCount < 40
+        return switch curve.style {
+        case .line where curve.hasMarkers:
+            "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) "
+                + "pointsize \(markerSize(of: curve, under: later))"
+        case .line where curve.round > 0:
+            "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 0.8 pointnumber 6 \(dash)"
+        case .line where hasFewPoints && curve.hasErrorBars && !x.ticNames.isEmpty:
+            "linespoints linewidth 1.8 pointtype 7 pointsize 0.6 \(dash)"
+        case .line where hasFewPoints && !curve.isDashed:
+            "linespoints linewidth 1.8 pointtype 7 pointsize \(pointCount == 1 ? 0.7 : 0.35) \(dash)"
+        case .line: "lines linewidth 1.8 \(dash)"
+        case .steps: "steps linewidth 1.8 \(dash)"
+        case .points: "points pointtype \(curve.marker.gnuplot) pointsize 0.8"
+        }
     }
 
     /// The commands that plot a square matrix of workers or CPUs, with row 0 at the top.
@@ -198,7 +209,7 @@ extension Figure {
         // With more than 10 workers, label only the multiples of a power of two. Caches and sockets usually begin
         // there.
         let step = sequence(first: 1) { 2 * $0 }.first { 10 * $0 >= rows.count } ?? 1
-        let most = max(rows.joined().max() ?? 0, 1e-300)
+        let most = max(rows.joined().max() ?? 0, 1e-300)  // The colour range must not be empty.
         var script = """
             unset key
             unset grid
@@ -220,8 +231,11 @@ extension Figure {
 
 extension Figure.Curve {
     /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the
-    /// ninth.
-    var dashes: Int { (dash + (isDashed ? 1 : 0) + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
+    /// ninth. Steps of 3 visit all five patterns before one repeats.
+    var dashes: Int { (dash + (isDashed ? 1 : 0) + 3 * paletteRepeats) % 5 }
+
+    /// How often `color` has wrapped around the palette.
+    private var paletteRepeats: Int { color / FigurePalette.placeholder.curves.count }
 
     /// The number of times that earlier curves have used up all combinations of colour and dash pattern. If it is above
     /// 0, the curve needs markers to be told apart.
@@ -237,7 +251,7 @@ extension Figure.Curve {
         ]
         // A curve that shows no dash pattern is distinguished by its shape instead.
         let isDashless = hasMarkers || style == .points
-        return shapes[(isDashless ? dash + color / FigurePalette.placeholder.curves.count : round) % shapes.count]
+        return shapes[(isDashless ? dash + paletteRepeats : round) % shapes.count]
     }
 
     func color(in colors: FigurePalette) -> String { colors.curves[color % colors.curves.count] }

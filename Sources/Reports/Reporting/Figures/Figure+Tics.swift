@@ -11,6 +11,7 @@ extension Figure.Axis {
         guard let low = powers.min().map({ Int(floor($0)) }), let high = powers.max().map({ Int(ceil($0)) }) else {
             return axis
         }
+        // Divide the exponents into at most three intervals. 2^63 would not fit into an Int.
         let gap = max(1, (high - low + 2) / 3)
         let labels = stride(from: low, to: max(high, low + 1) + gap, by: gap).filter { $0 < 63 }.map { 1 << $0 }
         axis.tics = labels.map(Double.init)
@@ -20,26 +21,27 @@ extension Figure.Axis {
 
     var isTime: Bool { label.contains("seconds") }
 
-    /// Round numbers, of which the first and the last enclose `low` and `high`. There are 2 to about `marks` + 1.
-    static func roundNumbers(from low: Double, to high: Double, marks: Int) -> [Double] {
+    /// Round numbers, of which the first and the last enclose `low` and `high`. There are 2 to about `intervals` + 1.
+    static func roundNumbers(from low: Double, to high: Double, marks intervals: Int) -> [Double] {
+        // The exponents of the enclosing powers of ten. In this file, the terms 1e-9 allow for rounding errors.
         let first = Int(floor(log10(low) + 1e-9))
         let last = max(first + 1, Int(ceil(log10(high) - 1e-9)))
-        // Tries ever coarser series of round numbers. The terms 1e-9 allow for rounding errors.
+        // Try ever coarser series of round numbers, and finally skip some powers of ten.
         for factors in [[1, 1.5, 2, 3, 5, 7], [1, 2, 5], [1, 3], [1]] {
             let all = (first...last).flatMap { power in factors.map { $0 * pow(10, Double(power)) } }
             let start = all.lastIndex { $0 <= low * (1 + 1e-9) } ?? 0
             let end = max(start + 1, all.firstIndex { $0 >= high * (1 - 1e-9) } ?? 0)
-            if end - start <= marks { return Array(all[start...end]) }
+            if end - start <= intervals { return Array(all[start...end]) }
         }
-        let gap = (last - first - 1) / marks + 1
+        let gap = (last - first - 1) / intervals + 1
         return stride(from: first, to: last + gap, by: gap).map { pow(10, Double($0)) }
     }
 
     /// The gnuplot commands for the range and the labels of a horizontal axis.
-    func horizontalLogarithmicTics(from low: Double, to high: Double, marks: Int) -> String {
+    func horizontalLogarithmicTics(from low: Double, to high: Double, intervals: Int) -> String {
         // Times have units, and so need more room.
-        let marks = isTime ? max(2, marks - 1) : marks
-        let values = Self.roundNumbers(from: max(1e-100, min(low, least ?? low)), to: high, marks: marks)
+        let intervals = isTime ? max(2, intervals - 1) : intervals
+        let values = Self.roundNumbers(from: max(1e-100, min(low, least ?? low)), to: high, marks: intervals)
         return
             "set xrange [\(values[0] * 0.999):\(values[values.count - 1] * 1.001)]\nset xtics (\(list(of: values)))\n"
     }
@@ -72,11 +74,14 @@ extension Figure.Axis {
     func name(of value: Double) -> String {
         let units: [(size: Double, name: String)] =
             isTime ? [(1, " s"), (1e-3, " ms"), (1e-6, " us"), (1e-9, " ns")] : [(1e9, "G"), (1e6, "M"), (1e3, "k")]
-        guard isTime || (1e4..<1e12).contains(value), let unit = units.first(where: { value >= 0.999 * $0.size }) else {
-            let power = Int(log10(value).rounded())
-            let isShort = (1e-4..<1e12).contains(value * 1.001) || abs(value / pow(10, Double(power)) - 1) > 1e-6
-            return isShort ? Quantity.shortest(value, digits: 4) : "1e\(power)"
+        // The factors 0.999 and 1.001 allow for values that were rounded to just below a power of ten.
+        let takesUnit = isTime || (1e4..<1e12).contains(value)
+        if takesUnit, let unit = units.first(where: { value >= 0.999 * $0.size }) {
+            return Quantity.shortest(value / unit.size, digits: 4) + unit.name
         }
-        return Quantity.shortest(value / unit.size, digits: 4) + unit.name
+        let power = Int(log10(value).rounded())
+        let hasFewDigits = (1e-4..<1e12).contains(value * 1.001)
+        let isBetweenPowers = abs(value / pow(10, Double(power)) - 1) > 1e-6
+        return hasFewDigits || isBetweenPowers ? Quantity.shortest(value, digits: 4) : "1e\(power)"
     }
 }

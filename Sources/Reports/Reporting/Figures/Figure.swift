@@ -4,6 +4,8 @@ import Platform
 import Writers
 
 /// A figure with axes, and curves or a matrix.
+///
+/// As in gnuplot, "tics" are the labelled values of an axis, and the "key" is the legend.
 package struct Figure: Sendable {
     /// An axis, labelled with its unit.
     package struct Axis: Sendable {
@@ -85,7 +87,7 @@ package struct Figure: Sendable {
         var dash = 0
         /// How pale the curve is drawn: 0, 1 or 2. This distinguishes curves of the same colour.
         var shade = 0
-        /// Whether a file shows the curve in grey and without its name, so that the best curves stand out.
+        /// Whether a saved figure shows the curve in grey and without its name, so that the best curves stand out.
         var isMinor = false
         /// The entry in the legend and the dash pattern that a minor curve shares with others.
         var minorGroup = (label: "others", dash: 0)
@@ -95,10 +97,6 @@ package struct Figure: Sendable {
         var sharedLabel: String?
         /// The text next to each point; empty for none.
         var pointNames: [String] = []
-        /// The x beyond which a point's label is drawn to its left, so that the label stays inside the plot.
-        static func rightEdge(of curves: [Curve]) -> Double {
-            0.45 * (curves.filter { !$0.isDashed }.flatMap(\.points).map(\.x).max() ?? 0)
-        }
         /// Whether errors are drawn as bars instead of a band.
         var hasErrorBars = false
         /// Whether the points are drawn as large markers, whose shape distinguishes curves of the same colour.
@@ -127,8 +125,13 @@ package struct Figure: Sendable {
         /// The colour of reference curves and minor curves.
         static let grey = 7
 
-        /// The colour of the series with this index. Every eighth colour is reserved for reference curves.
+        /// The colour of the series with this index. It skips `grey`, the last of the 8 colours, which repeat.
         static func color(ofSeries index: Int) -> Int { index / 7 * 8 + index % 7 }
+
+        /// The x beyond which a point's label is drawn to its left, so that the label stays inside the plot.
+        static func startOfLeftLabels(of curves: [Curve]) -> Double {
+            0.45 * (curves.filter { !$0.isDashed }.flatMap(\.points).map(\.x).max() ?? 0)
+        }
     }
 
     /// A vertical line with a label.
@@ -197,7 +200,8 @@ package struct Figure: Sendable {
     /// Whether each panel has at most one distinct point, not counting reference curves and fitted distributions.
     var isSinglePoint: Bool {
         if case .matrix = content { return false }
-        let measured = curves.filter { !$0.isDashed && (!hasSeparatePanels || !$0.barWidths.isEmpty) }
+        // In separate panels, the histograms are measured, and the other curves are fitted to them.
+        let measured = curves.filter { !$0.isDashed && (!hasSeparatePanels || $0.isHistogram) }
         return Dictionary(grouping: measured, by: \.panel).values.allSatisfy { curves in
             let points = curves.flatMap(\.points).filter(isDrawn)
             return points.allSatisfy { ($0.x, $0.y) == (points[0].x, points[0].y) }
@@ -223,14 +227,14 @@ extension Figure {
         switch content {
         case .curves(let curves, _):
             let hasSamples = curves.contains { $0.points.contains(where: \.isSampled) }
-            let width = hasSamples ? 6 : 5
-            var text = CSVRow.text(Array(["series", "x", "y", "low", "high", "sampled"].prefix(width)))
+            let columnCount = hasSamples ? 6 : 5
+            var text = CSVRow.text(Array(["series", "x", "y", "low", "high", "sampled"].prefix(columnCount)))
             for curve in curves {
                 for point in curve.points {
                     let values: [any CSVValue] = [
                         curve.label, point.x, point.y, point.low, point.high, point.isSampled,
                     ]
-                    text += CSVRow.text(Array(values.prefix(width)))
+                    text += CSVRow.text(Array(values.prefix(columnCount)))
                 }
             }
             return text

@@ -24,10 +24,12 @@ package enum Gnuplot {
     /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk
     /// is full.
     package static func draw(_ original: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
+        // A figure that is better shown as a chart of dots needs the layout for paper.
         if DotChart(original, width: 600) != nil { return try draw(original, as: format, theme: theme, size: .usual) }
         let figure = original.withoutCaption
         let palette = FigurePalette.of(theme)
         let (width, height) = figure.size
+        // A PDF is measured in inches of 96 pixels. A PNG gets twice the resolution.
         let terminal =
             switch format {
             case .svg: "svg size \(width),\(height) font 'sans-serif,13' background '\(palette.paper)'"
@@ -46,10 +48,10 @@ package enum Gnuplot {
         -> [UInt8]
     {
         let figure = original.withoutCaption
-        let dots = DotChart(
+        let dotChart = DotChart(
             figure, width: (size.width * Sheet.pixelsPerInch).rounded(),
             height: size.height.map { $0 * Sheet.pixelsPerInch })
-        let layout: any SheetLayout = try dots ?? PaperLayout(figure, size: size).fittingPage(size)
+        let layout: any SheetLayout = try dotChart ?? PaperLayout(figure, size: size).fittingPage(size)
         let palette = FigurePalette.of(theme)
         let width = size.width
         let height = size.height ?? layout.height / Sheet.pixelsPerInch
@@ -66,6 +68,7 @@ package enum Gnuplot {
             layout.script(palette), terminal: terminal + " background '\(palette.paper)'", title: original.title,
             as: format)
         if format != .svg { return drawing }
+        // gnuplot gives the size of an SVG in pixels. Replace it by the size on paper.
         let inches = "width=\"\(Quantity.shortest(width))in\" height=\"\(Quantity.shortest(height))in\""
         let text = String(decoding: drawing, as: UTF8.self)
         return Array(text.replacing(/width="\d+" height="\d+"/, with: inches, maxReplacements: 1).utf8)
@@ -84,7 +87,7 @@ package enum Gnuplot {
     ///
     /// Scaling a drawing would change its font size, so the page shows all drawings at their own size. To fit any
     /// screen, a figure with several panels gets one drawing per panel. Other figures are drawn twice, for wide and for
-    /// narrow screens.
+    /// narrow screens. `screens` is the CSS class by which the page shows only one of the two.
     static func element(_ figure: Figure) throws -> String {
         func drawing(_ panel: String?, width: Int, height: Int, screens: String) throws -> String {
             let drawn = try run(
@@ -132,10 +135,13 @@ extension Figure {
     /// The size in pixels. An inch has 96 pixels.
     fileprivate var size: (width: Double, height: Double) {
         let (rows, columns) = panelLayout
-        let key = hasSeparatePanels ? 0 : 18 * Set(curves.map(\.label)).count
-        if panels.count > 1 { return (max(680, panelWidth * Double(columns)), Double(40 + (panelHeight + key) * rows)) }
+        let keyHeight = hasSeparatePanels ? 0 : 18 * Set(curves.map(\.label)).count
+        if panels.count > 1 {
+            return (max(680, panelWidth * Double(columns)), Double(40 + (panelHeight + keyHeight) * rows))
+        }
         if heatMap != nil { return (680, 440) }
         guard hasLongKey else { return (680, 400) }
+        // The legend is next to the plot. Allow 7 pixels per character, and 24 per line.
         let longest = curves.reduce(0) { max($0, $1.label.count) }
         return (640 + 7 * Double(longest), max(400, 100 + 24 * Double(keyCurves.count)))
     }
@@ -161,8 +167,9 @@ extension Figure {
 
     /// Whether the legend goes next to the plot instead of above it, because it has many or long lines.
     var hasLongKey: Bool {
-        let key = curves.map(\.label).distinct
-        return panels.isEmpty && (key.count > 8 || key.contains { $0.count > (key.count > 4 ? 32 : 72) })
+        let labels = curves.map(\.label).distinct
+        let mostCharacters = labels.count > 4 ? 32 : 72
+        return panels.isEmpty && (labels.count > 8 || labels.contains { $0.count > mostCharacters })
     }
 
     /// The curves that have an entry in the legend. Curves with the same name in several panels share an entry.
@@ -185,7 +192,9 @@ extension Figure {
     /// The legend for an HTML page. A click on a name hides its curve.
     fileprivate var key: String {
         let dashes = ["", "5 3", "1.5 3", "6 3 1.5 3", "6 3 1.5 3 1.5 3"]
+        let opacityByShade = ["", " opacity=\"0.6\"", " opacity=\"0.35\""]
         let lines = keyCurves.enumerated().map { place, curve in
+            // The CSS variables of the curves' colours follow those of the background, the text and the grid.
             let color = "var(--c\(3 + curve.color % FigurePalette.placeholder.curves.count))"
             let shape = "<path d=\"\(curve.marker.path)\" fill=\"\(color)\"/>"
             let line =
@@ -193,7 +202,7 @@ extension Figure {
             let sample =
                 if curve.hasMarkers || curve.style == .points {
                     shape
-                } else if curve.round > 0 {
+                } else if curve.round > 0 {  // An earlier curve has the same colour and dashes.
                     line + shape
                 } else {
                     line
@@ -202,7 +211,7 @@ extension Figure {
             let label = HTML.escaped(curve.label).replacing(",", with: ",<wbr>")
             return """
                 <li><label><input type="checkbox" class="k\(place)" checked>\
-                <svg width="28" height="10" aria-hidden="true"\(["", " opacity=\"0.6\"", " opacity=\"0.35\""][curve.shade])>\(sample)</svg><span>\(label)</span></label></li>
+                <svg width="28" height="10" aria-hidden="true"\(opacityByShade[curve.shade])>\(sample)</svg><span>\(label)</span></label></li>
                 """
         }
         return lines.isEmpty ? "" : "<ul class=\"key\">" + lines.joined() + "</ul>"

@@ -15,7 +15,8 @@ package struct GraphDrawing: Sendable {
 
     private let ranks: Int
     /// The weight of each rank's own model in its average, by round and rank.
-    private let own: [[Double]]
+    private let ownWeights: [[Double]]
+    /// The edges of each round.
     private let rounds: [[Edge]]
     /// The number of columns if the ranks form a grid that wraps around; nil to draw them on a circle.
     var gridColumns: Int?
@@ -23,11 +24,9 @@ package struct GraphDrawing: Sendable {
     /// The largest number of ranks that `text` draws.
     static let mostAsText = 40
 
-    /// `own[round][rank]` is the weight of a rank's own model in its average, and `rounds[round]` has the edges of a
-    /// round.
-    init(ranks: Int, own: [[Double]], rounds: [[Edge]]) {
+    init(ranks: Int, ownWeights: [[Double]], rounds: [[Edge]]) {
         self.ranks = ranks
-        self.own = own
+        self.ownWeights = ownWeights
         self.rounds = rounds
     }
 
@@ -39,10 +38,11 @@ package struct GraphDrawing: Sendable {
         let shades: [(Double, Character)] = [(0.75, "█"), (0.5, "▓"), (0.25, "▒"), (0, "░")]
         func shade(_ weight: Double) -> Character { shades.first { weight > $0.0 }?.1 ?? "·" }
         let digits = "\(max(0, ranks - 1))".count
+        // A block has the lines of one round, and a band has the blocks that stand side by side, 3 spaces apart.
         let blocks = rounds.indices.map { round -> [String] in
             var cells = [[Double]](repeating: [Double](repeating: 0, count: ranks), count: ranks)
             for edge in rounds[round] { cells[edge.to][edge.from] += edge.weight }
-            for rank in 0..<ranks { cells[rank][rank] += own[round][rank] }
+            for rank in 0..<ranks { cells[rank][rank] += ownWeights[round][rank] }
             let title =
                 rounds.count == 1 ? "weight of each model (column) in each rank's average (row)" : "round \(round)"
             let lines = cells.enumerated().map { rank, row in
@@ -64,9 +64,10 @@ package struct GraphDrawing: Sendable {
     /// A standalone SVG document with a circle or a grid of ranks for each round. Edges with larger weights are
     /// thicker, and one-way edges have an arrow.
     package func svg(title: String) -> String {
+        // Each round has a square of `size` pixels, with a margin of `top` above it.
         let size = 320.0
-        let radius = 125.0
         let top = 50.0
+        let radius = 125.0
         let columns = min(4, max(1, rounds.count))
         let rows = (rounds.count + columns - 1) / max(1, columns)
         var svg = HTML.drawing(
@@ -76,34 +77,38 @@ package struct GraphDrawing: Sendable {
             <path d="M0 1 L8 4 L0 7 z" fill="#4a90d9"/></marker></defs>
             <style>.edge { stroke: #4a90d9; fill: none } .rank { fill: #fff; stroke: #333 }</style>
             """)
+        // `gap` is the distance between neighbours in a grid that is at most 280 pixels wide and high.
         let grid = gridColumns.map { (columns: $0, rows: ranks / $0, gap: 280 / Double(max($0, ranks / $0))) }
         let isCrowded = ranks > 40 || grid.map { $0.gap < 40 } == true
         let dotRadius = isCrowded ? 4.0 : 12.0
         func number(_ value: Double) -> String { "\((value * 100).rounded() / 100)" }
         for (round, edges) in rounds.enumerated() {
-            let x0 = size * (Double(round % columns) + 0.5)
-            let y0 = (top + size) * Double(round / columns) + top + size / 2
-            func centre(_ rank: Int) -> (x: Double, y: Double) {
+            let centreX = size * (Double(round % columns) + 0.5)
+            let centreY = (top + size) * Double(round / columns) + top + size / 2
+            func position(of rank: Int) -> (x: Double, y: Double) {
                 if let grid {
                     let (row, column) = rank.quotientAndRemainder(dividingBy: grid.columns)
                     return (
-                        x0 + grid.gap * (Double(column) - Double(grid.columns - 1) / 2),
-                        y0 + grid.gap * (Double(row) - Double(grid.rows - 1) / 2)
+                        centreX + grid.gap * (Double(column) - Double(grid.columns - 1) / 2),
+                        centreY + grid.gap * (Double(row) - Double(grid.rows - 1) / 2)
                     )
                 }
                 let angle = 2 * Double.pi * Double(rank) / Double(max(1, ranks))
-                return (x0 + radius * sin(angle), y0 - radius * cos(angle))
+                return (centreX + radius * sin(angle), centreY - radius * cos(angle))
             }
             if rounds.count > 1 {
+                let titleY = centreY - size / 2 + 4
                 svg +=
-                    "<text x=\"\(number(x0))\" y=\"\(number(y0 - size / 2 + 4))\" text-anchor=\"middle\">round \(round)</text>\n"
+                    "<text x=\"\(number(centreX))\" y=\"\(number(titleY))\" text-anchor=\"middle\">round \(round)</text>\n"
             }
-            let pairs = Set(edges.map { $0.from * ranks + $0.to })
+            func edgeID(from: Int, to: Int) -> Int { from * ranks + to }
+            let edgeIDs = Set(edges.map { edgeID(from: $0.from, to: $0.to) })
             for edge in edges {
-                let isBothWays = pairs.contains(edge.to * ranks + edge.from)
+                // Two opposite edges are drawn as one line.
+                let isBothWays = edgeIDs.contains(edgeID(from: edge.to, to: edge.from))
                 if isBothWays && edge.from > edge.to { continue }
-                let a = centre(edge.from)
-                let b = centre(edge.to)
+                let a = position(of: edge.from)
+                let b = position(of: edge.to)
                 let length = ((b.x - a.x) * (b.x - a.x) + (b.y - a.y) * (b.y - a.y)).squareRoot()
                 let tooltip =
                     "<title>\(edge.from) \(isBothWays ? "–" : "→") \(edge.to): \(Quantity.plain(edge.weight))</title>"
@@ -128,7 +133,7 @@ package struct GraphDrawing: Sendable {
                     """
             }
             for rank in 0..<ranks {
-                let p = centre(rank)
+                let p = position(of: rank)
                 svg += "<circle class=\"rank\" cx=\"\(number(p.x))\" cy=\"\(number(p.y))\" r=\"\(number(dotRadius))\"/>"
                 if !isCrowded {
                     svg += "<text x=\"\(number(p.x))\" y=\"\(number(p.y + 4))\" text-anchor=\"middle\">\(rank)</text>"

@@ -18,6 +18,7 @@ struct HeatMap: Sendable {
         let low = values.min() ?? 0
         let most = values.max() ?? 1
         let high = ceiling.flatMap { $0 > low ? min($0, most) : nil } ?? most
+        // If all values are equal, widen the range so that it is not empty.
         guard high > low else { return (low, low + max(abs(low), 1e-300), false) }
         return (low, high, canSpanDecades && Figure.Axis.Scale.fitting([low, high]) == .logarithmic)
     }
@@ -29,7 +30,9 @@ struct HeatMap: Sendable {
         let ink = "textcolor rgb '\(colors.ink)'"
         let numbers = rows.joined().filter(\.isFinite).map { Self.text($0, isLogarithmic: isLogarithmic) }
         let longest = Double(numbers.map(\.count).max() ?? 1)
-        let hasNumbers = rows.count <= 16 && Double(columns) * (7.5 * longest + 2) <= width - 170
+        // The cells show their numbers only if these fit. A character takes 7.5 pixels, and margins and scale 170.
+        let numberWidth = 7.5 * longest + 2
+        let hasNumbers = rows.count <= 16 && Double(columns) * numberWidth <= width - 170
         let cappedLabel = label + (rows.joined().contains { $0.isFinite && $0 > high } ? ", capped" : "")
         var script = """
             unset key
@@ -53,6 +56,7 @@ struct HeatMap: Sendable {
                 let share = isLogarithmic ? log(value / low) / log(high / low) : (value - low) / (high - low)
                 script +=
                     "set label '\(Self.text(value, isLogarithmic: isLogarithmic))' at \(column),\(row) center front "
+                // Towards the end of the scale, the background's colour is easier to read than that of text.
                 script += "textcolor rgb '\(share > 0.6 ? colors.paper : colors.ink)'\n"
             }
         }

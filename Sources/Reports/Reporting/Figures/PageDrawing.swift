@@ -32,12 +32,13 @@ enum PageDrawing {
         text = text.replacing(
             "<svg", with: "<svg class=\"\(screens)\" role=\"img\" aria-label=\"\(HTML.escaped(title))\"",
             maxReplacements: 1)
-        var places = plots.makeIterator()
-        text = text.replacing(#/ id="gnuplot_plot_[^"]*"/#) { _ in places.next().map { " class=\"k\($0)\"" } ?? "" }
+        var entries = plots.makeIterator()
+        text = text.replacing(#/ id="gnuplot_plot_[^"]*"/#) { _ in entries.next().map { " class=\"k\($0)\"" } ?? "" }
         text = text.replacing(#/ id="gnuplot[^"]*"/#, with: "")
         // Half of gnuplot's output is empty groups.
         text = text.replacing(/<g [^>]*>\s*<\/g>\n?/, with: "")
-        // Replaces the colours of `FigurePalette.placeholder` by CSS variables.
+        // Replace the colours of `FigurePalette.placeholder` by CSS variables. `rgb(1, 3, n)` is the colour of a matrix
+        // with the opacity n / 255, and `rgb(1, 2, n)` is colour number n.
         text = text.replacing(/rgb\(\s*1,\s*3,\s*(\d+)\s*\)'/) {
             "var(--heat)' fill-opacity='\(Timeline.hundredths(Double($0.1)! / 255))'"
         }

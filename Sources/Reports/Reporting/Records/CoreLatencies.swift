@@ -21,11 +21,14 @@ package struct CoreLatencies: Codable, Sendable {
         }
 
         package init(_ a: Placement.Worker, _ b: Placement.Worker) {
-            // Core numbers can restart on each die, so two CPUs share a core only if their cache and node match, too.
-            self =
-                if a.package != b.package { .otherSocket } else if a.cache != b.cache {
-                    .sameSocket
-                } else if a.core == b.core && a.node == b.node { .sameCore } else { .sameCache }
+            if a.package != b.package {
+                self = .otherSocket
+            } else if a.cache != b.cache {
+                self = .sameSocket
+            } else {
+                // Core numbers can restart on each die, so two CPUs share a core only if their node matches, too.
+                self = a.core == b.core && a.node == b.node ? .sameCore : .sameCache
+            }
         }
     }
 

@@ -32,7 +32,7 @@ package struct ProcessTimes: Encodable, Sendable {
     let processSeconds: Double?
     /// Processor time of all threads, in user and kernel mode.
     let processorSeconds: Double
-    /// The real time of each stage of the command that this thread runs. Nil if the command has no stages.
+    /// The real time of each stage of the command that this thread runs. Nil if it has fewer than two stages.
     let stageSeconds: [String: Double]?
 
     init() {

@@ -16,6 +16,7 @@ package enum OutputTargets {
         var owners: [Target: String] = [:]
         for case let input? in inputs {
             guard let target = Target(of: input == "-" ? "/dev/stdin" : input) else { continue }
+            // Standard input needs protection only if it was redirected from a file.
             if input != "-" || target.isFile { owners[target] = "an input" }
         }
         for case (let option, let path?) in outputs {
@@ -30,6 +31,7 @@ package enum OutputTargets {
     /// same verb wrote it.
     package static func requireOwn(_ path: String, mark: String, option: String) throws(InputError) {
         guard Target(of: path)?.isFile == true, unsafe access(path, F_OK) == 0 else { return }
+        // A file that cannot be read, or that is larger than 256 MiB, counts as foreign.
         let bytes = (try? TextLines.contents(of: path, expected: "", atMost: 1 << 28))?.bytes
         if bytes?.firstRange(of: Array(mark.utf8)) != nil { return }
         throw InputError(at: path, "exists, and this verb did not write it; name a file with \(option)")

@@ -8,6 +8,7 @@ struct DotChart: SheetLayout {
     /// With more curves, a colour would stand for three of them.
     private static let mostCurves = 14
     private static let margin = 3.0
+    private static let rightMargin = 22.0
 
     let width: Double
     let height: Double
@@ -26,14 +27,16 @@ struct DotChart: SheetLayout {
         guard figure.showsContestants, sizes.count == 1 || curves.count > Self.mostCurves else { return nil }
         let names = curves.map { Sheet.lines(of: $0.label, within: 0.6 * width) }
         let middles = names.indices.map { Double(names[..<$0].joined().count) + Double(names[$0].count) / 2 }
-        let series = [0, sizes.count / 2, sizes.count - 1].distinct.enumerated().map { color, index in
+        let smallestMiddleAndLargest = [0, sizes.count / 2, sizes.count - 1].distinct
+        let series = smallestMiddleAndLargest.enumerated().map { color, index in
             let bytes = sizes[index]
+            // The figure's vertical axis becomes the horizontal one.
             let points = zip(curves, middles).flatMap { curve, middle in
                 curve.points.filter { $0.x == bytes }.map { Figure.Point($0.y, middle) }
             }
             let label = Int(exactly: bytes).map { Quantity.bytes($0) } ?? "\(bytes) bytes"
             var curve = Figure.Curve(label, points, style: .points, color: color)
-            curve.dash = color
+            curve.dash = color  // For points, this chooses the shape.
             return curve
         }
         self.width = width
@@ -43,6 +46,7 @@ struct DotChart: SheetLayout {
             .curves(series))
         heading = Sheet.lines(of: figure.heading ?? "", within: width - 2 * Self.margin)
         key = PaperKey(series, width: width - 2 * Self.margin)
+        // The axis takes 3 lines. By default, the legend takes at most a quarter of the height.
         let needed = Self.margin + key.height + Sheet.lineHeight * Double(heading.count + names.joined().count + 3)
         self.height = (height ?? max(needed, 4 * key.height)).rounded()
         if self.height < needed.rounded() { return nil }
@@ -69,7 +73,7 @@ struct DotChart: SheetLayout {
         script += """
             unset key
             set lmargin at screen \(left / width)
-            set rmargin at screen \(1 - 22 / width)
+            set rmargin at screen \(1 - Self.rightMargin / width)
             set tmargin at screen \(1 - top / height)
             set bmargin at screen \(1 - bottom / height)
             set yrange [\(lineCount):0]
@@ -80,9 +84,9 @@ struct DotChart: SheetLayout {
         // The label of the axis may be wider than the plot.
         script += "unset xlabel\n"
         let label = dots.axisLabels.x
-        let center = min((left + width - 22) / 2, width - Self.margin - Sheet.width(of: label) / 2)
+        let center = min((left + width - Self.rightMargin) / 2, width - Self.margin - Sheet.width(of: label) / 2)
         script += sheet.text([label], x: center, top: height - 1.3 * Sheet.lineHeight, "center")
-        return script + dots.x.sparseTics(for: values, marks: max(2, Int((width - left) / 60)))
+        return script + dots.x.sparseTics(for: values, intervals: max(2, Int((width - left) / 60)))
             + dots.script(of: dots.curves, colors)
     }
 }

@@ -16,12 +16,12 @@ struct PanelGrid {
     /// columns that gives the largest plots.
     init(_ figure: Figure, width: Double, height: Double?) {
         let count = max(1, figure.panels.count)
-        let most = max(1, min(count, Int(width / Self.leastCellWidth)))
+        let mostColumns = max(1, min(count, Int(width / Self.leastCellWidth)))
         guard let height else {
-            self.init(figure, width: width, columns: Self.columns(of: figure, atMost: most))
+            self.init(figure, width: width, columns: Self.columns(of: figure, atMost: mostColumns))
             return
         }
-        let grids = (1...most).map { columns in
+        let grids = (1...mostColumns).map { columns in
             var grid = PanelGrid(figure, width: width, columns: columns)
             grid.plotHeight = height / Double(grid.rows) - grid.titleHeight
             return grid
@@ -29,31 +29,36 @@ struct PanelGrid {
         let fitting = grids.filter { $0.height >= $0.leastHeight }
         // Choose the grid whose plots can hold the largest rectangle with an aspect ratio of 2 : 1.
         let best = fitting.max { min($0.cellWidth, 2 * $0.plotHeight) < min($1.cellWidth, 2 * $1.plotHeight) }
+        // If none fits, take the grid that needs the least height.
         self = best ?? grids.min { $0.leastHeight < $1.leastHeight } ?? grids[0]
     }
 
+    /// A plot's height is a share of its width, within limits in pixels.
     private init(_ figure: Figure, width: Double, columns: Int) {
-        let cell = width / Double(columns)
+        let cellWidth = width / Double(columns)
         self.width = width
         self.columns = columns
         if figure.panels.isEmpty {
             titles = [[]]
-            leastPlotHeight = 140 + figure.heightOfSlantedTics(width: cell)
-            plotHeight = max(leastPlotHeight, min(0.62 * cell, 300) + figure.heightOfSlantedTics(width: cell))
+            leastPlotHeight = 140 + figure.heightOfSlantedTics(width: cellWidth)
+            plotHeight = max(leastPlotHeight, min(0.62 * cellWidth, 300) + figure.heightOfSlantedTics(width: cellWidth))
             // A matrix is about square.
-            if case .matrix = figure.content { plotHeight = max(plotHeight, min(0.75 * cell, 500)) }
+            if case .matrix = figure.content { plotHeight = max(plotHeight, min(0.75 * cellWidth, 500)) }
         } else {
-            titles = figure.panels.map { panel in
-                let notes = figure.curves.filter { $0.panel == panel }.compactMap(\.note)
-                let lines = notes.flatMap { note in
-                    let joined = note.replacing("\n", with: ", ")
-                    return Sheet.width(of: joined) <= cell - 4 ? [joined] : note.split(separator: "\n").map(String.init)
-                }
-                return ([panel] + lines).flatMap { Sheet.lines(of: $0, within: cell - 4) }
-            }
+            titles = figure.panels.map { Self.titleLines(of: $0, in: figure, within: cellWidth - 4) }
             leastPlotHeight = 80
-            plotHeight = figure.panels.count == 1 ? min(0.62 * cell, 300) : min(max(0.3 * cell, 110), 200)
+            plotHeight = figure.panels.count == 1 ? min(0.62 * cellWidth, 300) : min(max(0.3 * cellWidth, 110), 200)
         }
+    }
+
+    /// The panel's title, and the notes of its curves. The lines of a note are joined if they then still fit.
+    private static func titleLines(of panel: String, in figure: Figure, within width: Double) -> [String] {
+        let notes = figure.curves.filter { $0.panel == panel }.compactMap(\.note)
+        let lines = notes.flatMap { note -> [String] in
+            let joined = note.replacing("\n", with: ", ")
+            return Sheet.width(of: joined) <= width ? [joined] : note.split(separator: "\n").map(String.init)
+        }
+        return ([panel] + lines).flatMap { Sheet.lines(of: $0, within: width) }
     }
 
     /// The number of columns. The figure's own choice is used if it fits. Otherwise the panels take as few rows as

@@ -16,9 +16,13 @@ struct PaperKey {
         self.curves = curves
         names = curves.map { Sheet.lines(of: $0.label, within: width - Self.sampleWidth) }
         let needed = curves.map { Self.sampleWidth + Sheet.width(of: $0.label) + Self.gap }
-        let choices = stride(from: curves.count, to: 1, by: -1).lazy.map { columns in
-            (0..<columns).map { stride(from: $0, to: needed.count, by: columns).map { needed[$0] }.max() ?? 0 }
+        /// The entries fill the legend row by row, and a column is as wide as its widest entry.
+        func widths(ofColumns count: Int) -> [Double] {
+            let columns = (0..<count).map { stride(from: $0, to: needed.count, by: count) }
+            return columns.map { entries in entries.map { needed[$0] }.max() ?? 0 }
         }
+        // Take the most columns that fit. The last one needs no gap.
+        let choices = stride(from: curves.count, to: 1, by: -1).lazy.map { widths(ofColumns: $0) }
         columnWidths = choices.first { $0.reduce(0, +) - Self.gap <= width } ?? [width]
     }
 
@@ -63,6 +67,7 @@ struct PaperKey {
                 + "fillcolor \(color) fillstyle transparent solid 0.22 border \(color) linewidth 0.8 \(dash)\n"
         }
         // In SVG, gnuplot joins lines of one colour and width into a path that has the dashes of the first.
+        // So each dash pattern gets a slightly different width.
         let width = 1.8 + 0.01 * Double(curve.dashes)
         let line =
             "set arrow from \(sheet.place(x, y)) to \(sheet.place(end, y)) nohead linewidth \(width) \(dash) linecolor \(color)\n"
@@ -70,6 +75,7 @@ struct PaperKey {
             "set label at \(sheet.place((x + end) / 2, y)) point pointtype \(curve.marker.gnuplot) pointsize 0.8 "
             + "linecolor \(color)\n"
         if curve.hasMarkers || curve.style == .points { return shape }
+        // If an earlier curve has the same colour and dashes, the shape tells them apart.
         return curve.round > 0 ? line + shape : line
     }
 }

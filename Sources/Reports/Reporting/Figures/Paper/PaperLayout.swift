@@ -22,21 +22,21 @@ struct PaperLayout: SheetLayout {
     /// Leaves out the notes of the panels if they do not fit into the height of `size`, or if they and the legend would
     /// take over a quarter of it. Throws if the rest does not fit.
     init(_ figure: Figure, size: FigureSize) throws(InputError) {
-        if let whole = try? Self(whole: figure, size: size),
-            4 * (whole.key.height + whole.grid.titleHeight) <= whole.height
+        if let withNotes = try? Self(unabridged: figure, size: size),
+            4 * (withNotes.key.height + withNotes.grid.titleHeight) <= withNotes.height
         {
-            self = whole
+            self = withNotes
             return
         }
-        var plain = figure
+        var withoutNotes = figure
         if case .curves(var curves, let marks) = figure.content {
             for index in curves.indices { curves[index].note = nil }
-            plain.content = .curves(curves, marks: marks)
+            withoutNotes.content = .curves(curves, marks: marks)
         }
-        self = try Self(whole: plain, size: size)
+        self = try Self(unabridged: withoutNotes, size: size)
     }
 
-    private init(whole figure: Figure, size: FigureSize) throws(InputError) {
+    private init(unabridged figure: Figure, size: FigureSize) throws(InputError) {
         let width = (size.width * Sheet.pixelsPerInch).rounded()
         let inner = width - 2 * Self.margin
         self.figure = figure
@@ -46,19 +46,24 @@ struct PaperLayout: SheetLayout {
         xLabel = Sheet.lines(of: figure.axisLabels.x, within: inner - 2 * Sheet.lineHeight)
         let heightOfTexts = 2 * Self.margin + key.height + Sheet.lineHeight * Double(heading.count + xLabel.count)
 
+        // Nil lets the grid choose its height.
+        var gridHeight = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - heightOfTexts }
+        // Without a given height, the plots grow until the legend and the titles below it take at most a quarter of
+        // the figure. They do not grow for titles with notes, which can be left out instead.
+        let usualGrid = PanelGrid(figure, width: width - 2 * Sheet.lineHeight, height: nil)
+        let hasNotes = figure.curves.contains { $0.note != nil }
+        let heightAbovePlots = key.height + (hasNotes ? 0 : usualGrid.titleHeight)
+        let grownHeight = 4 * heightAbovePlots - heightOfTexts
+        if gridHeight == nil, usualGrid.height < grownHeight { gridHeight = grownHeight }
+
         // Lay out the grid twice. The plots' height decides how many lines the vertical axis label needs, and those
         // lines reduce the plots' width.
-        var room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - heightOfTexts }
-        // The plots grow until the legend and the titles below it take at most a quarter of the height. Notes are not
-        // worth that room.
-        let usual = PanelGrid(figure, width: width - 2 * Sheet.lineHeight, height: nil)
-        let above = key.height + (figure.curves.contains { $0.note != nil } ? 0 : usual.titleHeight)
-        if room == nil, usual.height < 4 * above - heightOfTexts { room = 4 * above - heightOfTexts }
-        let firstGrid = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
+        let firstGrid = PanelGrid(figure, width: width - Sheet.lineHeight, height: gridHeight)
         yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(firstGrid.height, firstGrid.leastHeight))
-        grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: room)
+        grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: gridHeight)
         height = (heightOfTexts + grid.height).rounded()
         if let given = size.height, grid.height < grid.leastHeight {
+            // In inches, rounded up to a tenth.
             let least = ((heightOfTexts + grid.leastHeight) / Sheet.pixelsPerInch * 10).rounded(.up) / 10
             throw InputError(
                 at: size.place, found: "a height of \(Quantity.shortest(given, digits: 3))in",
@@ -83,39 +88,41 @@ struct PaperLayout: SheetLayout {
         var script = "set encoding utf8\nset multiplot\n"
         script += sheet.text(heading, x: width / 2, top: Self.margin, "center") + key.script(on: sheet, top: keyTop)
         script += sheet.text(xLabel, x: left + grid.width / 2, top: top + grid.height, "center")
-        script += sheet.uprightText(yLabel, y: top + grid.height / 2)
+        script += sheet.rotatedText(yLabel, y: top + grid.height / 2)
         for (index, title) in grid.titles.enumerated() {
             let x = left + Double(index % grid.columns) * grid.cellWidth
             let y = top + Double(index / grid.columns) * grid.cellHeight
             script += sheet.text(title, x: x + grid.cellWidth / 2, top: y + 1, "center")
             script += figure.axisScript(colors, width: grid.cellWidth) + "unset key\nunset xlabel\nunset ylabel\n"
             script += sheet.box(left: x, top: y + grid.titleHeight, width: grid.cellWidth, height: grid.plotHeight)
-            script += (figure.panels.isEmpty ? whole(colors) : panel(figure.panels[index], colors)) + "reset\n"
+            script += (figure.panels.isEmpty ? singlePlot(colors) : panel(figure.panels[index], colors)) + "reset\n"
         }
         return script + "unset multiplot\n"
     }
 
-    /// The maximum number of labels on each axis of a plot, not counting the first.
-    private var marks: (x: Int, y: Int) {
+    /// The maximum number of intervals between the labels of each axis. One takes about 48 pixels of x, or 28 of y.
+    private var intervals: (x: Int, y: Int) {
         (min(8, max(3, Int(grid.cellWidth / 48) - 1)), min(6, max(3, Int(grid.plotHeight / 28))))
     }
 
     /// The commands that draw a figure without panels.
-    private func whole(_ colors: FigurePalette) -> String {
+    private func singlePlot(_ colors: FigurePalette) -> String {
         let values = figure.curves.flatMap(\.points).filter(figure.isDrawn).map { $0.x / figure.units.x.size }
-        let roomy = figure.withRoomForNames(plot: (grid.cellWidth - 70, grid.plotHeight - 50))
-        return "set tmargin 0.8\n" + figure.x.sparseTics(for: values, marks: marks.x)
-            + roomy.plotScript(colors, width: grid.cellWidth + 2 * Sheet.lineHeight)
+        // The plot is the cell without the margins for its axes.
+        let uncrowded = figure.withRoomForNames(plot: (grid.cellWidth - 70, grid.plotHeight - 50))
+        return "set tmargin 0.8\n" + figure.x.sparseTics(for: values, intervals: intervals.x)
+            + uncrowded.plotScript(colors, width: grid.cellWidth + 2 * Sheet.lineHeight)
     }
 
     /// The commands that draw one panel. Fixed margins keep the frames of all panels aligned.
     private func panel(_ title: String, _ colors: FigurePalette) -> String {
         let panelCurves = figure.curves.filter { $0.panel == title }
         let ranges =
-            figure.hasSeparatePanels ? figure.ranges(ofBars: panelCurves, colors, marks: marks) : figure.commonRanges
+            figure.hasSeparatePanels
+            ? figure.ranges(ofBars: panelCurves, colors, intervals: intervals) : figure.commonRanges
         let values = (figure.hasSeparatePanels ? panelCurves : figure.curves).flatMap(\.points).map(\.x)
         let rangesSetTics = figure.hasSeparatePanels && figure.x.scale == .linear
-        let tics = rangesSetTics ? "" : figure.x.sparseTics(for: values, marks: marks.x + 1)
+        let tics = rangesSetTics ? "" : figure.x.sparseTics(for: values, intervals: intervals.x + 1)
         return """
             set lmargin \(figure.y.scale == .linear ? 5 : 6.5)
             set rmargin 1.7
@@ -130,23 +137,23 @@ struct PaperLayout: SheetLayout {
 }
 
 extension Figure.Axis {
-    /// The gnuplot command that puts about `marks` labels on a horizontal axis with these values; empty if the axis
-    /// defines its own labels.
-    func sparseTics(for values: [Double], marks: Int) -> String {
+    /// The gnuplot command that puts about `intervals` + 1 labels on a horizontal axis with these values; empty if the
+    /// axis defines its own labels.
+    func sparseTics(for values: [Double], intervals: Int) -> String {
         guard tics.isEmpty, let low = values.min(), let high = values.max(), (1e-100...1e100).contains(high) else {
             return ""
         }
         if scale == .linear {
             let span = high - min(low, least ?? low)
-            return (1e-12...1e18).contains(span) ? "set xtics \(Self.step(to: span, marks: marks))\n" : ""
+            return (1e-12...1e18).contains(span) ? "set xtics \(Self.step(to: span, intervals: intervals))\n" : ""
         }
-        if scale == .logarithmic { return horizontalLogarithmicTics(from: low, to: high, marks: marks) }
-        let last = max(0, Int(ceil(log10(high))))
-        // If the axis spans only a few decades, its default labels fit.
-        if 2 * last < marks { return "" }
-        let powers = stride(from: 0, through: last, by: (last - 1) / marks + 1).map { "1e\($0)" }
+        if scale == .logarithmic { return horizontalLogarithmicTics(from: low, to: high, intervals: intervals) }
+        // The remaining scale is log(1 + x). Its default labels, two per decade, fit if it spans only a few decades.
+        let decades = max(0, Int(ceil(log10(high))))
+        if 2 * decades < intervals { return "" }
+        let powers = stride(from: 0, through: decades, by: (decades - 1) / intervals + 1).map { "1e\($0)" }
         // Drop the label 1 if it would collide with the label 0.
-        let labels = ["0"] + powers.dropFirst(last > marks ? 1 : 0)
+        let labels = ["0"] + powers.dropFirst(decades > intervals ? 1 : 0)
         return "set xtics (\(labels.joined(separator: ", ")))\n"
     }
 }

@@ -16,7 +16,7 @@ struct Sheet {
     /// A position in gnuplot's screen coordinates.
     func place(_ x: Double, _ y: Double) -> String { "screen \(x / width), screen \(1 - y / height)" }
 
-    /// The commands that write `lines` one below the other, from `top` on. `alignment` is `left` or `center`.
+    /// The commands that write `lines` one below the other, from `top` on. `alignment`: left, center or right.
     func text(_ lines: [String], x: Double, top: Double, _ alignment: String) -> String {
         lines.enumerated().map { index, line in
             label(line, at: place(x, top + (Double(index) + 0.5) * Self.lineHeight) + " " + alignment)
@@ -24,7 +24,7 @@ struct Sheet {
     }
 
     /// The commands that write `lines` rotated by 90 degrees at the left edge, centred at `y`.
-    func uprightText(_ lines: [String], y: Double) -> String {
+    func rotatedText(_ lines: [String], y: Double) -> String {
         lines.enumerated().map { index, line in
             label(line, at: place((Double(index) + 0.55) * Self.lineHeight, y) + " center rotate by 90")
         }.joined()
@@ -63,7 +63,7 @@ struct Sheet {
         while !rest.isEmpty {
             var usedWidth = 0.0
             var line = rest.prefix { character in
-                let isFirst = usedWidth == 0
+                let isFirst = usedWidth == 0  // Every line takes at least one character.
                 usedWidth += Self.width(of: String(character))
                 return isFirst || usedWidth <= width
             }
