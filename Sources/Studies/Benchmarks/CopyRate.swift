@@ -26,7 +26,8 @@ package func copyRate(bytes: Int, team: WorkerTeam) throws -> Double {
         if rank > 0 { return [] }
         let source = try writtenPages(bytes: bytes)
         let target = try writtenPages(bytes: bytes)
-        return (0..<(bytes < 8 << 20 ? 32 : 6)).map { _ in
+        let batches = bytes < (8 << 20) ? 32 : 6
+        return (0..<batches).map { _ in
             unsafe copySeconds(
                 from: .init(start: source.pointer, count: bytes), to: .init(start: target.pointer, count: bytes))
         }

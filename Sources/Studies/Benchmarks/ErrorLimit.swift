@@ -14,7 +14,7 @@ package struct ErrorLimit: Sendable {
     ///
     /// Error feedback corrects a bias, but amplifies an error above 1. Between 0.5 and 1, training often gains much
     /// less in each step.
-    package func value(withFeedback: Bool) -> Double { withFeedback ? min(given ?? 0.5, 1) : given ?? 1 }
+    package func value(withFeedback: Bool) -> Double { withFeedback ? min(given ?? 0.5, 1) : (given ?? 1) }
 
     /// Whether a codec is within the limit. A biased codec needs error feedback.
     package func allows(_ error: Double, isUnbiased: Bool) -> Bool { error <= value(withFeedback: !isUnbiased) }

@@ -11,6 +11,7 @@ final class MailboxBatches: Sendable {
 
     /// The messages of a batch.
     let messages: Int
+    /// The numbers of batches: first those that warm up, then those that count.
     private let untimed: Int
     private let timed: Int
     private let stop: StopRequest
@@ -44,6 +45,7 @@ final class MailboxBatches: Sendable {
         }
     }
 
+    /// Whether the batch with this index is to run. Batch number `untimed` is the first timed one.
     private func includes(_ batch: Int) -> Bool {
         let hasTime = batch <= untimed || monotonicNanoseconds() < deadline
         return batch - untimed < timed && hasTime && !stop.isRequested

@@ -37,9 +37,9 @@ package enum MailboxContest: String, CaseIterable, Sendable {
     ) throws -> MailboxRound {
         // The receiver of a stream ends a batch one message after the sender, which must be a small part of the time.
         let fewest = self == .communicator ? 16 : 4
-        let plan = MailboxBatches(
-            messages: min(self == .roundTrip ? 3_000 : 50_000, max(fewest, Self.batchBytes / bytes)), untimed: warmUps,
-            timed: batches, stop: stop, deadline: deadline)
+        let most = self == .roundTrip ? 3_000 : 50_000
+        let messages = min(most, max(fewest, Self.batchBytes / bytes))
+        let plan = MailboxBatches(messages: messages, untimed: warmUps, timed: batches, stop: stop, deadline: deadline)
         let batchesByRank = try communicate(bytes: bytes, plan, team: team)
         if stop.isRequested { throw CancellationError() }
         let seconds = zip(batchesByRank[0], batchesByRank[1]).dropFirst(warmUps).map {
@@ -69,11 +69,11 @@ package enum MailboxContest: String, CaseIterable, Sendable {
         }
     }
 
-    /// The content of the message with this number. A float holds it exactly.
+    /// The content of the message with this number: its low 24 bits, which a float holds exactly.
     @inline(__always) private func content(_ number: Int) -> Float { Float(number & 0xFF_FFFF) }
 
     /// Rank 0 sends. In a round trip, rank 1 answers each message. Like the collectives, a rank sends its next message
-    /// before it releases and checks the last one.
+    /// before it releases and checks the last one. Returns the number of damaged messages.
     private func exchangeMessages(_ vector: Vector, _ numbers: Range<Int>, over communicator: Communicator) throws
         -> Int
     {
@@ -108,7 +108,8 @@ package enum MailboxContest: String, CaseIterable, Sendable {
         return wrong
     }
 
-    /// Rank 0 makes the updates. Rank 1 pulls until it has seen the last one.
+    /// Rank 0 makes the updates. Rank 1 pulls until it has seen the last one, and counts the damaged vectors.
+    /// The window's version is the number of its latest update.
     private func update(_ vector: Vector, _ numbers: Range<Int>, over communicator: Communicator) throws -> Int {
         let window = communicator.window(.parameters, on: 0)
         var wrong = 0

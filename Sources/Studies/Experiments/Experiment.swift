@@ -62,7 +62,8 @@ public final class Experiment {
 
     /// The series that have records so far, each with the index of its request.
     package var series: [(index: Int, records: [RunRecord])] {
-        scheduler.series.enumerated().map { ($0, scheduler.records[$1].compactMap(\.self)) }.filter { !$0.1.isEmpty }
+        scheduler.series.enumerated().map { (index: $0, records: scheduler.records[$1].compactMap(\.self)) }
+            .filter { !$0.records.isEmpty }
     }
 
     // MARK: Resuming
@@ -113,19 +114,21 @@ public final class Experiment {
     /// Executes the runs. Saves to `file` periodically, and when a run fails. The caller must do the final save.
     package func run(savingTo file: RecordFile?, stop: StopRequest, _ observer: ExperimentObserver) throws {
         var isSaved = true
-        var missing = records.count { $0 == nil || $0?.status == .interrupted }
+        var missingRuns = records.count { $0 == nil || $0?.status == .interrupted }
         func saveSoFar() {
-            if let file, !isSaved, missing > 0 || study != nil { isSaved = file.saveIfCheap(series.map(\.records)) }
+            // After the last run the caller saves, but a study goes on to add results to its records.
+            let hasWorkLeft = missingRuns > 0 || study != nil
+            if let file, !isSaved, hasWorkLeft { isSaved = file.saveIfCheap(series.map(\.records)) }
         }
-        var saving = observer
-        saving.progress = { alone in
+        var savingObserver = observer
+        savingObserver.progress = { alone in
             observer.progress(alone)
             saveSoFar()
         }
-        saving.amended = { isSaved = false }
-        saving.finished = { index, result, team in
+        savingObserver.amended = { isSaved = false }
+        savingObserver.finished = { index, result, team in
             isSaved = false
-            missing -= 1
+            missingRuns -= 1
             saveSoFar()
             observer.finished(index, result, team)
         }
@@ -136,7 +139,8 @@ public final class Experiment {
             checkpoint = { record in _ = file.saveIfCheap(self.series.map(\.records) + [[record]]) }
         }
         do {
-            try make(RunScheduler.Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: saving))
+            try make(
+                RunScheduler.Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: savingObserver))
         } catch {
             if !isSaved && !isAcrossProcesses { try? file?.save(series.map(\.records)) }
             throw error

@@ -27,7 +27,8 @@ enum FinishedRuns {
                     at: place, found: "runs of an early version, which had other defaults", expected: otherFile)
             }
             // A sweep with two spellings of one value has stored the same run twice. Ignore the duplicate.
-            if unmatched[identity] == [] && record.varied != nil && record.deterministic { continue }
+            let isAlreadyMatched = unmatched[identity] == []
+            if isAlreadyMatched && record.varied != nil && record.deterministic { continue }
             guard let index = unmatched[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
             records[index] = record
         }
@@ -47,7 +48,8 @@ enum FinishedRuns {
         let nearest = sameAlgorithm.min { differences($0).count < differences($1).count } ?? asked[0]
         let differing = sameAlgorithm.isEmpty ? [.algorithm] : differences(nearest)
         let settings = differing.filter { $0 != RunIdentity.methods }
-        if settings.isEmpty && !differing.isEmpty {
+        let differsOnlyInMethods = settings.isEmpty && !differing.isEmpty
+        if differsOnlyInMethods {
             let methods = MethodRevision.changed(since: stored, in: nearest).map(\.name)
             let cause = methods.isEmpty ? "another method" : "another method for \(methods.listed("and"))"
             return InputError(at: place, found: "runs that were made with \(cause)", expected: otherFile)

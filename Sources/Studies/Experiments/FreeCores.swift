@@ -17,7 +17,8 @@ struct FreeCores {
     /// and the process received `received` seconds of processor time.
     mutating func note(seconds: Double, wanted: Double, received: Double) {
         guard seconds >= Self.shortestSeconds else { return }
-        let used = max(1, received / seconds)
-        count = received < Self.leastShare * wanted ? used : Self.recovery * max(used, count)
+        let usedCores = max(1, received / seconds)
+        let hasWaited = received < Self.leastShare * wanted
+        count = hasWaited ? usedCores : Self.recovery * max(usedCores, count)
     }
 }

@@ -31,6 +31,7 @@ extension Topology {
     }
 
     private func threads(wanted: Double) -> Int {
-        max(1, min(affordableHelperCount, Int(min(1e6, wanted).rounded(.up))))
+        let withoutOverflow = Int(min(1e6, wanted).rounded(.up))
+        return max(1, min(affordableHelperCount, withoutOverflow))
     }
 }

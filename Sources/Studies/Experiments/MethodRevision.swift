@@ -17,11 +17,12 @@ struct MethodRevision: Sendable {
     private static let study = MethodRevision(name: "staleness studies", number: 2) { run, _ in run.isOfStudy }
     private static let others = [
         MethodRevision(name: "default step sizes", number: 2) { run, _ in
-            run.options.stepSize.start == nil && run.survey == nil || run.hasPilot
+            (run.options.stepSize.start == nil && run.survey == nil) || run.hasPilot
         },
         MethodRevision(name: "codecs", number: 2) { _, needs in needs.coding?.omitsZeros == false },
         MethodRevision(name: "continued models", number: 2) { run, _ in run.startParameters != nil },
-        MethodRevision(name: "dropped gradients", number: 2) { run, _ in run.options.algorithm.facts.hasSetting("take")
+        MethodRevision(name: "dropped gradients", number: 2) { run, _ in
+            run.options.algorithm.facts.hasSetting("take")
         },
         MethodRevision(name: "lazy momentum", number: 2) { run, _ in
             let optimizer = run.options.stepRule.optimizer
@@ -41,8 +42,8 @@ struct MethodRevision: Sendable {
     /// The methods of `asked` that `stored` lacks in this revision.
     static func changed(since stored: RunIdentity, in asked: RunIdentity) -> [MethodRevision] {
         func has(_ identity: RunIdentity, _ method: MethodRevision) -> Bool {
-            identity[RunIdentity.methods]?.split(separator: ",").contains { $0.drop { $0 == " " } == method.text }
-                ?? false
+            let entries = (identity[RunIdentity.methods] ?? "").split(separator: ",")
+            return entries.contains { entry in entry.drop { $0 == " " } == method.text }
         }
         return ([study] + others).filter { has(asked, $0) && !has(stored, $0) }
     }

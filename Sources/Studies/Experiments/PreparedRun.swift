@@ -53,6 +53,7 @@ public struct PreparedRun: Sendable {
     package private(set) var workerChoice: RunRecord.WorkerChoice?
     /// Whether `workerChoice` is only an estimate, which a timing trial may still replace.
     private(set) var awaitsWorkers = false
+    /// See `RunRequest.trialTiming`.
     let trialTiming: WorkerCountTrial.Timing?
     package var origin = Origin()
     /// Whether a host program supplies an algorithm, a codec, an optimizer or a schedule.
@@ -62,6 +63,7 @@ public struct PreparedRun: Sendable {
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
 
+    /// The values that a sweep gave to this run (`swept`), and the options that only its algorithm got.
     package let varied: [String: String]
     /// The threads of this process's ranks; nil if they need none.
     let rankPlacement: Placement?
@@ -72,15 +74,16 @@ public struct PreparedRun: Sendable {
     /// The result of the search for the step size.
     private var tuning: StepSizeTuning?
 
-    /// Whether a pilot has yet to find the step size.
+    /// Whether a pilot, a search by short trial runs, has yet to find the step size.
     package private(set) var awaitsPilot = false
     let pilotsMomentum: Bool
     let pilotsDenseShare: Bool
     private var pilot: PilotResult?
     /// The initial step size to use if no pilot chooses one. Nil means `auto`.
     private let safeStepSize: Double?
-    /// See `RunRequest` for these two.
+    /// Set if the run continues a saved model: the factor on the step size that the pilot finds for a new model.
     private let pilotStepFactor: Double?
+    /// See `RunRequest.earlierRuns`.
     private let earlierRuns: (length: Double, share: Double)?
 
     // MARK: Preparing
@@ -96,17 +99,18 @@ public struct PreparedRun: Sendable {
         guard request.workers >= 1 else {
             throw InputError(at: .workers, found: "\(request.workers)", expected: "at least 1")
         }
-        guard request.tuningTrials ?? 1 >= 1 else { throw InputError(at: Setting("tune"), "needs at least one trial") }
+        if let trials = request.tuningTrials, trials < 1 {
+            throw InputError(at: Setting("tune"), "needs at least one trial")
+        }
         // All seeds have the same number of workers.
         let trial = try request.coresForWorkerTrial.flatMap {
             try WorkerCountTrial(for: request.problem, options: request.options(seed: first), cores: $0, place: place)
         }
         let choice = try trial.map { trial in try Stage.choosingWorkers.time { try trial.choose(timesLayouts: false) } }
         let workers = choice?.workers ?? request.workers
-        let given = workers == request.workers ? request.team : nil
-        var team =
-            try given
-            ?? place(request.options.clock.kind.isVirtual ? machine.threads(evaluating: request.problem) : workers)
+        let givenTeam = workers == request.workers ? request.team : nil
+        let isVirtual = request.options.clock.kind.isVirtual
+        var team = try givenTeam ?? place(isVirtual ? machine.threads(evaluating: request.problem) : workers)
         if request.options.algorithm.facts.isSerial && !request.options.clock.kind.isModel {
             team = try team.startingAtFreeCPU(on: machine)
         }
@@ -117,6 +121,7 @@ public struct PreparedRun: Sendable {
             if stop?.isRequested == true { throw CancellationError() }
             var run = try PreparedRun(request, seed: seed, workers: workers, choice, identity, team: team, place: place)
             run.awaitsPilot = request.hasPilot
+            // All seeds share the tuner of the first.
             if request.tunesStepSize { run.tuner = try runs.first?.tuner ?? run.makeTuner(for: request) }
             runs.append(run)
         }
@@ -186,19 +191,12 @@ public struct PreparedRun: Sendable {
 
     private func makeTuner(for request: RunRequest) throws -> StepSizeTuner {
         var givenSchedule = options.stepSize
-        var annealed = options
         givenSchedule.start = nil
-        annealed.stepSize = StepSize(needs.stepSize, annealing: .cosine())
-        let annealedNeeds = try? RunNeeds(
-            problem: problem, workers: workers, evaluators: placement.workers.count, options: annealed)
-        // Some algorithms switch from shared memory to messages to follow a schedule. They may then need threads that
-        // this run does not have.
-        let takesCosine =
-            annealedNeeds.map { [needs.rankThreads, placement.workers.count].contains($0.rankThreads) } ?? false
-        let decaying = takesCosine ? StepSize(nil, annealing: .cosine()) : givenSchedule
+        let constant = StepSize(nil)
+        let decaying = canFollowCosine ? StepSize(nil, annealing: .cosine()) : givenSchedule
+        let hasOneSchedule = request.keepsSchedule || decaying == constant
         var tuner = StepSizeTuner(
-            schedules: request.keepsSchedule || decaying == StepSize(nil)
-                ? [givenSchedule] : [StepSize(nil), decaying],
+            schedules: hasOneSchedule ? [givenSchedule] : [constant, decaying],
             near: needs.stepSize, seeds: request.seeds.sorted(), budget: request.tuningTrials)
         guard request.tunesByHeldOutRows else { return tuner }
         do { tuner.heldOut = try heldOutProblem(for: request) } catch {
@@ -206,6 +204,19 @@ public struct PreparedRun: Sendable {
             if request.givenTuningByHeldOutRows == true { throw error }
         }
         return tuner
+    }
+
+    /// Whether the run could have a cosine schedule. Some algorithms switch from shared memory to messages to follow a
+    /// schedule. They may then need threads that this run does not have.
+    private var canFollowCosine: Bool {
+        var annealed = options
+        annealed.stepSize = StepSize(needs.stepSize, annealing: .cosine())
+        let threads = placement.workers.count
+        guard
+            let annealedNeeds = try? RunNeeds(
+                problem: problem, workers: workers, evaluators: threads, options: annealed)
+        else { return false }
+        return annealedNeeds.rankThreads == needs.rankThreads || annealedNeeds.rankThreads == threads
     }
 
     /// The problem on which the tuner's trials train, with a part of the training rows as test rows.
@@ -270,6 +281,9 @@ public struct PreparedRun: Sendable {
     }
 
     /// The share of a new model's step size with which the run continues a saved model.
+    ///
+    /// The length of a run is the sum of its step sizes per row. If the earlier runs were shorter, the result shortens
+    /// this run to the geometric mean of both lengths, weighted by their shares of the rows.
     private func stepShare(piloted: Double?) -> Double {
         let factor = pilotStepFactor ?? 1
         guard let earlierRuns else { return factor }
@@ -308,29 +322,34 @@ public struct PreparedRun: Sendable {
     /// If `result` shows that the pilot's step size was too large, returns the same run with a safer one.
     /// There is no retry with MPI, because other processes may have freed their rows.
     private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
-        let record = result.record
         // `auto` is safe for plain SGD, so there a failure with it has another cause.
         let differsFromAuto = pilot?.stepSize != nil || pilot?.momentum != nil
         let mayBeTooLarge = differsFromAuto || (pilot?.saferStepSize != nil && options.optimizerWithState != nil)
-        guard mayBeTooLarge, pilot?.wasDiscarded == nil, options.clock.processes == nil else { return nil }
-        if record.status != .diverged {
-            // With a decaying step size, a model can blow up and yet stay finite. Treat the run as failed only if both
-            // the test loss and the training loss are higher than at the start.
-            guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
-                return nil
-            }
-            let evaluator = try problem.makeEvaluator(team: team)
-            func loss(_ x: [Float]) throws -> Double {
-                var gradient: [Double] = []
-                return try evaluator.evaluate(x.span, .training, gradient: &gradient).train?.loss ?? .nan
-            }
-            let start = options.startParameters ?? problem.initialParameters(seed: options.seed)
-            // A saved model may be at the optimum already, and then the noise of the steps raises its loss a little.
-            guard try loss(result.parameters) > loss(start) * (pilotStepFactor == nil ? 1 : 1.1) else { return nil }
-        }
+        let isRetry = pilot?.wasDiscarded != nil
+        guard mayBeTooLarge, !isRetry, options.clock.processes == nil else { return nil }
+        guard try hasBlownUp(result, team: team) else { return nil }
         var run = starting(at: firstStepSize(piloted: pilot?.saferStepSize))
         run.pilot?.wasDiscarded = true
         return run
+    }
+
+    /// Whether the run diverged, or ended with both a higher test loss and a higher training loss than at its start.
+    /// With a decaying step size, a model can blow up and yet stay finite.
+    private func hasBlownUp(_ result: TrainingResult, team: WorkerTeam) throws -> Bool {
+        let record = result.record
+        if record.status == .diverged { return true }
+        guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
+            return false
+        }
+        let evaluator = try problem.makeEvaluator(team: team)
+        func trainingLoss(_ x: [Float]) throws -> Double {
+            var gradient: [Double] = []
+            return try evaluator.evaluate(x.span, .training, gradient: &gradient).train?.loss ?? .nan
+        }
+        let start = options.startParameters ?? problem.initialParameters(seed: options.seed)
+        // A saved model may be at the optimum already, and then the noise of the steps raises its loss a little.
+        let toleratedRise: Double = pilotStepFactor == nil ? 1 : 1.1
+        return try trainingLoss(result.parameters) > trainingLoss(start) * toleratedRise
     }
 
     /// Whether the results are independent of the machine's load: the clock is virtual, and no real time is measured.
@@ -386,26 +405,23 @@ public struct PreparedRun: Sendable {
         var record = labelled(record)
         record.theory = theory
         record.defaults = origin.defaults
-        var optionsToRepeat = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.pilotOnlyDefaults).map {
-            "\($0.0) \($0.1)"
-        }
-        if let momentum = pilot?.momentum {
-            optionsToRepeat.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)")
-        }
-        if let share = options.stepRule.denseShare, pilotsDenseShare {
-            optionsToRepeat.append("\(Setting.denseShare) \(share)")
-        }
-        // With a given step size, the run would lack its anchor or its blend.
-        if options.attached.anchor != nil || options.attached.blend != nil { optionsToRepeat = [] }
-        let figures = [
-            workerChoice?.figure, tuning?.figure,
-            pilot?.figure(
-                repeatedBy: optionsToRepeat.joined(separator: " "), share: stepShare(piloted: pilot?.stepSize)),
-        ]
-        for case let figure? in figures { record.add(figure) }
+        let pilotFigure = pilot?.figure(
+            repeatedBy: optionsToRepeat(record).joined(separator: " "), share: stepShare(piloted: pilot?.stepSize))
+        for case let figure? in [workerChoice?.figure, tuning?.figure, pilotFigure] { record.add(figure) }
         if awaitsStepSize { record.status = .interrupted }
         record.notes = origin.notes + notes(on: record) + record.warnings
         return record
+    }
+
+    /// The options with which a command repeats the run without a pilot. Empty if the run is tied to a saved model by
+    /// an `Anchor` or a `Blend`, because a run with a given step size has neither.
+    private func optionsToRepeat(_ record: RunRecord) -> [String] {
+        if options.attached.anchor != nil || options.attached.blend != nil { return [] }
+        var words = ["\(Setting.stepSize) '\(record.settings.stepSize)'"]
+        words += origin.pilotOnlyDefaults.map { "\($0.setting) \($0.value)" }
+        if let momentum = pilot?.momentum { words.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
+        if let share = options.stepRule.denseShare, pilotsDenseShare { words.append("\(Setting.denseShare) \(share)") }
+        return words
     }
 
     private func notes(on record: RunRecord) -> [Note] {

@@ -27,7 +27,8 @@ package final class RecordFile {
     /// case it does nothing and returns false.
     func saveIfCheap(_ series: @autoclosure () -> [[RunRecord]]) -> Bool {
         let now = monotonicNanoseconds()
-        guard savingNanoseconds <= 500_000_000 + (now - started) / 10 else { return false }
+        let allowedNanoseconds = 500_000_000 + (now - started) / 10
+        guard savingNanoseconds <= allowedNanoseconds else { return false }
         do { try save(series()) } catch { onFailure.take()?(error) }
         savingNanoseconds += monotonicNanoseconds() - now
         return true

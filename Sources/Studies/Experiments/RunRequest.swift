@@ -70,17 +70,17 @@ public struct RunRequest {
     package var findsBestStep = false
     /// Whether the runs belong to a staleness study.
     package var isOfStudy = false
-    /// See `PreparedRun`.
+    /// Whether a host program supplies an algorithm, a codec, an optimizer or a schedule.
     package var hasHostedParts = false
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
-    /// Whether the pilot may change the dense share of a network on sparse rows.
+    /// Whether the pilot may change the factor on the steps of the dense layers, for a neural network on sparse rows.
     package var pilotsDenseShare = false
     /// Set if the run continues a saved model. The pilot finds a step size for a new model, and the run multiplies that
     /// step size by this factor.
     package var pilotStepFactor: Double?
-    /// The length of the runs that trained a blended model, and their share of all rows. See
-    /// `Continuation.earlierRuns`.
+    /// For the earlier runs of a saved model that this run continues with a `Blend`: the sum of their step sizes per
+    /// row, and their share of all rows.
     package var earlierRuns: (length: Double, share: Double)?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?
@@ -112,11 +112,12 @@ public struct RunRequest {
     }
 
     var keepsSchedule: Bool {
-        namesSchedule ?? ![options.algorithm.facts.stepSize, options.derived.usualStepSize].contains(options.stepSize)
+        let defaultSchedules = [options.algorithm.facts.stepSize, options.derived.usualStepSize]
+        return namesSchedule ?? !defaultSchedules.contains(options.stepSize)
     }
 
     /// The identity of the series. If tuning, a pilot or a theorem will choose a value, the identity names that method
-    /// instead of the value.
+    /// instead of the value. Nil leaves a setting out, and an empty value marks a flag.
     func identity(hasChosenWorkers: Bool) -> RunIdentity {
         var identity = problemIdentity ?? RunIdentity(of: problem)
         // Parameters that a saved model lacks are initialised randomly. Use a fixed seed for them here, so that all

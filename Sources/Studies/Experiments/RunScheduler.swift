@@ -14,7 +14,7 @@ final class RunScheduler {
     /// For each series, the indices of its runs in `runs`.
     let series: [Range<Int>]
     /// For each run, the indices of all runs in its series.
-    private let seeds: [Range<Int>]
+    private let seriesOfRun: [Range<Int>]
     /// The indices of the runs that another program executes.
     var skipped: Set<Int> = []
     let team: WorkerTeam
@@ -33,6 +33,8 @@ final class RunScheduler {
         let index: Int
         /// The step size of a tuning trial; nil for the run itself.
         var stepSize: StepSize?
+        var isTrial: Bool { stepSize != nil }
+        /// Takes the result, and the team that evaluated it if the job ran alone.
         let end: (TrainingResult, WorkerTeam?) -> Void
     }
 
@@ -72,7 +74,7 @@ final class RunScheduler {
             ranges.append(first..<first + seeds.count)
         }
         self.series = ranges
-        seeds = ranges.flatMap { repeatElement($0, count: $0.count) }
+        seriesOfRun = ranges.flatMap { repeatElement($0, count: $0.count) }
     }
 
     /// Adopts the records of an earlier process. The remaining seeds of a series get the worker count and the step size
@@ -84,10 +86,10 @@ final class RunScheduler {
             records[index] = runs[index].labelled(record)
             learn(from: record, of: index)
             if runs[index].awaitsPilot, let pilot = record.pilot {
-                for other in seeds[index] { runs[other].use(pilot) }
+                for other in seriesOfRun[index] { runs[other].use(pilot) }
             }
             guard runs[index].tuner != nil || runs[index].lacksTuning, let tuning = record.tuning else { continue }
-            for other in seeds[index] { runs[other].use(tuning) }
+            for other in seriesOfRun[index] { runs[other].use(tuning) }
         }
         for seeds in series where runs[seeds.lowerBound].workerChoice != nil {
             let first = finished[seeds].compactMap(\.self).first
@@ -116,8 +118,8 @@ final class RunScheduler {
         // Tune only a few series at a time and then run them, so that a long sweep has results to save early on.
         var untuned = series.filter { runs[$0.lowerBound].awaitsStepSize && $0.contains(where: isMissing) }[...]
         while let first = untuned.first {
-            let group = Array(
-                untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, call.mostAtOnce) : 1))
+            let isVirtual = runs[first.lowerBound].options.clock.kind.isVirtual
+            let group = Array(untuned.prefix(isVirtual ? max(1, call.mostAtOnce) : 1))
             untuned.removeFirst(group.count)
             try findStepSizes(of: group, call)
             try makeMissing(group.flatMap(\.self))
@@ -193,7 +195,7 @@ final class RunScheduler {
 
     /// The first run starts even after a stop request, so that there is always a record and a model.
     private func mayStart(_ job: Job, _ call: Call) -> Bool {
-        !call.stop.isRequested || (job.stepSize == nil && records.allSatisfy { $0 == nil })
+        !call.stop.isRequested || (!job.isTrial && records.allSatisfy { $0 == nil })
     }
 
     /// Executes the jobs. Those whose results do not depend on the machine's load run concurrently.
@@ -204,13 +206,14 @@ final class RunScheduler {
             if width > 1 && run(job).isIndependentOfLoad { together.append(job) } else { try makeAlone(job, call) }
         }
         if together.count > 1 { try Stage.training.time { try makeTogether(together, width: width, call) } }
+        // A single job needs no concurrency. After a stop request, the first job may still have to make a record.
         if let job = together.first, together.count == 1 || call.stop.isRequested, mayStart(job, call) {
             try makeAlone(job, call)
         }
     }
 
     /// Returns how many runs can execute concurrently, from 1 to `most`. Each run has `workers` workers and needs
-    /// `bytes` of memory.
+    /// `bytes` of memory. Together they take at most half of `freeBytes`. Nil stands for no limit.
     static func width(
         _ most: Int, bytes: Int, workers: Int, freeBytes: Int? = availableMemoryBytes(),
         freeAddresses: Int? = availableAddressBytes()
@@ -219,9 +222,11 @@ final class RunScheduler {
         // threads reserves addresses for its stack and for an arena of malloc.
         let mostRanks = 16_384
         let addressesOfThreads = 160 << 20
-        let addresses = bytes + (workers << 19) + addressesOfThreads
-        let fitting = [most, (freeBytes ?? .max) / 2 / max(1, bytes), (freeAddresses ?? .max) / addresses]
-        return max(1, fitting.reduce(mostRanks / workers, min))
+        let addressesPerRank = 512 << 10
+        let addresses = bytes + workers * addressesPerRank + addressesOfThreads
+        let byMemory = (freeBytes ?? .max) / 2 / max(1, bytes)
+        let byAddresses = (freeAddresses ?? .max) / addresses
+        return max(1, min(most, mostRanks / workers, byMemory, byAddresses))
     }
 
     /// The run or tuning trial that `job` executes.
@@ -252,9 +257,9 @@ final class RunScheduler {
         let run = run(job)
         let runTeam = run.placement == team.placement ? team : try WorkerTeam(placement: run.placement)
         // A probe for each seed and trial would slow down many short runs.
-        let probesLoad = job.stepSize == nil && job.index == seeds[job.index].lowerBound
+        let probesLoad = !job.isTrial && job.index == seriesOfRun[job.index].lowerBound
         let result = try run.make(team: runTeam, stop: call.stop, probesLoad: probesLoad, checkpoint: call.checkpoint) {
-            call.observer.progress(job.stepSize == nil ? (job.index, $0) : nil)
+            call.observer.progress(job.isTrial ? nil : (job.index, $0))
         }
         learn(from: result.record, of: job.index)
         job.end(result, runTeam)

@@ -38,25 +38,27 @@ final class SideBySide: Sendable {
         by make: @Sendable (Job, WorkerTeam, StopRequest) throws -> Result,
         _ take: ([(index: Int, result: Result)]) -> Void
     ) throws {
-        let used = min(width, jobs.count)
+        let threadCount = min(width, jobs.count)
         let queue = Locked((next: 0, ended: [(index: Int, result: Result)](), failure: (any Error)?.none))
         func collect() {
             var ended: [(index: Int, result: Result)] = []
             queue.withLock { swap(&ended, &$0.ended) }
             take(ended)
         }
-        let team = try threads(atLeast: used)
+        let team = try threads(atLeast: threadCount)
         let start = realClock()
         let startOfProcessor = clock()
+        // The time for which the threads were busy, summed. `FreeCores` compares it with their processor time.
         let wantedSeconds = Locked(0.0)
         team.run(
             { rank in
-                guard rank < used else { return }
+                guard rank < threadCount else { return }
                 defer { wantedSeconds.withLock { $0 += realClock() - start } }
                 do {
                     let evaluator = try evaluators.withLock { $0[rank] } ?? WorkerTeam(placement: .unpinned(workers: 1))
                     evaluators.withLock { $0[rank] = evaluator }
                     while !stop.isRequested {
+                        // After a failure, no further job starts.
                         let next = queue.withLock { queue in
                             defer { queue.next += 1 }
                             return queue.failure == nil ? queue.next : jobs.count

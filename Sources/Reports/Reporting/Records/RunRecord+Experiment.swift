@@ -13,8 +13,9 @@ extension RunRecord {
 
     /// The same name for another algorithm with these values.
     func variantName(of algorithm: String, without omitted: Set<String> = []) -> String {
-        let values = (varied ?? [:]).filter { !omitted.contains($0.key) }.filter {
-            settings.options?[$0.key] != nil || settings.algorithmSettings?[$0.key] == nil
+        let values = (varied ?? [:]).filter { name, _ in
+            let isPartOfAlgorithm = settings.options?[name] == nil && settings.algorithmSettings?[name] != nil
+            return !omitted.contains(name) && !isPartOfAlgorithm
         }
         return (algorithm + values.sorted { $0.key < $1.key }.map { ", \($0) \($1)" }.joined()).printable
     }
@@ -31,7 +32,7 @@ extension RunRecord {
     /// The prefix "< " if the time to the target is only an upper bound; otherwise empty.
     var targetMark: String { targetCrossing?.isBound == true ? "< " : "" }
 
-    /// The evaluation of the model that was kept.
+    /// The evaluation of the model that the run returned: with early stopping the best, otherwise the last finite one.
     var kept: TrainingPoint { points[keptPoint] }
 }
 

@@ -38,6 +38,7 @@ public struct RunRecords: Encodable, Sendable {
     }
 
     public func encode(to encoder: any Encoder) throws {
+        // The keys that describe a staleness study are left out if they are empty.
         let studyFindings = StalenessFindings(runs)
         let findings = studyFindings.sentences
         let bestSteps = studyFindings.bestSteps.map(ConfigBestSteps.init)

@@ -6,6 +6,7 @@ package import Platform
 /// Conditions such as `workers=8,32;algorithm=asgd`. A run must have one of the values of each.
 package struct RunSelection {
     private let conditions: [(name: String, values: [String])]
+    /// The option that errors name.
     private let place: String
 
     package init(parsing text: String, at place: String) throws(InputError) {
@@ -21,11 +22,11 @@ package struct RunSelection {
 
     /// The records with only the chosen runs. Throws if no run has one of the values, or if none is left.
     package func apply(to records: [StoredRecord]) throws(InputError) -> [StoredRecord] {
-        let all = records.flatMap(\.runs).map(Self.values)
+        let valuesByRun = records.flatMap(\.runs).map(Self.values)
         for (name, wanted) in conditions {
-            let present = all.flatMap { $0[name] ?? [] }.distinct
+            let present = valuesByRun.flatMap { $0[name] ?? [] }.distinct
             if present.isEmpty {
-                throw InputError(at: place, unknown: name, expected: Set(all.flatMap(\.keys)).sorted())
+                throw InputError(at: place, unknown: name, expected: Set(valuesByRun.flatMap(\.keys)).sorted())
             }
             if let missing = wanted.first(where: { !present.contains($0) }) {
                 throw InputError(at: place, found: "\(name)=\(missing)", expected: present.listed("or"))
@@ -33,14 +34,16 @@ package struct RunSelection {
         }
         let chosen = records.map { record in
             var record = record
-            record.runs = record.runs.filter { run in
-                let runValues = Self.values(of: run)
-                return conditions.allSatisfy { runValues[$0.name]?.contains(where: $0.values.contains) == true }
-            }
+            record.runs = record.runs.filter(matches)
             return record
         }.filter { !$0.runs.isEmpty }
         if chosen.isEmpty { throw InputError(at: place, "leaves no run") }
         return chosen
+    }
+
+    private func matches(_ run: RunRecord) -> Bool {
+        let runValues = Self.values(of: run)
+        return conditions.allSatisfy { name, wanted in runValues[name, default: []].contains { wanted.contains($0) } }
     }
 
     /// The values by which a run can be selected. An algorithm matches by its name alone, or with its settings.

@@ -27,12 +27,12 @@ package enum StalenessFile {
     package static func write(_ records: RunRecords, to path: String) throws {
         let runs = records.runs.enumerated().map { (run: $1, line: records.tableLines?[$0]) }
         if try isCSV(path) {
-            let keys = ["algorithm", "workers", "seed"] + (records.tableLines == nil ? [] : ["tableLine"])
-            var text = CSVRow.text(columns + keys)
+            let runColumns = ["algorithm", "workers", "seed"] + (records.tableLines == nil ? [] : ["tableLine"])
+            var text = CSVRow.text(columns + runColumns)
             for (run, tableLine) in runs {
-                var keys: [any CSVValue] = [run.settings.algorithm, run.settings.workers, run.settings.seed]
-                if let tableLine { keys.append(tableLine) }
-                for row in rows(of: run.staleness) { text += CSVRow.text(row + keys) }
+                var runCells: [any CSVValue] = [run.settings.algorithm, run.settings.workers, run.settings.seed]
+                if let tableLine { runCells.append(tableLine) }
+                for row in rows(of: run.staleness) { text += CSVRow.text(row + runCells) }
             }
             try AtomicFile.write(text, to: path, option: option)
         } else {
@@ -71,7 +71,7 @@ package enum StalenessFile {
     private static func rows(of staleness: StalenessSummary) -> [[any CSVValue]] {
         var rows: [[any CSVValue]] = []
         func add(_ table: String, _ index: Int?, _ distribution: StalenessSummary.Distribution) {
-            for pair in distribution.histogram { rows.append([table, index, pair[0], pair[1]]) }
+            for tauAndCount in distribution.histogram { rows.append([table, index, tauAndCount[0], tauAndCount[1]]) }
         }
         add("all", nil, staleness.all)
         for (rank, worker) in staleness.perWorker.enumerated() { add("worker", rank, worker) }

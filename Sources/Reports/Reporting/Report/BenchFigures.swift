@@ -7,22 +7,22 @@ extension ReportFigures {
     /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.
     var benches: [Figure] {
         let all = BenchSweep.all(records)
-        // One figure has all bandwidths. The others show only the highest.
-        let highest = all.compactMap(\.rows[0].bitsPerSecond).max()
-        let hasSeveralBandwidths = all.grouped(by: \.file).contains { Set($0.map(\.rows[0].bitsPerSecond)).count > 1 }
-        var sweeps = all.filter { !hasSeveralBandwidths || $0.rows[0].bitsPerSecond ?? highest == highest }
+        // `byBandwidth` shows all bandwidths of the network. The other figures show only the highest.
+        let highest = all.compactMap(\.bitsPerSecond).max()
+        let hasSeveralBandwidths = all.grouped(by: \.file).contains { Set($0.map(\.bitsPerSecond)).count > 1 }
+        var sweeps = hasSeveralBandwidths ? all.filter { $0.bitsPerSecond == nil || $0.bitsPerSecond == highest } : all
         if highest != nil, !Self.hasCodecOnSeveralCollectives(all) { sweeps = sweeps.map(\.namedByCodec) }
         func rate(
             _ name: String, _ title: String, _ caption: String, ofCodecs: Bool,
             _ bytesPerSecond: (StoredRecord.BenchRow) -> Double?
         ) -> Figure {
-            let shown = sweeps.filter { ($0.rows[0].codec != nil && $0.rows[0].algorithm == nil) == ofCodecs }
+            let shown = sweeps.filter { $0.timesCodecAlone == ofCodecs }
             return Self.figure(
                 name, title: title, caption: caption, y: "GB/s", shown,
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
         }
         return [
-            Self.byBandwidth(all), codecError, breakEven, Self.toTenth(sweeps),
+            Self.byBandwidth(all), codecError, breakEven, Self.timeToMix(sweeps),
             Self.figure(
                 "bench-time", title: "Time against size",
                 caption: "The median time of one operation.",
@@ -43,8 +43,9 @@ extension ReportFigures {
         ].filter { !$0.isEmpty }
     }
 
-    /// The time in which gossip, and any AllReduce next to it, shrinks the workers' disagreement tenfold.
-    private static func toTenth(_ sweeps: [BenchSweep]) -> Figure {
+    /// The time in which gossip, and any AllReduce next to it, shrinks the workers' disagreement tenfold. Empty
+    /// without gossip, whose rows alone have a `rho`.
+    private static func timeToMix(_ sweeps: [BenchSweep]) -> Figure {
         figure(
             "bench-tenfold", title: "Time to mix",
             caption: "The time to reduce the workers' disagreement tenfold.",
@@ -55,21 +56,19 @@ extension ReportFigures {
     /// The time of an exchange against the bandwidth, at the largest size and N. The contestants that win or tie somewhere,
     /// and those that they are compared with, stand out.
     private static func byBandwidth(_ sweeps: [BenchSweep]) -> Figure {
-        let all = sweeps.filter { $0.rows[0].bitsPerSecond != nil }
+        let all = sweeps.filter { $0.bitsPerSecond != nil }
         let workers = all.compactMap(\.rows[0].workers).max()
         let bytes = all.compactMap(\.rows.last?.bytes).max()
         let largest = all.flatMap { sweep in sweep.rows.map { (file: sweep.file, row: $0) } }
             .filter { $0.row.workers == workers && $0.row.bytes == bytes }
-        let namesFiles = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }.contains {
-            $0.count > 1
-        }
-        let coded = largest.filter { $0.row.isAllReduce && $0.row.codec != nil }
+        let rowsByPoint = largest.grouped { "\($0.row.contestant) \($0.row.bitsPerSecond ?? 0)" }
+        let namesFiles = rowsByPoint.contains { $0.count > 1 }
         let namesCollectives = hasCodecOnSeveralCollectives(all)
+        let coded = largest.filter { $0.row.isAllReduce && $0.row.codec != nil }
+        let plain = largest.filter { $0.row.isAllReduce && $0.row.codec == nil }
         // Codecs are compared with the fastest plain AllReduce at each bandwidth.
-        let plain = largest.filter { $0.row.isAllReduce && $0.row.codec == nil }.grouped {
-            "\($0.file) \($0.row.bitsPerSecond ?? 0)"
-        }
-        .compactMap { $0.min { $0.row.time ?? .infinity < $1.row.time ?? .infinity } }
+        let fastestPlain = plain.grouped { "\($0.file) \($0.row.bitsPerSecond ?? 0)" }
+            .compactMap { rivals in rivals.min { ($0.row.time ?? .infinity) < ($1.row.time ?? .infinity) } }
         func name(_ entry: (file: String, row: StoredRecord.BenchRow)) -> String {
             let codec = namesCollectives && entry.row.codec != nil ? entry.row.contestant : entry.row.codec
             let isNamedByCodec = !coded.isEmpty && entry.row.isAllReduce
@@ -77,7 +76,7 @@ extension ReportFigures {
                 + (namesFiles ? " (\(entry.file))" : "")
         }
         let others = largest.filter { !$0.row.isAllReduce }
-        let contestants = (coded.isEmpty ? largest : plain + coded + others).grouped(by: name)
+        let contestants = (coded.isEmpty ? largest : fastestPlain + coded + others).grouped(by: name)
         let curves = contestants.enumerated().compactMap { index, entries -> Figure.Curve? in
             let points = entries.compactMap { _, row in
                 row.time.map { Figure.Point((row.bitsPerSecond ?? 0) / 1e9, $0) }
@@ -88,11 +87,11 @@ extension ReportFigures {
             var curve = Figure.Curve(
                 name(entries[0]) + first.markOfError, points.sorted { $0.x < $1.x },
                 color: Figure.Curve.color(ofSeries: index))
-            let isBaseline =
-                first.codec.map { $0.hasPrefix("bf16") || $0.hasPrefix("fp16") }
-                ?? (!coded.isEmpty && first.isAllReduce)
-            let winsOrTies = entries.contains { $0.row.relativeTime.map { $0 <= 1.05 } == true }
-            curve.isMinor = isExcluded || !(isBaseline || winsOrTies)
+            let has16Bits = first.codec?.hasPrefix("bf16") == true || first.codec?.hasPrefix("fp16") == true
+            let isFastestPlain = first.codec == nil && !coded.isEmpty && first.isAllReduce
+            let mostRatioOfTie = 1.05
+            let winsOrTies = entries.compactMap(\.row.relativeTime).contains { $0 <= mostRatioOfTie }
+            curve.isMinor = isExcluded || !(has16Bits || isFastestPlain || winsOrTies)
             if isExcluded { curve.minorGroup = ("error too large", dash: 2) }
             return curve
         }
@@ -122,10 +121,10 @@ extension ReportFigures {
         // Records that differ only in N make one curve. Only the same contestant at the same N needs the file's name.
         let namesFiles = timed.grouped(by: \.name).contains { Set($0.map(\.file)).count > 1 }
         let namesCollectives = hasCodecOnSeveralCollectives(timed)
-        let rates = timed.map { $0.rows[0].bitsPerSecond.map(Quantity.bitRate) }.distinct
-        // The plain AllReduce that codecs must beat depends on N.
-        let comparesWithPlain =
-            rates != [nil] && !namesCollectives && timed.contains { $0.rows[0].isWithinErrorLimit != nil }
+        let rates = timed.map { $0.bitsPerSecond.map(Quantity.bitRate) }.distinct
+        // The fastest plain AllReduce depends on N, so all plain ones make one curve, with the best time at each N.
+        let hasJudgedCodec = timed.contains { $0.rows[0].isWithinErrorLimit != nil }
+        let comparesWithPlain = rates != [nil] && !namesCollectives && hasJudgedCodec
         func isPlainAllReduce(_ sweep: BenchSweep) -> Bool {
             comparesWithPlain && sweep.rows[0].codec == nil && sweep.rows[0].isAllReduce
         }
@@ -145,6 +144,7 @@ extension ReportFigures {
             }
             if isPlainAllReduce(series[0]) { points = points.grouped(by: \.x).compactMap { $0.min { $0.y < $1.y } } }
             guard Set(points.map(\.x)).count > 1 else { return nil }
+            // The empty mark sorts first, so the curve is marked only if its error is too large at every N.
             let mark = series.compactMap(\.rows.last?.markOfError).min() ?? ""
             return CurveLook(color: Figure.Curve.color(ofSeries: index), dash: 0)
                 .curve(name(series[0]) + mark, points.sorted { $0.x < $1.x })
@@ -190,7 +190,8 @@ extension ReportFigures {
             }
             curves.append(look.curve(sweep.name + file, sweep.points(value)))
             let limits = sweep.points(limit)
-            guard !limits.isEmpty, isPrediction || index == 0 || sweeps[index - 1].file != sweep.file else { continue }
+            let isFirstOfFile = index == 0 || sweeps[index - 1].file != sweep.file
+            guard !limits.isEmpty, isPrediction || isFirstOfFile else { continue }
             // With several records, each record's memcpy curve takes the colour of that record's first curve.
             curves.append(
                 Figure.Curve(
@@ -212,7 +213,11 @@ extension ReportFigures {
 private struct BenchSweep {
     let name: String
     let file: String
+    /// Never empty. The rows agree in their contestant, N, bandwidth and distance, so the first stands for all.
     var rows: [StoredRecord.BenchRow]
+
+    var bitsPerSecond: Double? { rows[0].bitsPerSecond }
+    var timesCodecAlone: Bool { rows[0].codec != nil && rows[0].algorithm == nil }
 
     /// Splits the records' rows into sweeps. A name can occur in two sweeps, so a new sweep begins whenever the size
     /// does not increase.
@@ -236,7 +241,7 @@ private struct BenchSweep {
     /// The sweep without the collective in its name, if it has a codec. The table of exchanges names it so, too.
     var namedByCodec: BenchSweep {
         guard rows[0].codec != nil, let collective = rows[0].algorithm else { return self }
-        let mark = rows.map(\.markOfError).min() ?? ""
+        let mark = rows.allSatisfy { $0.isWithinErrorLimit == false } ? rows[0].markOfError : ""
         return BenchSweep(name: String(name.trimmingPrefix(collective + " ")) + mark, file: file, rows: rows)
     }
 
@@ -255,7 +260,8 @@ extension StoredRecord.BenchRow {
         // With a codec, an all-gather gives each worker all terms of the sum.
         if name == Pattern.allGather.rawValue { return codec != nil }
         let patterns: [Pattern] = [.reduceScatter, .broadcast, .ringExchange]
-        return rho == nil && !(patterns.map(\.rawValue) + ["gossip", "barrier", "pairs"]).contains(name)
+        let otherExchanges = patterns.map(\.rawValue) + ["gossip", "barrier", "pairs"]
+        return rho == nil && !otherExchanges.contains(name)
     }
 
     /// What follows the name of a codec that cannot win; otherwise empty.
@@ -273,9 +279,10 @@ extension StoredRecord.BenchRow {
     /// The bus bandwidth at the median time. A row's own rates may be those of the mean time.
     var medianBusBytesPerSecond: Double? {
         if mailbox != nil { return time.map { bytes / $0 } ?? bytesPerSecond }
-        guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,
+        guard let busRate = busBytesPerSecond, let algorithmRate = algorithmBytesPerSecond, algorithmRate > 0,
             let time, time > 0
         else { return nil }
-        return bus / plain * bytes / time
+        let busFactor = busRate / algorithmRate
+        return busFactor * bytes / time
     }
 }

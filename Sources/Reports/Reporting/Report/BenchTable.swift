@@ -8,10 +8,12 @@ import Platform
 struct BenchTable {
     private typealias Row = StoredRecord.BenchRow
 
-    /// A column. A line has the rows of one contestant, by size. A column without any value is left out.
+    /// A column of the table. It is left out if it has no value in any line.
     private struct Column {
         let head: String
+        /// A sentence for the caption.
         var meaning: String?
+        /// The text for one line of the table, given the record's rows that this line combines.
         let cell: ([Row]) -> String?
 
         /// A column about the last row of each line.
@@ -36,8 +38,8 @@ struct BenchTable {
     }
 
     func paperTable(from file: String) -> PaperTable {
-        let (lines, all, subject) = layout
-        let columns = all.filter { column in lines.contains { column.cell($0) != nil } }
+        let (lines, allColumns, subject) = layout
+        let columns = allColumns.filter { column in lines.contains { column.cell($0) != nil } }
         let isModelled = times.clock == "virtual" || times.clock == "wall"
         let place = isModelled ? "a modelled network" : record.content.machine?.processor ?? "real threads"
         let circumstances = times.circumstances.isEmpty ? "" : " (\(times.circumstances.joined(separator: ", ")))"
@@ -56,13 +58,14 @@ struct BenchTable {
     private var warnings: [String] {
         var warnings = (record.content.warnings ?? []).map { "Warning: \($0)" }
         if times.clock == "native", let cpus = record.content.machine?.onlineCPUs,
-            rows.contains(where: { $0.workers ?? 0 > cpus })
+            rows.contains(where: { ($0.workers ?? 0) > cpus })
         {
             warnings.append("Where N exceeds \(cpus), workers took turns on the CPUs")
         }
         return warnings
     }
 
+    /// The kind of table, recognised by the keys that only one kind of benchmark writes.
     private var layout: Layout {
         if rows.allSatisfy({ $0.encodeBytesPerSecond != nil }) { return codecs }
         if rows.contains(where: { $0.distance != nil }) { return distances }
@@ -100,13 +103,14 @@ struct BenchTable {
         let names = Column(head: "exchange", meaning: hasStars ? "A star marks an error above the limit" : nil) {
             name($0[0]) + ($0[0].isWithinErrorLimit == false ? " *" : "")
         }
-        let columns = Self.times(by: rows.map(\.bitsPerSecond).distinct, atMost: 3, \.bitsPerSecond) {
+        let timeColumns = Self.times(by: rows.map(\.bitsPerSecond).distinct, atMost: 3, \.bitsPerSecond) {
             $0.map(Quantity.bitRate) ?? "time"
         }
         // As in the terminal, long names leave no room for the ratio.
-        let ratio = columns.count < 3 || rows.allSatisfy { name($0).count <= 28 } ? [Self.ratio] : []
+        let hasRoom = timeColumns.count < 3 || rows.allSatisfy { name($0).count <= 28 }
+        let ratio = hasRoom ? [Self.ratio] : []
         let lines = rows.grouped { [name($0), "\($0.workers ?? 0)"] }
-        return (lines, [names, workers] + ratio + [Self.error] + columns, subject(of: rows))
+        return (lines, [names, workers] + ratio + [Self.error] + timeColumns, subject(of: rows))
     }
 
     /// The graph that mixes fastest comes first.
@@ -117,11 +121,10 @@ struct BenchTable {
         let columns: [Column] = [
             .last("graph") { String($0.contestant.trimmingPrefix("gossip:topology=")) }, workers, bandwidth,
             .last("messages", "Messages are those of a worker in a round") { row in
-                guard row.rho != nil, let bus = row.busBytesPerSecond, let algorithmRate = row.algorithmBytesPerSecond
-                else {
-                    return nil
-                }
-                return Quantity.plain(bus / algorithmRate, digits: 3)
+                // For gossip, the bus bandwidth is the algorithm bandwidth times the messages of a worker.
+                guard row.rho != nil, let bus = row.busBytesPerSecond, let plain = row.algorithmBytesPerSecond
+                else { return nil }
+                return Quantity.plain(bus / plain, digits: 3)
             },
             .last("round") { $0.time.map(Quantity.seconds) },
             .last("rho", "rho is the factor by which a round shrinks the workers' disagreement, in the long run") {
@@ -151,7 +154,8 @@ struct BenchTable {
             Self.size, .last("time") { $0.time.map(Quantity.seconds) },
             .last("algbw (GB/s)") { row in Self.gigabytes(row.time.map { row.bytes / $0 }) }, Self.busBandwidth,
             Self.predicted, .last("memcpy (GB/s)") { Self.gigabytes($0.copyBytesPerSecond) },
-            .last("p99.9") { $0.iterations ?? 0 >= 1_000 ? $0.doneSeconds?.p999Seconds.map(Quantity.seconds) : nil },
+            // With fewer than 1,000 iterations, this percentile would only repeat the maximum.
+            .last("p99.9") { ($0.iterations ?? 0) >= 1_000 ? $0.doneSeconds?.p999Seconds.map(Quantity.seconds) : nil },
             .last("max") { $0.doneSeconds?.maximumSeconds.map(Quantity.seconds) },
         ]
         return (rows.map { [$0] }, columns, rows[0].contestant + (rows[0].workers.map { " with N = \($0)" } ?? ""))
@@ -161,7 +165,8 @@ struct BenchTable {
     private func comparison(of all: [[Row]]) -> Layout {
         let hasCodecs = rows.contains { $0.codec != nil }
         let areMailboxes = rows.allSatisfy { $0.mailbox != nil }
-        let sizes = all.max { ($0.count, $0[0].bytes) < ($1.count, $1[0].bytes) }?.map(\.bytes) ?? []
+        let longestSweep = all.max { ($0.count, $0[0].bytes) < ($1.count, $1[0].bytes) }
+        let sizes = longestSweep?.map(\.bytes) ?? []
         let sweeps = all.filter { sizes.contains($0[0].bytes) }
         // A barrier and a one-slot mailbox have a single size of their own.
         let ofOtherSizes = all.joined().filter { !sizes.contains($0.bytes) }.compactMap { row in
@@ -174,7 +179,9 @@ struct BenchTable {
             areMailboxes ? "mailbox" : "collective", notes.isEmpty ? nil : notes.joined(separator: "; "), \.contestant)
         var ofLargest = hasCodecs ? [Self.ratio, Self.error] : [Self.predicted, Self.busBandwidth]
         if areMailboxes { ofLargest = [.last("rate (GB/s)") { Self.gigabytes($0.medianBusBytesPerSecond) }] }
-        let choices = (hasCodecs ? [3, 2] : [4, 3, 2]).map { most in
+        // Show as many sizes as would fit into a terminal.
+        let sizeCounts = hasCodecs ? [3, 2] : [4, 3, 2]
+        let choices = sizeCounts.map { most in
             [names, workers, bandwidth] + Self.times(by: sizes, atMost: most, \.bytes, head: Self.sizeText) + ofLargest
         }
         let fitting = choices.first { Self.width(of: $0, sweeps) <= Terminal.shortWidth }
@@ -211,6 +218,7 @@ struct BenchTable {
         Self.sizeText(rows[0].bytes) + (commonWorkers.map { " and N = \($0)" } ?? "")
     }
 
+    /// The column of N. It stays empty, and is thus left out, if all rows have the same N.
     private var workers: Column {
         .last("N") { [commonWorkers] in commonWorkers == nil ? $0.workers.map { "\($0)" } : nil }
     }

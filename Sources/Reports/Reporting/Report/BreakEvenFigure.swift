@@ -45,7 +45,7 @@ extension ReportFigures {
             let point = Figure.Point(result.compressionRatio, result.gigabitsPerSecond)
             var curve = Figure.Curve(result.codec, [point], color: Figure.Curve.color(ofSeries: index))
             curve.hasMarkers = true
-            curve.dash = index % 5
+            curve.dash = index % 5  // There are five dash patterns.
             curve.isMinor = isLegendFull && !highlighted.contains(result.codec)
             return curve
         }

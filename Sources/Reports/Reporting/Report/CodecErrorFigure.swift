@@ -6,46 +6,48 @@ internal import Platform
 extension ReportFigures {
     /// The error of each codec in records of `bench codecs`: for all tensors, or for the largest vector.
     var codecError: Figure {
-        let benchmarks = zip(records, StoredRecord.shortNames(of: records)).map { ($0.codecFamilies, $1) }
-            .filter { !$0.0.isEmpty }
+        let benchmarks = zip(records, StoredRecord.shortNames(of: records))
+            .map { (families: $0.codecFamilies, file: $1) }.filter { !$0.families.isEmpty }
         var curves: [Figure.Curve] = []
         for (families, file) in benchmarks {
-            for (name, named) in families {
+            for (name, codecs) in families {
                 var curve = Figure.Curve(
-                    name + (benchmarks.count > 1 ? " (\(file))" : ""), named.map(\.point),
+                    name + (benchmarks.count > 1 ? " (\(file))" : ""), codecs.map(\.point),
                     color: Figure.Curve.color(ofSeries: curves.count))
                 curve.hasMarkers = true
-                curve.pointNames = named.count > 1 ? named.map(\.name) : []
+                curve.pointNames = codecs.count > 1 ? codecs.map(\.name) : []
                 curves.append(curve)
             }
         }
-        // A family matters if no other codec has both fewer bits and a smaller error than one of its points.
         let points = curves.flatMap(\.points)
+        /// Whether sending zeros would be better, or another codec has 2% less error with at most 2% more bits.
+        func isBeaten(_ point: Figure.Point) -> Bool {
+            point.y > 1 || points.contains { $0.x <= 1.02 * point.x && $0.y < 0.98 * point.y }
+        }
         for index in curves.indices where curves.count > Figure.Curve.mostInKey {
-            curves[index].isMinor = curves[index].points.allSatisfy { point in
-                points.contains { $0.x <= 1.02 * point.x && $0.y < 0.98 * point.y } || point.y > 1
-            }
+            curves[index].isMinor = curves[index].points.allSatisfy(isBeaten)
         }
-        let bits = curves.flatMap(\.points).map(\.x)
-        let x = Figure.Axis("bits per value", .logarithmic)
-        if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
-            // Draw the reference curve 2^(-2 bits) a little past the points on both sides. End it early if it would
-            // fall far below the lowest error.
-            let leftEnd = least / 1.25
-            let rightEnd = min(most * 1.25, max(2 * leftEnd, -log2(lowest / 100) / 2))
-            let limit = (0...48).map { leftEnd * pow(rightEnd / leftEnd, Double($0) / 48) }
-            curves.append(
-                Figure.Curve(
-                    "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: Figure.Curve.grey,
-                    isDashed: true))
-        }
+        if let limit = Self.leastErrorCurve(around: points) { curves.append(limit) }
         Figure.dropCrowdedNames(of: &curves)
         return Figure(
             "codec-error", title: "Error against bits per value",
             caption:
                 "One line for each family of codecs, with the settings of its points where they have room; errors below 1e-14 are left out. Dashed: the least error "
                 + "that any codec can have on independent normal numbers.",
-            x: x, y: .init("|Q(y) - y|^2 / |y|^2", .logarithmic), .curves(curves))
+            x: .init("bits per value", .logarithmic), y: .init("|Q(y) - y|^2 / |y|^2", .logarithmic), .curves(curves))
+    }
+
+    /// The limit 2^(-2 bits), drawn a little past `points` on both sides. It ends early where it would fall below a
+    /// hundredth of their lowest error. Nil without points.
+    private static func leastErrorCurve(around points: [Figure.Point]) -> Figure.Curve? {
+        let bits = points.map(\.x)
+        guard let least = bits.min(), let most = bits.max(), let lowest = points.map(\.y).min() else { return nil }
+        let bitsAtHundredth = -log2(lowest / 100) / 2
+        let leftEnd = least / 1.25
+        let rightEnd = min(most * 1.25, max(2 * leftEnd, bitsAtHundredth))
+        let drawnBits = (0...48).map { leftEnd * pow(rightEnd / leftEnd, Double($0) / 48) }
+        let limit = drawnBits.map { Figure.Point($0, exp2(-2 * $0)) }
+        return Figure.Curve("limit 2^(-2 bits)", limit, color: Figure.Curve.grey, isDashed: true)
     }
 }
 
@@ -73,6 +75,8 @@ extension StoredRecord {
                 families.append((name, [(settings, point)]))
             }
         }
-        return families.map { ($0.name, $0.points.sorted { ($0.point.x, $1.point.y) < ($1.point.x, $0.point.y) }) }
+        // Among points with equal bits, the larger error comes first.
+        func order(_ point: Figure.Point) -> (Double, Double) { (point.x, -point.y) }
+        return families.map { family in (family.name, family.points.sorted { order($0.point) < order($1.point) }) }
     }
 }

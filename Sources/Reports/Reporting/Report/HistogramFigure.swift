@@ -8,67 +8,91 @@ extension ReportFigures {
     /// The maximum number of panels. More would not fit into a PNG file, or onto a page of paper.
     private static let mostPanels = 48
 
-    /// The histogram of tau over all seeds and its fitted distribution, with a panel for each point of a sweep.
-    var stalenessHistogram: Figure {
-        func hasDistribution(_ run: RunRecord) -> Bool {
-            let staleness = run.staleness
-            // Concurrent threads are shown even if their tau was always 0, because that is a result, too.
-            let isConcurrent = run.settings.workers > 1 && run.variesBy == .threads && staleness.all.count > 0
-            return staleness.countsTau && (staleness.all.max > 0 || isConcurrent && staleness.fit != nil)
-        }
-        let groups = groups.compactMap { $0.filter(hasDistribution) }
-        // The panels are ordered so that the first swept setting changes along each row.
-        let settings = SweptSetting.all(in: groups)
-        let series = groups.series(without: Set(settings.map(\.name)))
-        var entries = series.enumerated().flatMap { number, oneSeries in
-            oneSeries.groups.map { group in
-                let place = settings.reversed().map { $0.index(of: group) ?? -1 }
-                let values = settings.compactMap { setting in
+    /// The histogram of one group of runs.
+    private struct TauHistogram {
+        let seriesIndex: Int
+        /// The group's first run, but with the staleness of all its seeds.
+        let run: RunRecord
+        /// Empty if the group has several seeds.
+        let seed: String
+        let pace: [String]
+        let panel: String
+        let sortKey: [Int]
+    }
+
+    private static func hasHistogram(_ run: RunRecord) -> Bool {
+        let staleness = run.staleness
+        // Concurrent threads are shown even if their tau was always 0, because that is a result, too.
+        let isConcurrent = run.settings.workers > 1 && run.variesBy == .threads && staleness.all.count > 0
+        return staleness.countsTau && (staleness.all.max > 0 || (isConcurrent && staleness.fit != nil))
+    }
+
+    /// The histograms in the order of their panels, in which the first swept setting changes along each row.
+    private static func histograms(of series: [(name: String, groups: [RunGroup])], swept: [SweptSetting])
+        -> [TauHistogram]
+    {
+        // More than two histograms in one panel would hide each other.
+        let separatesSeries = series.count > 2
+        var histograms: [TauHistogram] = []
+        for (index, (name, groups)) in series.enumerated() {
+            for group in groups {
+                let position = swept.reversed().map { $0.index(of: group) ?? -1 }
+                let values = swept.compactMap { setting in
                     group.name.values[setting.name].map { SeriesName.text(setting.name, $0) }
                 }
                 var pooled = group.runs[0]
                 pooled.staleness = StalenessSummary(poolingHistogramsOf: group.runs.map(\.staleness))
-                // With more than two series, each gets its own panel, because their histograms would hide each other.
-                return (
-                    pace: Self.pace(of: group),
-                    order: series.count > 2 ? [number] + place : place + [number], number: number, run: pooled,
-                    seed: group.runs.count == 1 ? "\(pooled.settings.seed)" : "",
-                    panel: (series.count > 2 ? [oneSeries.name] + values : values).joined(separator: ", ")
-                )
+                histograms.append(
+                    TauHistogram(
+                        seriesIndex: index, run: pooled, seed: group.runs.count == 1 ? "\(pooled.settings.seed)" : "",
+                        pace: pace(of: group),
+                        panel: (separatesSeries ? [name] + values : values).joined(separator: ", "),
+                        sortKey: separatesSeries ? [index] + position : position + [index]))
             }
         }
-        entries.sort { $0.order.lexicographicallyPrecedes($1.order) }
+        return histograms.sorted { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
+    }
+
+    /// The histogram of tau over all seeds and its fitted distribution, with a panel for each point of a sweep.
+    var stalenessHistogram: Figure {
+        let groups = groups.compactMap { $0.filter(Self.hasHistogram) }
+        let settings = SweptSetting.all(in: groups)
+        let series = groups.series(without: Set(settings.map(\.name)))
+        let entries = Self.histograms(of: series, swept: settings)
         let panels = entries.map(\.panel).distinct
         let shown = panels.prefix(Self.mostPanels)
         let hasLongTail = entries.contains { TauBins.hasLongTail($0.run.staleness.all) }
         let hues = series.map { $0.groups[0].hue }
         var curves: [Figure.Curve] = []
         var table = CSVRow.text(["series", "panel", "seed", "firstTau", "lastTau", "share", "fittedShare", "law"])
-        for (panel, panelEntries) in panels.map({ panel in (panel, entries.filter { $0.panel == panel }) }) {
+        for panel in panels {
+            let panelEntries = entries.filter { $0.panel == panel }
             let tookTurns = panelEntries.contains { $0.run.workersTookTurns }
             let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
             let bins = TauBins(for: panelEntries.map(\.run.staleness.all), isGeometric: hasLongTail)
-            for (pace, _, number, run, seed, _) in panelEntries {
-                let name = series[number].name
+            for entry in panelEntries {
+                let run = entry.run
+                let name = series[entry.seriesIndex].name
                 let fit = run.staleness.fit
                 let shares = bins.shares(of: run.staleness.all)
                 let fitted = fit?.law.flatMap { DelayDistribution(parsing: $0) }.map(bins.shares)
                 for (index, bin) in bins.ranges.enumerated() {
                     table += CSVRow.text([
-                        name, panel, seed, bin.lowerBound, bin.upperBound, shares[index], fitted?[index], fit?.law,
+                        name, panel, entry.seed, bin.lowerBound, bin.upperBound, shares[index], fitted?[index],
+                        fit?.law,
                     ])
                 }
                 guard shown.contains(panel) else { continue }
                 // If both histograms of a panel have the same hue, distinguish them by dash and shade.
-                let place = series.count == 2 && hues[0] == hues[1] ? number : 0
-                let look = CurveLook(color: hues[number], dash: place, shade: place)
+                let variant = series.count == 2 && hues[0] == hues[1] ? entry.seriesIndex : 0
+                let look = CurveLook(color: hues[entry.seriesIndex], dash: variant, shade: variant)
                 var drawn = bins.curves(of: name + run.delayLabel, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
                 let isAmbiguous = panelEntries.count { $0.run.settings.algorithmName == run.settings.algorithmName } > 1
                 let subject: String? =
                     if panelEntries.count == 1 { nil } else if isAmbiguous { name } else { run.settings.algorithmName }
-                drawn[0].note = Self.note(on: subject, pace: pace, fit: fit)
-                drawn[0].label += pace.isEmpty ? "" : ": " + pace.joined(separator: ", ")
+                drawn[0].note = Self.note(on: subject, pace: entry.pace, fit: fit)
+                drawn[0].label += entry.pace.isEmpty ? "" : ": " + entry.pace.joined(separator: ", ")
                 curves += drawn
             }
         }
@@ -89,8 +113,8 @@ extension ReportFigures {
         figure.hasSeparatePanels = true
         // Give all panels the same range, so that they are easy to compare, unless that would squeeze some of them.
         let ends = curves.grouped(by: \.panel).compactMap { $0.flatMap(\.points).map { $0.x + 1 }.max() }
-        figure.sharesRanges =
-            Set(groups.map(\.workers)).count == 1 && (ends.max() ?? 0) <= 4 * (ends.min() ?? 0)
+        let haveSimilarEnds = (ends.max() ?? 0) <= 4 * (ends.min() ?? 0)
+        figure.sharesRanges = Set(groups.map(\.workers)).count == 1 && haveSimilarEnds
         figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
         // If all runs have the same N, no panel title or legend shows it. So put it into the heading.
         if let workers = groups.first?.workers, workers > 1, panels.count > 1,
@@ -102,8 +126,8 @@ extension ReportFigures {
         return figure
     }
 
-    /// The two lines on one histogram of a panel. `subject` is nil if the panel has no other. The law has only a
-    /// short name, because a panel in a column of a paper is narrow.
+    /// Two lines of text about one histogram: its speed, then its age and its fitted distribution ("law"). `subject`
+    /// is nil if the panel has no other histogram. The name of the law is shortened for the narrow panels of a paper.
     private static func note(on subject: String?, pace: [String], fit: StalenessSummary.Fit?) -> String? {
         let name = fit?.law.map { String($0.prefix { $0 != ":" }).replacing("negative-", with: "neg. ") }
         let law = fit == nil ? nil : name ?? "no law fits"
@@ -112,7 +136,7 @@ extension ReportFigures {
         return lines.isEmpty ? nil : (subject.map { $0 + ": " } ?? "") + lines.joined(separator: "\n")
     }
 
-    /// The speed of several workers, and the mean time from a gradient's read to its update.
+    /// Texts for the speed and for the age, the mean time from a gradient's read to its update. Empty for one worker.
     ///
     /// Where that age was not timed, it follows from tau: the others make (N - 1) / N of the updates during it.
     private static func pace(of group: RunGroup) -> [String] {
@@ -136,11 +160,11 @@ struct TauBins {
     init(for distributions: [StalenessSummary.Distribution], isGeometric: Bool) {
         let lastTau = distributions.map { Self.quantile(isGeometric ? 1 : 0.995, of: $0) }.max() ?? 0
         var ranges: [ClosedRange<Int>] = []
-        var first = 0
-        while first <= lastTau + 1 {
-            let width = isGeometric ? max(1, first / 3) : (lastTau + 1) / 300 + 1
-            ranges.append(first...first + width - 1)
-            first += width
+        var binStart = 0
+        while binStart <= lastTau + 1 {
+            let width = isGeometric ? max(1, binStart / 3) : (lastTau + 1) / 300 + 1
+            ranges.append(binStart...binStart + width - 1)
+            binStart += width
         }
         self.ranges = ranges
     }

@@ -11,6 +11,6 @@ package struct NamedSeries: Encodable {
 
     /// The series in a record.
     package static func all(in record: StoredRecord) -> [NamedSeries] {
-        RunGroup.all([record]).map { NamedSeries(name: $0.name.text(without: []), runs: $0.places) }
+        RunGroup.all([record]).map { NamedSeries(name: $0.name.text(without: []), runs: $0.runIndices) }
     }
 }

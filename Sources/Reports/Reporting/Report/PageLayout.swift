@@ -8,6 +8,7 @@ struct PageLayout {
     /// The sections above the table of runs, which show the main result. For `relaxed staleness` that is the staleness,
     /// and otherwise the loss. With several records, the first record that has runs decides.
     let answers: [[Figure]]
+    /// The sections below the table of runs.
     let details: [[Figure]]
 
     /// The maximum number of heat maps of one kind on the page. A sweep can have hundreds.
@@ -26,15 +27,13 @@ struct PageLayout {
             let time = figures.filter { $0.name.hasSuffix(ProgressAxis.virtualSeconds.rawValue) && $0.hasAllCurves }
             return time + figures.filter { $0.name != time.first?.name }
         }
-        let isStale = report.groups.contains { $0.mean(\.staleness.all.mean)?.mean ?? 0 > 0 }
+        let isStale = report.groups.compactMap { $0.mean(\.staleness.all.mean) }.contains { $0.mean > 0 }
         let hasWorkerCounts = report.swept.contains { $0.name == Setting.workers.name }
         let byWorkers = hasWorkerCounts ? [[report.stalenessByWorkers]] : []
         let byOthers = sweep("staleness").filter { $0[0].name != "staleness-by-\(Setting.workers.name)" }
-        let staleness =
-            ([report.stalenessHistogram, report.speedUpToTarget] + report.excessLosses + [report.stalenessCost]).map {
-                [$0]
-            }
-            + (isStale ? byWorkers + byOthers : []) + [[report.stalenessTail]]
+        let ofStudy =
+            [report.stalenessHistogram, report.speedUpToTarget] + report.excessLosses + [report.stalenessCost]
+        let staleness = ofStudy.map { [$0] } + (isStale ? byWorkers + byOthers : []) + [[report.stalenessTail]]
         // Runs that stop at a target all end with about the same loss, so only their times differ.
         let stopsAtTarget = report.groups.contains { $0.runs.contains { $0.status == .targetReached } }
         let result = sweep(stopsAtTarget ? "seconds-to-target" : "loss", withMaps: true)
@@ -50,10 +49,10 @@ struct PageLayout {
             sections.map { $0.filter { !$0.isSinglePoint && (report.swept.count < 2 || !$0.isCrowded) } }
                 .filter { !$0.isEmpty }
         }
-        let verb = report.verb
-        answers = readable(verb == "staleness" ? staleness : loss)
+        let isStudy = report.verb == "staleness"
+        answers = readable(isStudy ? staleness : loss)
         details =
-            readable(verb == "staleness" ? speed + loss + others + training : others + speed + staleness + training)
+            readable(isStudy ? speed + loss + others + training : others + speed + staleness + training)
             + (report.ratios + report.benches + report.latencies).filter { !$0.isSinglePoint }.map { [$0] }
     }
 }
@@ -64,6 +63,8 @@ extension Figure {
     /// Whether the figure is too crowded to read: it has more than six rows of panels, or more curves than there are
     /// combinations of colour and dash pattern.
     fileprivate var isCrowded: Bool {
-        panels.count > 18 || (!hasSeparatePanels && Set(curves.map(\.label)).count > 35)
+        let mostPanels = 6 * 3
+        let mostCurves = 7 * 5
+        return panels.count > mostPanels || (!hasSeparatePanels && Set(curves.map(\.label)).count > mostCurves)
     }
 }

@@ -6,9 +6,10 @@ import Platform
 extension ReportFigures {
     /// The tables that the records have: of runs or of a staleness study, and of benchmarks.
     package var paperTables: [PaperTable] {
-        let study = studyTables.map(\.table.paperTable)
-        let runs = study.isEmpty || targetLoss != nil ? runsPaperTable(targetLoss) : nil
-        return [runs].compactMap(\.self) + study
+        let ofStudy = studyTables.map(\.table.paperTable)
+        let showsRuns = ofStudy.isEmpty || targetLoss != nil
+        let ofRuns = showsRuns ? runsPaperTable(targetLoss) : nil
+        return [ofRuns].compactMap(\.self) + ofStudy
             + zip(records, StoredRecord.shortNames(of: records)).compactMap { BenchTable($0)?.paperTable(from: $1) }
     }
 

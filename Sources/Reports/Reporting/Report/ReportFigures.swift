@@ -10,8 +10,9 @@ package struct ReportFigures: Sendable {
     private(set) var groups: [RunGroup]
     /// The loss at which figures draw a horizontal line. Default: the target of the runs.
     package var targetLoss: Double?
+    /// The settings that vary between otherwise equal runs.
     let swept: [SweptSetting]
-    /// The timelines of `simulate` records.
+    /// The timelines of `simulate` records. `isRing` marks a single ring AllReduce.
     let timelines: [(title: String, timeline: Timeline, isRing: Bool)]
 
     /// Throws if the runs differ in their training rows, test rows or objective, because their losses cannot be
@@ -20,6 +21,7 @@ package struct ReportFigures: Sendable {
         self.records = records
         let runs = records.flatMap { record in record.runs.map { (run: $0, path: record.path) } }
         for (run, path) in runs {
+            // `keptPoint` is the index of the evaluation whose model the run returned.
             guard run.points.indices.contains(run.keptPoint) else {
                 throw InputError(at: path, found: "a run without its kept point", expected: "a record of training runs")
             }
@@ -56,11 +58,9 @@ package struct ReportFigures: Sendable {
     /// The speed-up in time to the target, the excess loss, the cost of staleness, the mean tau against N, and its
     /// distribution.
     var staleness: [Figure] {
-        ([speedUpToTarget] + excessLosses + otherStalenessCosts + [
-            stalenessCost, stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail,
-        ]).filter {
-            !$0.isEmpty
-        }
+        let costs = [speedUpToTarget] + excessLosses + otherStalenessCosts + [stalenessCost]
+        let ofTau = [stalenessByWorkers, stalenessHistogram, scaledStaleness, scaledOverlap, stalenessTail]
+        return (costs + ofTau).filter { !$0.isEmpty }
     }
 
     /// The measure against each axis for which at least one run has data.
@@ -116,14 +116,14 @@ extension RunRecord {
         // has the checksum 0, which proves nothing.
         let checksum = identity?[RunIdentity.data]
         let hasSameRows = checksum != nil && checksum != "0" && checksum == other.identity?[RunIdentity.data]
-        let ofRows = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
+        let rowPairs = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
         // The objective of a neural network names its loss, and then its layers. These do not change what the loss
         // means.
         func objective(_ run: RunRecord) -> String {
             let name = run.settings.objective
             return "objective " + (run.network == nil ? name : String(name.prefix { $0 != " " }))
         }
-        return (ofRows + [(objective(self), objective(other))]).first { $0.0 != $0.1 }
+        return (rowPairs + [(objective(self), objective(other))]).first { $0.0 != $0.1 }
     }
 }
 
@@ -138,9 +138,9 @@ extension StoredRecord {
                 try NetworkLinks(TextLines(lines.joined(separator: "\n"), name: path)), ports: cost.ports)
         }
         let ranks = max(content.ranks ?? 0, (events.flatMap { [$0.from, $0.to] }.max() ?? 0) + 1)
-        guard events.allSatisfy({ $0.from >= 0 && $0.to >= 0 && $0.at <= $0.start && $0.start <= $0.end }),
-            ranks <= 1 << 16
-        else {
+        let mostRanks = 1 << 16
+        let areEventsValid = events.allSatisfy { $0.from >= 0 && $0.to >= 0 && $0.at <= $0.start && $0.start <= $0.end }
+        guard areEventsValid, ranks <= mostRanks else {
             throw InputError(
                 at: path, found: "events with impossible ranks or times", expected: "events from relaxed simulate")
         }

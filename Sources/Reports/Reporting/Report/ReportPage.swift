@@ -20,9 +20,10 @@ extension ReportFigures {
         }
         var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList + stalenessFindings
         page += ModelCheck.section(for: groups)
-        var drawn = self
-        drawn.targetLoss = targetLoss ?? (groups.count > 1 && !hasRace ? commonLoss : nil)
-        let layout = PageLayout(drawn)
+        var withTarget = self
+        let needsCommonTarget = groups.count > 1 && !hasStudyTarget
+        withTarget.targetLoss = targetLoss ?? (needsCommonTarget ? commonLoss : nil)
+        let layout = PageLayout(withTarget)
         // Two figures fill a row of the page.
         for figures in layout.answers.prefix(2) { page += try Self.section(figures) }
         page += studySection()
@@ -69,7 +70,7 @@ extension ReportFigures {
         return verdict.lines.map { "<p class=\"verdict\">\(HTML.escaped($0.asTitle)).</p>\n" }.joined()
     }
 
-    /// The verb that wrote the first record with runs.
+    /// The subcommand, such as `train`, that wrote the first record with runs.
     var verb: String? { records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first }
 
     /// The heading of the section on the records' origin. Every page has it.
@@ -79,14 +80,13 @@ extension ReportFigures {
 
     /// The warnings about results on the page that could mislead. Groups with the same warning share a line.
     var warnings: [String] {
-        let lines = RunWarnings.lines(groups.map { ($0.label, $0.summary.warnings ?? []) })
+        let ofRuns = RunWarnings.lines(groups.map { ($0.label, $0.summary.warnings ?? []) })
         let ofRecords = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
             (record.content.warnings ?? []).map { (records.count > 1 ? file + ": " : "") + $0 }
         }
         // A survey compares each algorithm only with itself.
         let isSurvey = records.allSatisfy { $0.content.survey != nil }
-        return ofRecords + (isSurvey ? [] : RunWarnings.unfairDefaults(of: groups.map { $0.runs[0] }))
-            + lines
+        return ofRecords + (isSurvey ? [] : RunWarnings.unfairDefaults(of: groups.map { $0.runs[0] })) + ofRuns
     }
 
     var warningList: String {
@@ -102,8 +102,8 @@ extension ReportFigures {
 
     /// A figure with its caption, as HTML.
     static func element(_ whole: Figure) throws -> String {
-        let (figure, shared) = whole.framed.withShortLabels
-        let caption = figure.caption + (shared.map { " All curves: \($0)." } ?? "")
+        let (figure, commonLabel) = whole.framed.withShortLabels
+        let caption = figure.caption + (commonLabel.map { " All curves: \($0)." } ?? "")
         let name = HTML.escaped(figure.name)
         return "<figure id=\"\(name)\">" + (try Gnuplot.element(figure))
             + "<figcaption>\(HTML.escaped(caption)) <code>\(name)</code></figcaption></figure>"
@@ -134,13 +134,13 @@ extension ReportFigures {
                 "\($0.processor), \($0.onlineCPUs) CPUs, \(Quantity.bytes($0.memoryBytes)), \($0.kernel)"
             }
             let toolchain = content.toolchain.map { "Swift \($0.swift)" + ($0.debug ? ", without optimisation" : "") }
-            // No command can repeat a run whose model or method belongs to another program.
-            let isHosted = records[index].runs.contains { $0.identity?["code"] ?? $0.identity?["problem"] != nil }
+            // No command can repeat a run whose method ("code") or model ("problem") belongs to another program. So
+            // the first two words, the command and its subcommand, are dropped.
+            let identities = records[index].runs.compactMap(\.identity)
+            let isHosted = identities.contains { $0["code"] != nil || $0["problem"] != nil }
+            let command = (content.commandLine ?? []).dropFirst(isHosted ? 2 : 0).joined(separator: " ")
             let lines: [(String, String?)] = [
-                (
-                    isHosted ? "options of a script" : "command",
-                    (content.commandLine ?? []).dropFirst(isHosted ? 2 : 0).joined(separator: " ")
-                ), ("machine", machine),
+                (isHosted ? "options of a script" : "command", command), ("machine", machine),
                 ("built with", toolchain), ("started", content.startedAt),
             ]
             // The page of a survey is published, so it has no path.

@@ -50,16 +50,17 @@ struct RunGroup {
     let algorithm: String
     let name: SeriesName
     /// The indices of the group's runs among the runs of all records.
-    let places: [Int]
+    let runIndices: [Int]
     /// The colour, dash and shade of the curve across worker counts, which joins all groups with this `algorithm`.
-    private var seriesLine = CurveLook(color: 0)
+    private var seriesLook = CurveLook(color: 0)
     /// The colour, dash and shade of this group's own curves. No other group has the same combination.
-    private var line = CurveLook(color: 0)
+    private var ownLook = CurveLook(color: 0)
     /// The colour of the group's algorithm, regardless of its settings.
     private(set) var hue = 0
     private(set) var summary: RunSummary
 
     var workers: Int { summary.workers }
+    /// N; nil for the record of a log that names no workers.
     var knownWorkers: Int? { runs[0].settings.knownWorkers }
     /// The runs that the summary includes. Interrupted runs are left out, as described in `RunSummary`.
     var runs: [RunRecord] { summary.runs }
@@ -67,16 +68,13 @@ struct RunGroup {
     var label: String { algorithm + (knownWorkers.map { ", N = \($0)" } ?? "") }
 
     /// The key by which runs are grouped. If a seed occurs twice, `repetition` puts the second run into another group.
-    private struct Pool: Hashable {
+    private struct GroupKey: Hashable {
         let series: SeriesKey
         let file: String?
         var repetition = 0
     }
 
     /// Groups the runs of all records, in order of first appearance.
-    ///
-    /// Two files may have a run with the same settings and the same seed. Such runs do not count as repetitions, and
-    /// each file gets a group of its own.
     static func all(_ records: [StoredRecord]) -> [RunGroup] {
         let runs = separatingWitnesses(records.flatMap(\.runs))
         let files = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, name in
@@ -84,35 +82,43 @@ struct RunGroup {
         }
         let settings = records.flatMap(RunSettings.all)
         var names = SeriesNaming.names(of: runs, settings)
+        addFiles(files, to: &names, of: runs)
+        let keys = groupKeys(of: runs, settings, names)
+        var groups = Array(runs.indices).grouped { keys[$0] }.map { indices in
+            RunGroup(name: names[indices[0]], runIndices: indices, runs: indices.map { runs[$0] })
+        }
+        setLooks(of: &groups)
+        return groups
+    }
+
+    /// Adds the file to the names of a series if two files have one of its runs with the same N and seed. Each file
+    /// then gets a group of its own. All arrays have one element per run.
+    private static func addFiles(_ files: [String], to names: inout [SeriesName], of runs: [RunRecord]) {
         let series = names.map { $0.text(without: [Setting.workers.name]) }
         let bySeed = Dictionary(grouping: runs.indices) {
             "\(series[$0]) \(runs[$0].settings.workers) \(runs[$0].settings.seed)"
         }
-        let repeatedAcrossFiles = Set(
-            bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
-        var members: [[Int]] = []
-        var pools: [Pool: Int] = [:]
-        var seeds: [Pool: Set<UInt64>] = [:]
-        for (number, run) in runs.enumerated() {
-            if repeatedAcrossFiles.contains(series[number]) { names[number].file = files[number] }
-            let algorithm = names[number].text(without: [Setting.workers.name])
-            let key = SeriesKey(run, settings[number])
-            let keyFromName = SeriesKey(named: algorithm, workers: run.settings.workers)
-            var pool = Pool(series: key ?? keyFromName, file: names[number].file)
-            while key != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
-            let index = pools[pool] ?? pools.count
-            pools[pool] = index
-            if index == members.count { members.append([]) }
-            members[index].append(number)
+        let inSeveralFiles = bySeed.values.filter { indices in Set(indices.map { files[$0] }).count > 1 }
+        let ambiguous = Set(inSeveralFiles.map { series[$0[0]] })
+        for index in runs.indices where ambiguous.contains(series[index]) { names[index].file = files[index] }
+    }
+
+    /// The key of each run. Runs without an identity are grouped by their names, even if a seed occurs twice.
+    private static func groupKeys(of runs: [RunRecord], _ settings: [RunSettings], _ names: [SeriesName]) -> [GroupKey]
+    {
+        var keys: [GroupKey] = []
+        var seeds: [GroupKey: Set<UInt64>] = [:]
+        for (index, run) in runs.enumerated() {
+            let byIdentity = SeriesKey(run, settings[index])
+            let name = names[index].text(without: [Setting.workers.name])
+            let byName = SeriesKey(named: name, workers: run.settings.workers)
+            var key = GroupKey(series: byIdentity ?? byName, file: names[index].file)
+            if byIdentity != nil {
+                while !seeds[key, default: []].insert(run.settings.seed).inserted { key.repetition += 1 }
+            }
+            keys.append(key)
         }
-        var groups = members.map { numbers in
-            let name = names[numbers[0]]
-            return RunGroup(
-                algorithm: name.text(without: [Setting.workers.name]), name: name, places: numbers,
-                runs: numbers.map { runs[$0] })
-        }
-        setLooks(of: &groups)
-        return groups
+        return keys
     }
 
     /// Assigns the look of each group's curves. Each algorithm has one hue, and its curves differ in shade and dash,
@@ -121,25 +127,26 @@ struct RunGroup {
         let hues = AlgorithmColors.hues(of: groups.map { $0.runs[0].settings.algorithmName })
         let series = Array(groups.indices).grouped { groups[$0].algorithm }
         let seriesHues = series.map { hues[$0[0]] }
-        let seriesLines = CurveLook.all(hues: seriesHues)
-        let lines = CurveLook.all(hues: hues)
-        let counts = groups.map(\.workers).distinct
+        let seriesLooks = CurveLook.all(hues: seriesHues)
+        let usualLooks = CurveLook.all(hues: hues)
+        let workerCounts = groups.map(\.workers).distinct
         let keepsHues = CurveLook.fit(hues)
-        for (number, members) in series.enumerated() {
-            let variants = series.indices.filter { seriesHues[$0] == seriesHues[number] }
+        for (seriesIndex, members) in series.enumerated() {
+            let sameHue = series.indices.filter { seriesHues[$0] == seriesHues[seriesIndex] }
+            let shade = sameHue.firstIndex(of: seriesIndex) ?? 0
             for index in members {
-                let countIndex = counts.firstIndex(of: groups[index].workers) ?? 0
+                let countIndex = workerCounts.firstIndex(of: groups[index].workers) ?? 0
                 groups[index].hue = hues[index]
-                groups[index].seriesLine = seriesLines[number]
+                groups[index].seriesLook = seriesLooks[seriesIndex]
                 // There are 7 colours, 5 dash patterns and 3 shades. Where these are enough, give each worker count its
                 // own dash pattern or its own colour.
-                groups[index].line =
-                    switch (keepsHues, series.count, counts.count) {
-                    case (true, _, 2...5) where variants.count <= 3:
-                        CurveLook(color: hues[index], dash: countIndex, shade: variants.firstIndex(of: number) ?? 0)
-                    case (false, 2...7, ...5): CurveLook(color: number, dash: countIndex)
-                    case (false, ...5, ...7): CurveLook(color: countIndex, dash: number)
-                    default: lines[index]
+                groups[index].ownLook =
+                    switch (keepsHues, series.count, workerCounts.count) {
+                    case (true, _, 2...5) where sameHue.count <= 3:
+                        CurveLook(color: hues[index], dash: countIndex, shade: shade)
+                    case (false, 2...7, ...5): CurveLook(color: seriesIndex, dash: countIndex)
+                    case (false, ...5, ...7): CurveLook(color: countIndex, dash: seriesIndex)
+                    default: usualLooks[index]
                     }
             }
         }
@@ -158,10 +165,10 @@ struct RunGroup {
         return separated
     }
 
-    private init(algorithm: String, name: SeriesName, places: [Int], runs: [RunRecord]) {
-        self.algorithm = algorithm
+    private init(name: SeriesName, runIndices: [Int], runs: [RunRecord]) {
+        algorithm = name.text(without: [Setting.workers.name])
         self.name = name
-        self.places = places
+        self.runIndices = runIndices
         summary = RunSummary(ofAll: runs)
     }
 
@@ -176,34 +183,35 @@ struct RunGroup {
 
     /// Makes a curve in this group's own look. Default for `label`: the group's label.
     func curve(_ points: [Figure.Point], style: Figure.Curve.Style = .line, label: String? = nil) -> Figure.Curve {
-        line.curve(label ?? self.label, points, style: style)
+        ownLook.curve(label ?? self.label, points, style: style)
     }
 
     /// A curve in the colour of the algorithm, for figures that show N on an axis or in panels.
     func seriesCurve(_ points: [Figure.Point], style: Figure.Curve.Style = .line, label: String) -> Figure.Curve {
-        seriesLine.curve(label, points, style: style)
+        seriesLook.curve(label, points, style: style)
     }
 
-    /// The mean of the metric `figure` over the runs, with a point for each evaluation that all runs have. The error
-    /// range is ± one standard error. With `isOfRows`, points that were estimated from a sample of the rows are marked.
-    func curvePoints(_ axis: ProgressAxis, isOfRows: Bool = false, _ figure: (TrainingPoint) -> Double?) -> [Figure
-        .Point]
-    {
-        var points = runs.map(\.evaluations)
+    /// The mean of `metric` over the runs, with a point for each evaluation that all runs have. The error range is
+    /// ± one standard error. With `marksSamples`, points that were estimated from a sample of the rows are marked.
+    func curvePoints(
+        _ axis: ProgressAxis, marksSamples: Bool = false, _ metric: (TrainingPoint) -> Double?
+    ) -> [Figure.Point] {
+        var pointsByRun = runs.map(\.evaluations)
         // Keep only the epochs that all seeds evaluated. The default evaluation schedule depends on measured times, so
         // it can differ between seeds.
         if Set(runs.map(\.epochsPerEvaluation)).count > 1 {
-            let epochs = points.map { Set($0.map(\.epoch)) }
-            points = points.map { $0.filter { point in epochs.allSatisfy { $0.contains(point.epoch) } } }
+            let epochsByRun = pointsByRun.map { Set($0.map(\.epoch)) }
+            func isInAllRuns(_ point: TrainingPoint) -> Bool { epochsByRun.allSatisfy { $0.contains(point.epoch) } }
+            pointsByRun = pointsByRun.map { $0.filter(isInAllRuns) }
         }
-        let count = points.map(\.count).min() ?? 0
+        let count = pointsByRun.map(\.count).min() ?? 0
         return (0..<count).compactMap { index in
-            let places = zip(runs, points).compactMap { axis.value($1[index], of: $0) }
-            let heights = points.compactMap { figure($0[index]) }.filter(\.isFinite)
-            guard places.count == runs.count, heights.count == runs.count else { return nil }
+            let positions = zip(runs, pointsByRun).compactMap { run, points in axis.value(points[index], of: run) }
+            let heights = pointsByRun.compactMap { metric($0[index]) }.filter(\.isFinite)
+            guard positions.count == runs.count, heights.count == runs.count else { return nil }
             let height = Estimate(heights)
-            var point = Figure.Point(Double.mean(of: places), height.mean, error: height.standardError)
-            point.isSampled = isOfRows && zip(runs, points).contains { $0.isSampled($1[index]) }
+            var point = Figure.Point(Double.mean(of: positions), height.mean, error: height.standardError)
+            point.isSampled = marksSamples && zip(runs, pointsByRun).contains { $0.isSampled($1[index]) }
             return point
         }
     }
@@ -214,6 +222,7 @@ struct RunGroup {
     }
 
     /// The mean position on `axis` at which the runs first reached `loss`, and how many did; nil if none did.
+    /// `isBound` says that evaluations were so far apart that the position is only an upper bound.
     func untilLoss(_ loss: Double, _ axis: ProgressAxis) -> (estimate: Estimate, runs: Int, isBound: Bool)? {
         let reached = crossings(of: loss, .loss, axis)
         return Estimate(any: reached.map(\.place)).map { ($0, reached.count, reached.contains(where: \.isBound)) }

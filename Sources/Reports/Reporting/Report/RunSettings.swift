@@ -41,17 +41,18 @@ struct RunSettings {
         given = (run.settings.options ?? [:]).filter { !Self.ignored.contains(Setting($0.key)) }
         algorithmSettings = Set((run.settings.algorithmSettings ?? [:]).keys)
         values = given.merging(run.settings.algorithmSettings ?? [:]) { option, _ in option }
-        note(run)
-        if let exchange = run.exchange { note(exchange) }
+        collect(from: run)
+        if let exchange = run.exchange { collect(from: exchange) }
         values["features"] = "\(run.train.features)" + (run.test.map { " and \($0.features)" } ?? "")
         values["nonzeros"] = "\(run.train.nonzeros)" + (run.test.map { " and \($0.nonzeros)" } ?? "")
-        if run.exchange?.clock != "virtual" || run.exchange?.computeWasMeasured == true {
+        let dependsOnMachine = run.exchange?.clock != "virtual" || run.exchange?.computeWasMeasured == true
+        if dependsOnMachine {
             values["on"] = record.machine?.processor
             values["debug build"] = record.toolchain?.debug == true ? "" : nil
         }
     }
 
-    /// The processor and the kind of build, if they affect the run's times.
+    /// The processor (named as in `on Xeon`) and the kind of build, if they affect the run's times.
     var machine: [String?] { [values["on"], values["debug build"]] }
 
     /// The settings of each run of a record.
@@ -61,10 +62,11 @@ struct RunSettings {
     static func all(of record: StoredRecord) -> [RunSettings] {
         let runs = record.runs
         var all = runs.map { RunSettings($0, in: record.content) }
-        let commands = Dictionary(grouping: runs.indices.filter { runs[$0].settings.options != nil }) {
+        // Group by the algorithm and the given options. Both are dictionaries, so that one array can be the key.
+        let byCommand = Dictionary(grouping: runs.indices.filter { runs[$0].settings.options != nil }) {
             [["": runs[$0].algorithmLabel], all[$0].given]
         }
-        for members in commands.values {
+        for members in byCommand.values {
             for name in differing(members.map { all[$0].values }) {
                 for index in members { all[index].values[name] = all[index].given[name] ?? "default" }
             }
@@ -80,7 +82,8 @@ struct RunSettings {
     /// - Step sizes and epoch counts that the user did not give, if they differ only because other options differ.
     static func distinguishing(_ all: [RunSettings], peers: [[Int]]) -> [String] {
         var names = differing(all.map(\.given)).intersection(differing(all.map(\.values)))
-        for members in peers.map({ $0.map { all[$0] } }) {
+        for indices in peers {
+            let members = indices.map { all[$0] }
             names.formUnion(differing(members.map(\.values)).subtracting(derived))
             for alike in Dictionary(grouping: members, by: \.given).values {
                 names.formUnion(differing(alike.map(\.values)))
@@ -89,8 +92,9 @@ struct RunSettings {
         // The clock is enough to tell a real run from its simulation, so drop the settings that follow from the clock.
         let byClock = Dictionary(grouping: all.map(\.values)) { $0[Setting.clock.name] }
         if byClock["mpi"] != nil && names.contains(Setting.clock.name) {
-            let implied = Set(ModelCheck.ofClocks.filter { $0 != .clock }.map(\.name) + ["on", "tune"])
-            names.subtract(implied.subtracting(byClock.values.flatMap(differing)))
+            let implied = Set(ModelCheck.clockSettings.filter { $0 != .clock }.map(\.name) + ["on", "tune"])
+            let differingOnOneClock = byClock.values.flatMap(differing)
+            names.subtract(implied.subtracting(differingOnOneClock))
         }
         return names.sorted()
     }
@@ -108,13 +112,14 @@ struct RunSettings {
         }
     }
 
+    /// The names whose values are not the same in all dictionaries.
     private static func differing(_ all: [[String: String]]) -> Set<String> {
         Set(all.flatMap(\.keys)).filter { name in all.contains { $0[name] != all[0][name] } }
     }
 
     /// Collects the settings from the record's own fields. These fields take precedence over the record's list of
     /// options, because the records of Swift programs have no such list.
-    private mutating func note(_ record: RunRecord) {
+    private mutating func collect(from record: RunRecord) {
         let settings = record.settings
         set(.stepSize, settings.stepSize)
         set(.batchSize, "\(settings.batchSize)")
@@ -137,7 +142,7 @@ struct RunSettings {
         set(.label, network.label)
     }
 
-    private mutating func note(_ exchange: RunRecord.Exchange) {
+    private mutating func collect(from exchange: RunRecord.Exchange) {
         set(.momentum, number: exchange.momentum)
         set(.nesterov, exchange.nesterov ? "" : nil)
         set(.weightDecay, number: exchange.weightDecay)

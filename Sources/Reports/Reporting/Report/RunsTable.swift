@@ -13,19 +13,21 @@ extension ReportFigures {
     }
 
     /// Whether a study has a target of its own. The page then adds no second target, which would confuse readers.
-    var hasRace: Bool { groups.contains { $0.runs.contains { $0.race?.target != nil } } }
+    var hasStudyTarget: Bool { groups.contains { $0.runs.contains { $0.race?.target != nil } } }
 
     /// A table with one line per group of runs.
     private func runsCells(_ targetLoss: Double?) -> (head: [String], rows: [[String]], note: String) {
-        let target = targetLoss ?? (hasRace ? self.target(of: .loss) : commonLoss)
+        let target = targetLoss ?? (hasStudyTarget ? self.target(of: .loss) : commonLoss)
         let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
-            target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
+            guard let target else { return false }
+            return groups.contains { $0.untilLoss(target, axis) != nil }
         }
         let first = groups[0].runs[0]
         // Leave out the runs' own time to target, because the page adds a column for its own target loss.
         let columns = RunColumn.all(for: first).filter { column in
             column.key != RunColumn.secondsToTarget.key && groups.contains { $0.summary[column] != nil }
         }
+        // Results such as the loss come first.
         let ordered = columns.filter { $0.pooling == .result } + columns.filter { $0.pooling != .result }
         let showsSteps = groups.contains {
             $0.runs[0].isTuned || $0.runs[0].settings.stepSize != first.settings.stepSize
@@ -64,7 +66,7 @@ extension ReportFigures {
             ExperimentTable.Row($0.algorithm, swept: [:], isTuned: $0.runs[0].isTuned, runs: $0.runs)
         }
         let areSynchronous = groups.allSatisfy {
-            $0.runs[0].exchange != nil && $0.summary[.maxStaleness]?.mean ?? 0 == 0
+            $0.runs[0].exchange != nil && ($0.summary[.maxStaleness]?.mean ?? 0) == 0
         }
         let table = ExperimentTable(lines, swept: [], showsExchange: areSynchronous).paperTable
         var head = table.head
@@ -83,15 +85,14 @@ extension ReportFigures {
         let endings = [RunStatus.completed, .targetReached].map(TrainingTables.ending)
         if !groups.allSatisfy({ endings.contains($0.summary.ending) }) { add("ended", \.summary.ending) }
         if groups.contains(where: { $0.runs.count > 1 }) { caption += "± is the standard error over the seeds. " }
-        if groups.contains(where: { ProgressAxis.virtualSeconds.value($0.runs[0].kept, of: $0.runs[0]) != nil }) {
-            caption += "Times are on a modelled network. "
-        }
+        let isModelled = groups.contains { ProgressAxis.virtualSeconds.value($0.runs[0].kept, of: $0.runs[0]) != nil }
+        if isModelled { caption += "Times are on a modelled network. " }
         return PaperTable(head: head, rows: rows, caption: caption + "From \(sources).")
     }
 
     /// The names of the records with runs, for a caption.
     var sources: String {
-        let names = zip(records, StoredRecord.shortNames(of: records)).filter { !$0.0.runs.isEmpty }.map(\.1)
+        let names = zip(records, StoredRecord.shortNames(of: records)).compactMap { $0.runs.isEmpty ? nil : $1 }
         return (names.count > 4 ? names.prefix(3) + ["\(names.count - 3) more"] : names).listed("and")
     }
 

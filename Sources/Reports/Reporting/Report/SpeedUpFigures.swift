@@ -43,6 +43,7 @@ extension ReportFigures {
         var x = Figure.Axis("workers N", .logarithmic)
         if workerCounts.count <= Self.mostWorkerTics { x.tics = workerCounts }
         var y = Figure.Axis(label, .logarithmic)
+        // 0.001, 0.002, 0.005, 0.01 and so on, up to 5,000.
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
 
         let omitsRuns = groups.contains(where: \.isOversubscribed)

@@ -13,6 +13,7 @@ extension ReportFigures {
         tauGroups.flatMap(\.runs).allSatisfy(\.isSimulated) ? "simulated tau (updates)" : "tau (updates)"
     }
 
+    /// The suffix for runs whose workers took turns on the cores.
     static var turnsLabel: String { ", more workers than cores" }
 
     private static func panel(of group: RunGroup) -> String {
@@ -29,24 +30,8 @@ extension ReportFigures {
         // Leaves out synchronous algorithms, whose tau is always 0, unless there are no others.
         let stale = Set(groups.filter { $0.runs.contains { $0.staleness.all.mean > 0 } }.map(\.algorithm))
         var curves: [Figure.Curve] = []
-        var drawn: Set<String> = []
-        for first in groups where drawn.insert(first.algorithm).inserted {
-            if !stale.isEmpty && !stale.contains(first.algorithm) { continue }
-            let series = groups.filter { $0.algorithm == first.algorithm }.sorted { $0.workers < $1.workers }
-            for tookTurns in [false, true] {
-                let points = series.filter { $0.runs[0].workersTookTurns == tookTurns }.compactMap { group in
-                    group.mean(\.staleness.all.mean).map { mean in
-                        let error = mean.standardError ?? group.runs[0].staleness.parts?.total.standardErrorUpdates
-                        return Figure.Point(Double(group.workers), mean.mean, error: error)
-                    }
-                }
-                let unit = series.last?.runs[0].delayLabel ?? ""
-                var curve = first.seriesCurve(
-                    points, label: first.algorithm + unit + (tookTurns ? Self.turnsLabel : ""))
-                curve.dash = curve.dash + (tookTurns ? 1 : 0)
-                curve.hasErrorBars = true
-                if !points.isEmpty { curves.append(curve) }
-            }
+        for series in groups.grouped(by: \.algorithm) where stale.isEmpty || stale.contains(series[0].algorithm) {
+            curves += [false, true].compactMap { Self.meanTauCurve(of: series, tookTurns: $0) }
         }
         let reference = counts.map { Figure.Point(Double($0), Double($0 - 1)) }
         curves.append(Figure.Curve("N - 1", reference, color: Figure.Curve.grey, isDashed: true))
@@ -54,10 +39,9 @@ extension ReportFigures {
         let labelsEachCount = counts.count <= 12
         let mostWorkers = counts.last ?? 0
         let isWide = labelsEachCount && mostWorkers >= 32 * (counts.first ?? 1)
-        var axis =
-            isWide
-            ? Figure.Axis("workers N", .logarithmic)
-            : Figure.Axis("workers N", least: counts.first.map { Double($0) - 0.02 * Double(mostWorkers - $0) })
+        // A linear axis begins 2% of its length before the first count.
+        let leftEnd = counts.first.map { Double($0) - 0.02 * Double(mostWorkers - $0) }
+        var axis = isWide ? Figure.Axis("workers N", .logarithmic) : Figure.Axis("workers N", least: leftEnd)
         axis.tics = labelsEachCount ? counts.map(Double.init) : []
         var figure = Figure(
             "staleness-workers", title: "Mean staleness against the number of workers",
@@ -73,21 +57,40 @@ extension ReportFigures {
         return figure
     }
 
+    /// The mean tau against N for one algorithm; nil without points. Runs whose workers took turns on the cores have a
+    /// curve of their own.
+    private static func meanTauCurve(of series: [RunGroup], tookTurns: Bool) -> Figure.Curve? {
+        let sorted = series.sorted { $0.workers < $1.workers }
+        var points: [Figure.Point] = []
+        for group in sorted where group.runs[0].workersTookTurns == tookTurns {
+            guard let tau = group.mean(\.staleness.all.mean) else { continue }
+            let error = tau.standardError ?? group.runs[0].staleness.parts?.total.standardErrorUpdates
+            points.append(Figure.Point(Double(group.workers), tau.mean, error: error))
+        }
+        if points.isEmpty { return nil }
+        let unit = sorted.last?.runs[0].delayLabel ?? ""
+        var curve = series[0].seriesCurve(points, label: series[0].algorithm + unit + (tookTurns ? turnsLabel : ""))
+        if tookTurns { curve.dash += 1 }
+        curve.hasErrorBars = true
+        return curve
+    }
+
     /// The share of updates whose staleness exceeds each tau, with a panel for each N.
     var stalenessTail: Figure {
         let groups = tauGroups
         let algorithms = groups.map(\.algorithm)
-        let curves = groups.map { group in
+        func order(_ group: RunGroup) -> (Int, Int) { (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0) }
+        let curves = groups.sorted { order($0) < order($1) }.map { group in
             let label = group.algorithm + group.runs[0].delayLabel
             var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: label)
             curve.panel = Self.panel(of: group)
-            return (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0, curve)
+            return curve
         }
         var figure = Figure(
             "staleness-tail", title: "Updates with a staleness above tau",
             caption: "The share of updates whose gradient missed more than tau updates by others, over all seeds.",
             x: .init(tauLabel, .logarithmicFromZero), y: .init("share of updates above tau", .logarithmic),
-            .curves(curves.sorted { ($0.0, $0.1) < ($1.0, $1.1) }.map(\.2).filter { !$0.points.isEmpty }))
+            .curves(curves.filter { !$0.points.isEmpty }))
         figure.table = table { $0.all.histogram.filter { $0.count == 2 }.map { [$0[0], $0[1]] } }
         return figure
     }
@@ -114,8 +117,8 @@ extension ReportFigures {
             workers.count > 1
             ? workers.flatMap { count in groups.filter { $0.workers == count }.compactMap(Self.distributionInPanel) }
             : groups.compactMap(Self.distribution)
-        let common = workers.count == 1 ? groups[0].knownWorkers : nil
-        var marks = common.map { [Figure.Mark(Double($0 - 1), "N - 1 = \($0 - 1)")] } ?? []
+        let commonWorkers = workers.count == 1 ? groups[0].knownWorkers : nil
+        var marks = commonWorkers.map { [Figure.Mark(Double($0 - 1), "N - 1 = \($0 - 1)")] } ?? []
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
         }
@@ -140,50 +143,49 @@ extension ReportFigures {
     /// The distribution of tau / (N - 1), which shows many N in one panel.
     var scaledStaleness: Figure { scaled("staleness-scaled", "tau", of: \.all) }
 
-    /// The same for the overlap. Empty unless some workers have no lock.
+    /// The same for `StalenessSummary.overlap`. Empty unless some workers have no lock.
     var scaledOverlap: Figure { scaled("overlap", "overlap", of: \.overlap) }
 
-    /// A panel for each algorithm, with the distribution function of `count` / (N - 1) for each N. `count` names the
-    /// quantity, and `part` selects its histogram.
-    private func scaled(_ name: String, _ count: String, of part: (StalenessSummary) -> StalenessSummary.Distribution?)
-        -> Figure
-    {
-        let drawn = tauGroups.map { (group: $0, counts: $0.runs.compactMap { part($0.staleness) }) }
-            .filter { $0.group.workers > 1 && $0.counts.contains { $0.max > 0 } }
+    /// A panel for each algorithm, with the distribution function of `quantity` / (N - 1) for each N. `histogram`
+    /// selects the quantity's histogram.
+    private func scaled(
+        _ name: String, _ quantity: String, of histogram: (StalenessSummary) -> StalenessSummary.Distribution?
+    ) -> Figure {
+        let drawn = tauGroups.map { group in (group: group, seeds: group.runs.compactMap { histogram($0.staleness) }) }
+            .filter { $0.group.workers > 1 && $0.seeds.contains { $0.max > 0 } }
         let workers = Set(drawn.map(\.group.workers)).sorted()
-        func percentile(_ share: Double, _ counts: [StalenessSummary.Distribution]) -> UInt64 {
-            StalenessTable.percentiles([share], of: counts.map { $0.histogram.filter { $0.count == 2 } })[0]
+        func percentile(_ share: Double, _ seeds: [StalenessSummary.Distribution]) -> UInt64 {
+            StalenessTable.percentiles([share], of: seeds.map { $0.histogram.filter { $0.count == 2 } })[0]
         }
-        // A few interrupted updates must not squeeze all others against the left end.
-        let end = drawn.reduce(2.0) {
-            max($0, min(8, Double(percentile(0.99, $1.counts)) / Double($1.group.workers - 1)))
-        }
-        var table = CSVRow.text(["algorithm", "workers", count, "scaled", "shareAtMost", "p99", "max"])
+        // The axis ends at the highest 99th percentile, clamped to 2...8, so that a few interrupted updates cannot
+        // squeeze all others against the left end.
+        let scaledP99s = drawn.map { Double(percentile(0.99, $0.seeds)) / Double($0.group.workers - 1) }
+        let axisEnd = max(2, min(8, scaledP99s.max() ?? 0))
+        var table = CSVRow.text(["algorithm", "workers", quantity, "scaled", "shareAtMost", "p99", "max"])
         var curves: [Figure.Curve] = []
-        for (group, counts) in drawn.grouped(by: \.group.algorithm).flatMap({
-            $0.sorted { $0.group.workers < $1.group.workers }
-        }) {
+        let ordered = drawn.grouped(by: \.group.algorithm).flatMap { $0.sorted { $0.group.workers < $1.group.workers } }
+        for (group, seeds) in ordered {
             let others = Double(group.workers - 1)
-            let all = Self.distribution(counts)
-            let tail: [any CSVValue] = [percentile(0.99, counts), percentile(1, counts)]
-            for point in all {
-                table += CSVRow.text(
-                    [group.algorithm, group.workers, UInt64(min(point.x, 0x1p63)), point.x / others, point.y] + tail)
+            let unscaled = Self.distribution(seeds)
+            let p99AndMax: [any CSVValue] = [percentile(0.99, seeds), percentile(1, seeds)]
+            for point in unscaled {
+                let value = UInt64(min(point.x, 0x1p63))  // The cap prevents an overflow.
+                table += CSVRow.text([group.algorithm, group.workers, value, point.x / others, point.y] + p99AndMax)
             }
-            let points = all.map { Figure.Point($0.x / others, $0.y) }.filter { $0.x <= end }
-            let place = workers.firstIndex(of: group.workers) ?? 0
-            let look = CurveLook(color: Figure.Curve.color(ofSeries: place), dash: place % 5)
+            let points = unscaled.map { Figure.Point($0.x / others, $0.y) }.filter { $0.x <= axisEnd }
+            let countIndex = workers.firstIndex(of: group.workers) ?? 0
+            let look = CurveLook(color: Figure.Curve.color(ofSeries: countIndex), dash: countIndex % 5)
             var curve = look.curve(
-                "N = \(group.workers)", points + [Figure.Point(end, points.last?.y ?? 0)], style: .steps)
+                "N = \(group.workers)", points + [Figure.Point(axisEnd, points.last?.y ?? 0)], style: .steps)
             curve.panel = group.algorithm + group.runs[0].delayLabel
             curves.append(curve)
         }
         let simulated = drawn.allSatisfy { $0.group.runs.allSatisfy(\.isSimulated) } ? "simulated " : ""
         var figure = Figure(
-            name, title: "Distribution of \(count) / (N - 1)",
+            name, title: "Distribution of \(quantity) / (N - 1)",
             caption:
                 "The share of updates up to each value, over all seeds. If N workers update in turn, all have the value 1.",
-            x: .init("\(simulated)\(count) / (N - 1)", least: 0), y: .init("cumulative share", least: 0),
+            x: .init("\(simulated)\(quantity) / (N - 1)", least: 0), y: .init("cumulative share", least: 0),
             .curves(curves))
         figure.table = table
         figure.panelColumns = figure.panels.count > 1 ? 2 : nil
@@ -256,12 +258,12 @@ extension ReportFigures {
         return matrices.enumerated().map { index, run in
             let (label, staleness) = run
             let rows = (staleness.delayedBy ?? []).map { $0.map { Double($0) } }
-            let count = Double(staleness.all.count)
-            let covered = staleness.delayedByShare
+            let evenShare = Double(staleness.all.count) / Double(rows.count)
             let means = rows.enumerated().map { rank, row in
-                let workerUpdates =
-                    staleness.perWorker.indices.contains(rank) ? Double(staleness.perWorker[rank].count) : nil
-                let updates = (workerUpdates ?? count / Double(rows.count)) * covered
+                let hasOwnCount = staleness.perWorker.indices.contains(rank)
+                let workerUpdates = hasOwnCount ? Double(staleness.perWorker[rank].count) : evenShare
+                // The matrix covers only a share of the recorded updates.
+                let updates = workerUpdates * staleness.delayedByShare
                 return row.map { updates > 0 ? $0 / updates : 0 }
             }
             func figure(_ rows: [[Double]]) -> Figure {
@@ -280,7 +282,7 @@ extension ReportFigures {
 
     // MARK: Distribution functions
 
-    /// The cumulative number of updates at each value, over all `distributions`.
+    /// The cumulative number of updates at each value, over all `distributions`. A histogram has pairs [value, count].
     private static func sums(
         of distributions: [StalenessSummary.Distribution]
     ) -> [(value: Double, upTo: Double)] {
@@ -299,12 +301,13 @@ extension ReportFigures {
     private static func distribution(_ distributions: [StalenessSummary.Distribution]) -> [Figure.Point] {
         let sums = sums(of: distributions)
         guard let total = sums.last?.upTo, total > 0 else { return [] }
-        var shown = -1.0
+        let smallestStep = 0.002
+        var lastShare = -Double.infinity
         var points = [Figure.Point(0, sums[0].value == 0 ? sums[0].upTo / total : 0)]
         // The point with the largest value is always included.
-        for (value, upTo) in sums where upTo / total - shown >= 0.002 || upTo == total {
-            shown = upTo / total
-            if value > 0 { points.append(Figure.Point(value, shown)) }
+        for (value, upTo) in sums where upTo / total - lastShare >= smallestStep || upTo == total {
+            lastShare = upTo / total
+            if value > 0 { points.append(Figure.Point(value, lastShare)) }
         }
         return points
     }
@@ -317,7 +320,8 @@ extension ReportFigures {
         // Steps below 1 percent are merged, because they are too small to see. The last step ends at the largest value.
         for (value, upTo) in sums.dropLast() {
             let share = (last.upTo - upTo) / last.upTo
-            if points.last.map({ share < 0.99 * $0.y }) ?? true { points.append(Figure.Point(value, share)) }
+            let isVisible = points.isEmpty || share < 0.99 * points[points.count - 1].y
+            if isVisible { points.append(Figure.Point(value, share)) }
         }
         return points + [Figure.Point(last.value, points[points.count - 1].y)]
     }

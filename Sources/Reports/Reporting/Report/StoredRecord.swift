@@ -12,7 +12,7 @@ package struct StoredRecord: Decodable, Sendable {
         let p999Seconds, maximumSeconds: Double?
     }
 
-    /// One line of a benchmark's table.
+    /// One line of a benchmark's table. Each kind of benchmark writes only some keys: see `records.schema.json`.
     package struct BenchRow: Decodable, Sendable {
         /// The name of the collective. A row without it has `codec` or `mailbox`.
         let algorithm: String?
@@ -32,12 +32,15 @@ package struct StoredRecord: Decodable, Sendable {
         let decodeBytesPerSecond: Double?
         let encodedBytes: Double?
         let relativeSquaredError: Double?
+        /// The codec as the user named it. `codec` has its full name, which may change with the size.
         let givenCodec: String?
         let resultRelativeSquaredError: Double?
         let breakEvenBytesPerSecond: Double?
+        /// The compression ratio.
         let ratio: Double?
-        let rho: Double?
-        let secondsToTenth: Double?
+        /// The factor by which a round of gossip shrinks the workers' disagreement, and the time to shrink it tenfold.
+        let rho, secondsToTenth: Double?
+        /// The times until the slowest rank has finished.
         let doneSeconds: Times?
         let bitsPerSecond: Double?
         let isWithinErrorLimit, isUnbiased: Bool?
@@ -51,7 +54,7 @@ package struct StoredRecord: Decodable, Sendable {
         var time: Double? { (doneSeconds ?? seconds)?.p50Seconds }
     }
 
-    /// One message of a simulation, in seconds.
+    /// One message of a simulation. It is posted `at` a time in seconds, and travels from `start` to `end`.
     package struct Event: Decodable, Sendable {
         let from: Int
         let to: Int
@@ -61,7 +64,7 @@ package struct StoredRecord: Decodable, Sendable {
         let end: Double
     }
 
-    /// The keys at the top level, without those of a single run. Each verb writes only some of them.
+    /// The keys at the top level, without those of a single run. Each subcommand writes only some of them.
     struct Content: Decodable {
         let version: String?
         let commandLine: [String]?
@@ -126,11 +129,13 @@ package struct StoredRecord: Decodable, Sendable {
             throw Unusable(found: "schema \(schema)", expected: "schema \(Self.schema)")
         }
         content = try Content(from: decoder)
+        // The record of a single run has that run's keys at the top level.
         runs = try content.runs ?? (container.contains(.settings) ? [RunRecord(from: decoder)] : [])
-        guard !runs.isEmpty || !(content.rows ?? []).isEmpty || content.events != nil || content.latency != nil else {
+        let hasRows = !(content.rows ?? []).isEmpty
+        guard !runs.isEmpty || hasRows || content.events != nil || content.latency != nil else {
             throw Unusable(found: "a record without runs, rows or events")
         }
-        guard content.latency?.isValid != false else {
+        if let latency = content.latency, !latency.isValid {
             throw Unusable(found: "an impossible matrix \"latency.seconds\"", expected: "a time for each pair of CPUs")
         }
         benchTimes = try? BenchTimes(from: decoder)

@@ -19,8 +19,9 @@ extension ReportFigures {
 
     /// The answer of `relaxed staleness`, and what its words mean; empty for other records.
     var stalenessFindings: String {
-        let onWorkers = verb == "staleness" ? TauTable(studiedConfigs).onUnusualWorkers : []
-        let sentences = onWorkers + records.map { StalenessFindings($0.runs) }.flatMap { $0.answer + $0.explanations }
+        let onUnusualWorkers = verb == "staleness" ? TauTable(studiedConfigs).onUnusualWorkers : []
+        let findings = records.map { StalenessFindings($0.runs) }
+        let sentences = onUnusualWorkers + findings.flatMap { $0.answer + $0.explanations }
         let items = sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined()
         return sentences.isEmpty ? "" : "<ul class=\"findings\">\(items)</ul>\n" + Self.wordsOfStudy
     }

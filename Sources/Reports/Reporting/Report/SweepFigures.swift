@@ -81,19 +81,19 @@ extension ReportFigures {
     /// The groups by increasing swept values, without interrupted runs, whose results are not final.
     private var finished: [RunGroup] {
         groups.compactMap { $0.filter { $0.status != .interrupted } }.series(without: Set(swept.map(\.name)))
-            .flatMap { series in
-                series.groups.map { group in (place: swept.map { $0.index(of: group) ?? -1 }, group: group) }
-                    .sorted { $0.place.lexicographicallyPrecedes($1.place) }.map(\.group)
-            }
+            .flatMap { series in series.groups.sorted { position(of: $0).lexicographicallyPrecedes(position(of: $1)) } }
     }
+
+    /// The index of the group's value of each swept setting; -1 if the group does not have that setting.
+    private func position(of group: RunGroup) -> [Int] { swept.map { $0.index(of: group) ?? -1 } }
 
     private func figure(_ result: SweepResult, by setting: SweptSetting) -> Figure {
         let (x, positions) = setting.axis
         let label = result.name == "updates-per-second" ? result.label + batchSizes : result.label
         var table = CSVRow.text(["series", setting.name] + SweepResult.columns)
-        let series = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])
-        let looks = CurveLook.all(hues: series.map { $0.groups[0].hue })
-        let curves = zip(series, looks).map { series, look in
+        let allSeries = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])
+        let looks = CurveLook.all(hues: allSeries.map { $0.groups[0].hue })
+        let curves = zip(allSeries, looks).map { series, look in
             let placed = series.groups.compactMap { group in
                 setting.index(of: group).map { (index: $0, group: group) }
             }
@@ -111,9 +111,10 @@ extension ReportFigures {
             return curve
         }
         let heights = curves.flatMap(\.points).flatMap { [$0.y, $0.high ?? $0.y] }
-        // Cap the axis, because a run that nearly diverged would flatten all other curves.
-        let ceiling = result.ceiling(for: series.flatMap(\.groups)).flatMap { $0 > heights.min() ?? 0 ? $0 : nil }
-        let shown = heights.map { min($0, ceiling ?? .infinity) }
+        // Cap the axis at the value before training, because a run that nearly diverged would flatten all other curves.
+        let initial = result.ceiling(for: allSeries.flatMap(\.groups)) ?? .infinity
+        let ceiling = initial > (heights.min() ?? 0) ? initial : .infinity
+        let shown = heights.map { min($0, ceiling) }
         var y = Figure.Axis(label, result.canSpanDecades ? .fitting(shown) : .linear)
         let hasDiverged = curves.contains { !$0.divergedAt.isEmpty }
         if hasDiverged || shown != heights, let low = shown.min(), let high = shown.max(), low < high {

@@ -30,16 +30,7 @@ struct SweptSetting {
             let sorted = zip(parsed, values).sorted { $0 < $1 }
             numbers = sorted.map(\.0)
             self.values = sorted.map(\.1)
-            let isUnit = prefix.isEmpty && suffix.hasPrefix(" ")
-            let detail =
-                if isUnit {
-                    " (\(suffix.dropFirst()))"
-                } else if (prefix + suffix).isEmpty {
-                    ""
-                } else {
-                    " \(prefix)x\(suffix)"
-                }
-            label = Self.labels[name + (prefix + suffix == "" ? "" : " " + prefix + suffix)] ?? name + detail
+            label = Self.axisLabel(of: name, prefix: prefix, suffix: suffix)
         } else {
             numbers = nil
             self.values = values
@@ -48,18 +39,26 @@ struct SweptSetting {
         indices = Dictionary(uniqueKeysWithValues: zip(self.values, self.values.indices))
     }
 
+    /// The label for values that have a number between `prefix` and `suffix`, such as `latency (s)` or `law uniform:x`.
+    private static func axisLabel(of name: String, prefix: String, suffix: String) -> String {
+        if prefix.isEmpty && suffix.isEmpty { return labels[name] ?? name }
+        if let known = labels["\(name) \(prefix)\(suffix)"] { return known }
+        let isUnit = prefix.isEmpty && suffix.hasPrefix(" ")
+        return isUnit ? "\(name) (\(suffix.dropFirst()))" : "\(name) \(prefix)x\(suffix)"
+    }
+
     /// The swept settings of these groups: N first, then the others by name.
     static func all(in groups: [RunGroup]) -> [SweptSetting] {
         let keys = groups.reduce(into: Set<String>()) { $0.formUnion($1.name.differingKeys) }
-        return keys.sorted { ($0 == Setting.workers.name ? "" : $0) < ($1 == Setting.workers.name ? "" : $1) }
-            .compactMap { key in
-                // A setting counts as swept only if it varies within one algorithm.
-                let isSwept = groups.series(without: [key]).contains {
-                    $0.groups.count { $0.name.values[key] != nil } > 1
-                }
-                let values = groups.compactMap { $0.name.values[key] }.distinct
-                return isSwept && values.count > 1 ? SweptSetting(key, values: values) : nil
+        func sortKey(_ key: String) -> String { key == Setting.workers.name ? "" : key }
+        return keys.sorted { sortKey($0) < sortKey($1) }.compactMap { key in
+            // A setting counts as swept only if it varies within one algorithm.
+            let isSwept = groups.series(without: [key]).contains { series in
+                series.groups.count { $0.name.values[key] != nil } > 1
             }
+            let values = groups.compactMap { $0.name.values[key] }.distinct
+            return isSwept && values.count > 1 ? SweptSetting(key, values: values) : nil
+        }
     }
 
     /// The index in `values` of the group's value; nil if the group does not have this setting.
@@ -72,16 +71,18 @@ struct SweptSetting {
     var axis: (axis: Figure.Axis, positions: [Double]) {
         var axis = Figure.Axis(label)
         var positions = values.indices.map(Double.init)
-        if let numbers, let least = numbers.first(where: { $0 > 0 }), let most = numbers.last {
-            if most < 8 * least || numbers[0] < 0 {
+        if let numbers, let leastPositive = numbers.first(where: { $0 > 0 }), let most = numbers.last {
+            let suitsLinearScale = most < 8 * leastPositive || numbers[0] < 0
+            if suitsLinearScale {
                 positions = numbers
-            } else if numbers[0] > 0 || least >= 1 {
+            } else if numbers[0] > 0 || leastPositive >= 1 {
                 axis = Figure.Axis(label, numbers[0] > 0 ? .logarithmic : .logarithmicFromZero)
                 positions = numbers
             }
             // Values such as 0, 1e-6 and 1e-3 suit neither a linear nor a logarithmic scale, so they are spaced evenly.
         }
-        if values.count <= 12 || positions != numbers {
+        let isToScale = positions == numbers
+        if values.count <= 12 || !isToScale {
             axis.tics = positions
             axis.ticNames = ticNames
         }
@@ -93,7 +94,7 @@ struct SweptSetting {
         func common(_ texts: [[Character]]) -> [Character] {
             texts.reduce(texts[0]) { shared, text in zip(shared, text).prefix { $0 == $1 }.map(\.0) }
         }
-        // Cut the common prefix back to a separator, so that shared leading digits stay with the numbers.
+        // Cut the common prefix and suffix back to a separator, so that shared digits stay with the numbers.
         let prefix = common(values.map(Array.init)).reversed().drop { !":=*".contains($0) }.reversed()
         let suffix = common(values.map { Array($0.dropFirst(prefix.count).reversed()) }).reversed()
         return (String(prefix), String(suffix.drop { !" :,/*%".contains($0) }))

@@ -3,37 +3,23 @@
 import Measurement
 
 extension ReportFigures {
+    /// Whether the runs have test rows.
     var hasTest: Bool { groups.first?.runs.first?.test != nil }
 
     /// A measure against an axis, such as `accuracy-epochs`.
     func figure(_ measure: ProgressMeasure, against axis: ProgressAxis) -> Figure {
         let target = target(of: measure)
-        var curves = groups.map { $0.curve($0.curvePoints(axis, isOfRows: true, measure.value)) }
+        var curves = groups.map { $0.curve($0.curvePoints(axis, marksSamples: true, measure.value)) }
         let label = measure.label(hasTest: hasTest)
         // Fit the axes to the stable runs, because runs that blew up would flatten all other curves.
-        let stable = zip(groups, curves).filter { !$0.0.runs.contains(where: \.blewUp) }.map(\.1)
+        let stable = zip(groups, curves).filter { group, _ in !group.runs.contains(where: \.blewUp) }.map(\.1)
         let hasBlownUp = stable.count < curves.count && stable.contains { !$0.points.isEmpty }
-        let points = (hasBlownUp ? stable : curves).flatMap(\.points)
-        let scale = measure.falls ? Figure.Axis.Scale.fitting(points.map(\.y)) : .linear
-        var y = Figure.Axis(label, scale)
-        var note = ""
-        if hasBlownUp, measure.falls, let top = points.map({ $0.high ?? $0.y }).max(), top > 0 {
-            y.most = (scale == .linear ? 1.2 : 10) * top
-            note = " Curves that diverge leave the plot."
-        } else if hasBlownUp, !measure.falls, let bottom = points.map({ $0.low ?? $0.y }).min() {
-            y = Figure.Axis(label, least: bottom - 0.05)
-            note = " Curves that diverge can leave the plot."
-        } else if measure == .loss, scale == .linear, let usual = Self.usualTop(of: curves) {
-            y.most = usual
-            note = " Spikes leave the plot."
-        } else if scale == .linear, let end = Self.end(of: curves, sign: measure.falls ? 1 : -1) {
-            if measure.falls { y.most = end } else { y = Figure.Axis(label, least: end) }
-            note = " The initial value is outside the plot."
-        }
+        let (y, note) = Self.verticalAxis(label, of: measure, curves: curves, stable: hasBlownUp ? stable : nil)
         // Use a logarithmic horizontal axis if the curves differ tenfold in length. A linear axis would squeeze the
-        // shortest curves against its left end.
+        // shortest curves against its left end. The logarithmic one lacks x = 0, so two points are too few for it.
         let ends = (hasBlownUp ? stable : curves).compactMap(\.points.last?.x).filter { $0 > 0 }
-        let isWide = (ends.max() ?? 0) >= 10 * (ends.min() ?? 1) && curves.allSatisfy { $0.points.count != 2 }
+        let differTenfold = (ends.max() ?? 0) >= 10 * (ends.min() ?? 1)
+        let isWide = differTenfold && curves.allSatisfy { $0.points.count != 2 }
         let unit = axis.names.label + (axis == .iterations ? batchSizes : "")
         for (index, group) in groups.enumerated() {
             let places = target.map { group.crossings(of: $0, measure, axis).map(\.place) } ?? []
@@ -44,8 +30,34 @@ extension ReportFigures {
             caption: "The \(label) at each evaluation" + seedsNote + note + sampleNote,
             x: isWide ? .init(unit, .logarithmic) : .init(unit, least: 0), y: y, .curves(curves)
         )
-        figure.target = scale == .linear || target ?? 0 > 0 ? target : nil
+        if let target, y.scale == .linear || target > 0 { figure.target = target }
         return figure
+    }
+
+    /// The vertical axis, and a sentence for the caption on what it cuts off. If some runs blew up, `stable` has the
+    /// curves of the others.
+    private static func verticalAxis(
+        _ label: String, of measure: ProgressMeasure, curves: [Figure.Curve], stable: [Figure.Curve]?
+    ) -> (axis: Figure.Axis, note: String) {
+        let points = (stable ?? curves).flatMap(\.points)
+        let scale = measure.falls ? Figure.Axis.Scale.fitting(points.map(\.y)) : .linear
+        var y = Figure.Axis(label, scale)
+        if stable != nil, measure.falls, let top = points.map({ $0.high ?? $0.y }).max(), top > 0 {
+            y.most = (scale == .linear ? 1.2 : 10) * top
+            return (y, " Curves that diverge leave the plot.")
+        }
+        if stable != nil, !measure.falls, let bottom = points.map({ $0.low ?? $0.y }).min() {
+            return (Figure.Axis(label, least: bottom - 0.05), " Curves that diverge can leave the plot.")
+        }
+        if measure == .loss, scale == .linear, let top = topWithoutSpikes(of: curves) {
+            y.most = top
+            return (y, " Spikes leave the plot.")
+        }
+        if scale == .linear, let end = endWithoutInitialValue(of: curves, sign: measure.falls ? 1 : -1) {
+            if measure.falls { y.most = end } else { y = Figure.Axis(label, least: end) }
+            return (y, " The initial value is outside the plot.")
+        }
+        return (y, "")
     }
 
     /// The target value of a measure. If runs have different targets, this is the easiest one, because each run stops
@@ -60,14 +72,15 @@ extension ReportFigures {
 
     /// The top of a vertical axis that cuts off spikes; nil if there are none. A spike is more than twice as high as
     /// the first and last values of all curves.
-    private static func usualTop(of curves: [Figure.Curve]) -> Double? {
+    private static func topWithoutSpikes(of curves: [Figure.Curve]) -> Double? {
         let ends = curves.flatMap { [$0.points.first, $0.points.last] }.compactMap { $0.map { $0.high ?? $0.y } }
         guard let top = ends.max(), top > 0, curves.flatMap(\.points).contains(where: { $0.y > 2 * top }) else {
             return nil
         }
         // Do not cut if that would hide more than a tenth of a curve's points.
-        let hidden = curves.map { curve in curve.points.count { $0.y > 1.2 * top } }
-        return zip(hidden, curves).contains { $0 > max(1, $1.points.count / 10) } ? nil : 1.2 * top
+        let cut = 1.2 * top
+        let hidesMuch = curves.contains { curve in curve.points.count { $0.y > cut } > max(1, curve.points.count / 10) }
+        return hidesMuch ? nil : cut
     }
 
     /// A suffix for the label of an axis that counts updates. It warns if the runs have different batch sizes, and is
@@ -82,15 +95,16 @@ extension ReportFigures {
     ///
     /// The initial value can squeeze the differences between curves into a thin strip. It is cut off only if that hides
     /// at most the first tenth of any curve. All later points and their bands stay inside the frame.
-    private static func end(of curves: [Figure.Curve], sign: Double) -> Double? {
+    private static func endWithoutInitialValue(of curves: [Figure.Curve], sign: Double) -> Double? {
         let drawn = curves.map(\.points).filter { $0.count > 1 }
         let trained = drawn.flatMap { $0.dropFirst() }.flatMap { [sign * ($0.low ?? $0.y), sign * ($0.high ?? $0.y)] }
         let hidesLittle = drawn.allSatisfy { 10 * $0[1].x <= $0[$0.count - 1].x }
-        guard drawn.count > 1, hidesLittle,
-            let low = trained.min(), let high = trained.max(), high - low > 1e-4 * abs(high),
-            drawn.contains(where: { sign * $0[0].y > 2 * high - low })
-        else { return nil }
-        return sign * (high + 0.2 * (high - low))
+        guard drawn.count > 1, hidesLittle, let low = trained.min(), let high = trained.max() else { return nil }
+        let spread = high - low
+        // Cut if an initial value is more than one spread beyond the later values, which must not all be alike.
+        let startsFarOut = drawn.contains { sign * $0[0].y > 2 * high - low }
+        guard startsFarOut, spread > 1e-4 * abs(high) else { return nil }
+        return sign * (high + 0.2 * spread)
     }
 
     /// The figure of the consensus distance: how far the workers' models are apart.
@@ -138,5 +152,5 @@ extension ReportFigures {
 
 extension RunRecord {
     /// Whether the run diverged, or ended with a hundred times its initial loss.
-    fileprivate var blewUp: Bool { status == .diverged || points.last?.loss ?? 0 > 100 * (points.first?.loss ?? 0) }
+    fileprivate var blewUp: Bool { status == .diverged || (points.last?.loss ?? 0) > 100 * (points.first?.loss ?? 0) }
 }

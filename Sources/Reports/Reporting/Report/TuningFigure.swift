@@ -4,7 +4,7 @@ internal import Measurement
 internal import Platform
 
 extension ReportFigures {
-    /// The loss of each contestant against its step size, with a curve for each schedule. Empty if none was tuned.
+    /// The loss of each group's trials against its step size, with a curve for each schedule. Empty if none was tuned.
     var tuning: Figure {
         let tuned = groups.compactMap { group in group.runs[0].tuning.map { (group: group, search: $0) } }
         let showsWorkers = Set(tuned.map(\.group.workers)).count > 1
@@ -13,10 +13,11 @@ extension ReportFigures {
         }
         let curves = zip(searches, CurveLook.all(hues: searches.map(\.group.hue))).map { search, look in
             let (group, trials) = search
-            let form = trials[0].schedule.map { $0 == "auto" ? ", constant" : ", " + $0.replacing("auto*", with: "") }
+            // In the name of a schedule, `auto` stands for the initial step size.
+            let schedule = trials[0].schedule.map { $0 == "auto" ? "constant" : $0.replacing("auto*", with: "") }
             var curve = look.curve(
                 group.name.text(without: [Setting.stepSize.name, Setting.workers.name])
-                    + (showsWorkers ? ", N = \(group.workers)" : "") + (form ?? ""),
+                    + (showsWorkers ? ", N = \(group.workers)" : "") + (schedule.map { ", \($0)" } ?? ""),
                 trials.compactMap { trial in trial.objective.map { Figure.Point(trial.stepSize, $0) } })
             curve.divergedAt = trials.filter { $0.objective == nil }.map(\.stepSize)
             return curve
@@ -26,9 +27,9 @@ extension ReportFigures {
         var y = Figure.Axis("final " + loss)
         let sizes = tuned.flatMap(\.search.trials).map(\.stepSize).filter { $0.isNormal && $0 > 0 }
         // The labels are powers of two, about eight of them.
-        if let least = sizes.min()?.exponent, let most = sizes.max()?.nextDown.exponent {
-            let gap = (most - least) / 8 + 1
-            x.tics = stride(from: least, through: most + gap, by: gap).map {
+        if let leastExponent = sizes.min()?.exponent, let mostExponent = sizes.max()?.nextDown.exponent {
+            let gap = (mostExponent - leastExponent) / 8 + 1
+            x.tics = stride(from: leastExponent, through: mostExponent + gap, by: gap).map {
                 Double(sign: .plus, exponent: $0, significand: 1)
             }
             x.ticNames = x.tics.map { Quantity.shortest($0, digits: 2) }
@@ -38,10 +39,12 @@ extension ReportFigures {
         if let low = minima.min(), let worst = minima.max(), let top = curves.flatMap(\.points).map(\.y).max(),
             low < top
         {
-            y.most = Figure.top(of: y, from: low, to: min(top, worst + abs(worst) / 2 + (worst - low)), curves: curves)
+            // Above the worst minimum, leave room for half its size and for the spread of the minima.
+            let cap = worst + abs(worst) / 2 + (worst - low)
+            y.most = Figure.top(of: y, from: low, to: min(top, cap), curves: curves)
         }
         return Figure(
-            "tuning", title: loss.prefix(1).uppercased() + loss.dropFirst() + " against the step size",
+            "tuning", title: loss.asTitle + " against the step size",
             caption: "The trials with the first seed. The table has the step sizes that were chosen.", x: x, y: y,
             .curves(curves))
     }

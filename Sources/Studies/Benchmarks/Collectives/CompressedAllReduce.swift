@@ -48,7 +48,8 @@ final class CompressedAllReduce: TimedCollective {
         try unsafe communicator.broadcast(spare)
         // Skip the comparison on a dedicated server. The server keeps the mean as it was before being compressed for
         // the workers, so its vector differs from theirs.
-        if communicator.rank == average.workers { return CollectiveCheck(wrong: 0) }
+        let isServer = communicator.rank == average.workers
+        if isServer { return CollectiveCheck(wrong: 0) }
         let wrong = (0..<vector.count).count { i in unsafe !vector[i].isFinite || vector[i] != spare[i] }
         return CollectiveCheck(wrong: wrong, relativeSquaredError: error)
     }

@@ -29,7 +29,10 @@ extension Contest {
 
 extension CollectiveRow {
     /// The row as a contestant; nil if it does not compete.
-    package var entry: Contest.Entry? { algorithm.codec == nil || isWithinErrorLimit == true ? timing : nil }
+    package var entry: Contest.Entry? {
+        let isAccurateEnough = algorithm.codec == nil || isWithinErrorLimit == true
+        return isAccurateEnough ? timing : nil
+    }
 
     /// The row's time to reduce the workers' disagreement tenfold, whatever the codec's error.
     package var timing: Contest.Entry? {

@@ -12,8 +12,8 @@ import SwitchModel
     private let workers: Int
     private let hierarchy: Hierarchy?
     private let communicator: Communicator
-    private let whole: Vector
-    /// As long as the vector; `pairs` copies what it receives into it. Empty on modelled clocks, where copies take no
+    private let storage: Vector
+    /// As long as the vector; `.pairs` copies what it receives into it. Empty on modelled clocks, where copies take no
     /// time.
     private let spare: Vector
 
@@ -22,11 +22,11 @@ import SwitchModel
         workers = sweep.workers
         hierarchy = sweep.hierarchy
         self.communicator = communicator
-        whole = vector
+        storage = vector
         self.spare = spare
     }
 
-    private var vector: FloatVector { unsafe whole.floats }
+    private var vector: FloatVector { unsafe storage.floats }
 
     func prepare(iteration: Int) {
         unsafe vector.update(repeating: Float((communicator.rank + 1) * (1 + (iteration & 7))))
@@ -36,7 +36,7 @@ import SwitchModel
         switch collective {
         case .allReduce(let algorithm): try unsafe SumCollective.flat(algorithm).sum(vector, over: communicator)
         case .hierarchical: try unsafe SumCollective.hierarchical(hierarchy!).sum(vector, over: communicator)
-        case .own(let own): try own.sum(whole, communicator)
+        case .own(let own): try own.sum(storage, communicator)
         case .reduceScatter: try unsafe communicator.reduceScatter(vector)
         case .allGather: try unsafe communicator.allGather(vector)
         case .broadcast: try unsafe communicator.broadcast(vector)
@@ -53,7 +53,7 @@ import SwitchModel
         return communicator.now
     }
 
-    /// Performs `pairs`, and calls `body` with the vector that arrives.
+    /// Swaps vectors with this rank's partner in `.pairs`, and calls `body` with the vector that arrives.
     private func exchange(_ body: (_ peer: Int, UnsafeBufferPointer<Float>) -> Void) throws {
         guard let partner = SweptCollective.partner(of: communicator.rank, workers: workers) else { return }
         try unsafe communicator.exchange(UnsafeRawBufferPointer(vector), with: partner) {
@@ -66,7 +66,11 @@ import SwitchModel
     /// The elements are at most 31, and their sum over all workers must not exceed 2^24, so that float32 represents it
     /// exactly. With up to a thousand workers, every rank has a different factor. With more workers, the factors repeat
     /// to keep the sum below that limit.
-    private func factor(_ rank: Int) -> Int { 1 + rank % max(1, (1 << 25) / (31 * workers) - 1) }
+    private func factor(_ rank: Int) -> Int {
+        // The factors 1...m average (m + 1) / 2, so 31 N (m + 1) / 2 <= 2^24 gives the largest m.
+        let largestFactor = max(1, (1 << 25) / (31 * workers) - 1)
+        return 1 + rank % largestFactor
+    }
 
     /// Checks the result on inputs of whole numbers, which differ by rank and by element.
     func check() throws -> CollectiveCheck {
@@ -91,6 +95,7 @@ import SwitchModel
         let sum = (0..<workers).reduce(0) { $0 + factor($1) }
         let count =
             switch collective {
+            // Rank r ends with the sum of chunk r + 1.
             case .reduceScatter: unsafe wrong(result, chunk((rank + 1) % workers), factor: sum)
             case .allGather:
                 // Chunk c comes from rank c - 1.

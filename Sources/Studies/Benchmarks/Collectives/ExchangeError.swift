@@ -11,7 +11,10 @@ package import Training
 /// The first step of a `CompressedAverage` of N workers, with the same chunks and random draws.
 ///
 /// A real exchange holds several vectors for each worker. Here the workers take turns on one result, so the memory does
-/// not grow with N. If all have the same gradient, the result is made one chunk at a time on each core.
+/// not grow with N. If all have the same gradient (`input.isShared`), the result is made one chunk at a time on each
+/// core.
+///
+/// A site is a place in the exchange at which a rank encodes, with random draws of its own. Chunk c has site c.
 package struct ExchangeError: Sendable {
     /// The sums from which the error and the compression ratio follow.
     package struct Totals: Sendable {
@@ -43,7 +46,7 @@ package struct ExchangeError: Sendable {
 
     /// If three workers encode a chunk of at least this length to equal messages, the codec counts as deterministic.
     private static let lengthToShowDeterminism = 4_096
-    /// The floats of all workers together on which a sum in 16 bits runs.
+    /// A sum of 16-bit floats ("halves") runs on at most this many elements, for all workers together.
     private static let mostHalves = 1 << 21
 
     package init(_ exchange: CompressedExchange, of input: CodecInput, count: Int, workers: Int, seed: UInt64) {
@@ -64,8 +67,8 @@ package struct ExchangeError: Sendable {
     /// The elements of the chunk with the index `site`.
     private func chunk(_ site: Int) -> Range<Int> { count * site / chunkCount..<count * (site + 1) / chunkCount }
 
-    /// The threads that work on chunks. Together they hold at most half of the chunks. A delegating codec has only one
-    /// thread behind it.
+    /// The threads that work on chunks. Together they hold at most half of the chunks. Short vectors get one thread,
+    /// and so does a codec that delegates its work to a single other thread.
     private var threads: Int {
         guard input.isShared, count >= 1 << 18, !configuration.delegatesCoding else { return 1 }
         return max(1, min(Affinity.processCPUCount, chunkCount / 2))
@@ -76,7 +79,10 @@ package struct ExchangeError: Sendable {
     package var memoryBytes: Int {
         let floats =
             exchange.sumsHalves ? 2 * min(count.multiplied(by: workers), Self.mostHalves) : count / chunkCount + 1
-        return floats.multiplied(by: 4 * 4 * threads) + (input.isShared ? 0 : count.multiplied(by: 4 * 5))
+        let bytesPerFloat = 4
+        let ofThreads = floats.multiplied(by: 4 * bytesPerFloat * threads)
+        let ofGradients = input.isShared ? 0 : count.multiplied(by: 5 * bytesPerFloat)
+        return ofThreads + ofGradients
     }
 
     /// Throws if the codec refuses the length or the values of a chunk, and `CancellationError` after a stop request.
@@ -121,16 +127,17 @@ package struct ExchangeError: Sendable {
                 values, count: count, CompressedAverage.draw(seed: seed, rank: rank, site: site, step: 0))
             coder.countMessage(rank: rank, site: site)
         }
-        let mayRepeat = input.isShared && range.count >= Self.lengthToShowDeterminism
-        var firstMessage: [UInt8]?
-        // On the ring, chunk c starts at rank c and goes round once.
+        let looksForEqualMessages = input.isShared && range.count >= Self.lengthToShowDeterminism
+        // The message of rank 0, as long as all ranks so far have sent the same one; otherwise nil.
+        var commonMessage: [UInt8]?
+        // On the ring, chunk c goes round once, in the turns c..<c + N. The rank of a turn is the turn modulo N.
         for turn in isRing ? Array(0..<2 * workers - 1) : gradients.ranksByFile {
             let activeSites = nonemptySites.filter { !isRing || ($0..<$0 + workers).contains(turn) }
             if activeSites.isEmpty { continue }
             if stop.isRequested { throw CancellationError() }
             let rank = turn % workers
             // Ranks 0 to 2 have sent the same message, so all others would, too.
-            if rank == 3, firstMessage != nil {
+            if rank == 3, commonMessage != nil {
                 for other in rank..<workers { coder.countMessage(rank: other, site: activeSites[0]) }
                 try unsafe coder.add(Float(workers - rank) / Float(workers), to: part(activeSites[0]))
                 break
@@ -146,13 +153,14 @@ package struct ExchangeError: Sendable {
                         continue
                     }
                     try unsafe encode(values, count: length, rank: rank, site: site)
-                    if mayRepeat && rank == 0 { firstMessage = coder.message }
-                    if let first = firstMessage, first != coder.message { firstMessage = nil }
+                    if looksForEqualMessages && rank == 0 { commonMessage = coder.message }
+                    if let common = commonMessage, common != coder.message { commonMessage = nil }
                     try unsafe coder.add(1 / Float(workers), to: part(site))
                 }
             }
         }
-        // A server compresses the mean once more.
+        // A server compresses the mean once more. With many servers, the rank of each chunk does so at site N. A single
+        // server is rank N.
         for site in nonemptySites where collective.hasServers {
             let server = collective == .multiServer ? (rank: site, site: workers) : (rank: workers, site: 0)
             try unsafe encode(part(site), count: chunk(site).count, rank: server.rank, site: server.site)
@@ -177,6 +185,7 @@ package struct ExchangeError: Sendable {
             samples[$0 % sources]
         }
         if let error {
+            // The error is already relative.
             totals.squaredError = error
             totals.squaredNorm = 1
         }
@@ -185,20 +194,21 @@ package struct ExchangeError: Sendable {
     }
 
     /// Averages with a linear codec, whose contributions are summed. Equal gradients then count as one.
-    private func sum(by first: any SummedCodec, into totals: inout Totals, stop: StopRequest) throws {
-        var codec = first
+    private func sum(by initialCodec: any SummedCodec, into totals: inout Totals, stop: StopRequest) throws {
+        var codec = initialCodec
         let workers = input.isShared ? 1 : workers
         let gradients = try Gradients(input, count: count, workers: workers, seed: seed)
         let draw = CodecDraw(seed: seed, step: 0)
         let share = 1 / Float(workers)
+        // The floats that the codec sends in all its rounds, one round after the other.
         var floats = [Float](repeating: 0, count: codec.roundCounts.reduce(0, +))
         var start = 0
         for (round, length) in codec.roundCounts.enumerated() {
-            let before = floats
+            let afterEarlierRounds = floats
             var sums = [Float](repeating: 0, count: length)
             for rank in gradients.ranksByFile {
                 if stop.isRequested { throw CancellationError() }
-                floats = before
+                floats = afterEarlierRounds
                 // Each worker begins with a codec that remembers nothing.
                 if round == 0, rank > 0, codec.hasMemory,
                     case .sums(let fresh) = try configuration.makeCodec(count: count).aggregation

@@ -16,14 +16,15 @@ import Training
 /// share these measurements.
 package final class ExchangePricing {
     /// What decides the error and the messages. The route matters only for a sum in 16 bits.
-    private struct Case: Hashable {
+    private struct ErrorKey: Hashable {
         let bytes: Int
         let route: ExchangeRoute?
     }
 
-    /// The latest trial of each size.
+    /// The latest trial for each size in bytes.
     private var trials: [Int: (round: Int, secondsPerMegabyte: Double)] = [:]
-    private var totals: [Case: ExchangeError.Totals] = [:]
+    private var totals: [ErrorKey: ExchangeError.Totals] = [:]
+    /// The number of wrong elements in the check on a short vector; nil until it has run.
     private var wrong: Int?
 
     /// The size of the vector on which sums are checked. Its length is prime, so that the chunks differ.
@@ -50,8 +51,8 @@ package final class ExchangePricing {
     package func notes(on sweep: CollectiveSweep) -> [String] {
         guard let codec = sweep.collective.codec, let bytes = sweep.sizes.max() else { return [] }
         var notes: [String] = []
-        if sweep.codecTime == .measured, let size = sweep.trial(bytes: bytes)?.size, size != (sweep.workers, bytes / 4)
-        {
+        let fullSize = (workers: sweep.workers, elements: bytes / 4)
+        if sweep.codecTime == .measured, let trialSize = sweep.trial(bytes: bytes)?.size, trialSize != fullSize {
             notes.append("codecs are timed on a sample")
         }
         if sweep.error(bytes: bytes)?.isSample == true {
@@ -68,14 +69,15 @@ package final class ExchangePricing {
         if isChecked, wrong == nil, sweep.exchange == nil {
             wrong = try sweep.shortened(to: Self.checkedBytes).run(placement: nil, isChecked: true).round.first?.wrong
         }
-        return try sweep.sizes.enumerated().map { size, bytes in
+        return try sweep.sizes.enumerated().map { sizeIndex, bytes in
             let messages = try messages(of: sweep, bytes: bytes)
             func seconds(perMegabyte: Double) -> [Double] {
-                sweep.stepSeconds(over: sweep.clock.cost ?? .free, steps: sweep.steps(size: size)) {
+                sweep.stepSeconds(over: sweep.clock.cost ?? .free, steps: sweep.steps(size: sizeIndex)) {
                     messages.programs(perMegabyte, $0)
                 }
             }
-            let cycle = messages.programs(0, Array(repeating: 1, count: sweep.workers))
+            let noSlowdown = [Double](repeating: 1, count: sweep.workers)
+            let cycle = messages.programs(0, noSlowdown)
             let floatsPerMegabyte = 250_000
             let coding =
                 try sweep.codecTime.seconds(floats: floatsPerMegabyte)
@@ -83,7 +85,7 @@ package final class ExchangePricing {
             var predicted = CollectiveRound(
                 bytes: bytes, done: seconds(perMegabyte: coding),
                 sentBytes: cycle.reduce(0) { $0 + $1.sentBytes } / Double(sweep.cycle), wrong: wrong)
-            // Rows take the measured share from the first round.
+            // The part of the time that is due to the measured codec. `CollectiveRow` reads it from the first round.
             if round == 0, sweep.codecTime == .measured, coding > 0 {
                 predicted.codingSeconds = predicted.done[0] - seconds(perMegabyte: 0)[0]
             }
@@ -97,13 +99,14 @@ package final class ExchangePricing {
     /// What the ranks send for vectors of one size.
     private struct Messages {
         var compressionRatio, relativeSquaredError: Double?
-        /// Returns the exchanges of a cycle. `factors` has each worker's slowdown.
+        /// Returns the exchanges of a cycle: one, or one for each round of a changing graph. `factors` has each
+        /// worker's slowdown.
         let programs: (_ codecSecondsPerMegabyte: Double, _ factors: [Double]) -> [any RankPrograms]
     }
 
     private func messages(of sweep: CollectiveSweep, bytes: Int) throws -> Messages {
         if let exchange = sweep.exchange, let error = sweep.error(bytes: bytes) {
-            let key = Case(bytes: bytes, route: exchange.sumsHalves ? exchange.route : nil)
+            let key = ErrorKey(bytes: bytes, route: exchange.sumsHalves ? exchange.route : nil)
             let measured = try totals[key] ?? sweep.limitClock.measuringErrors { try error.measure(stop: sweep.stop) }
             totals[key] = measured
             let average = try sweep.average(by: exchange, rank: 0, elements: bytes / 4)
@@ -127,16 +130,18 @@ package final class ExchangePricing {
         if let known = trials[bytes], known.round == round { return known.secondsPerMegabyte }
         guard let trial = sweep.trial(bytes: bytes) else { return 0 }
         // The first worker's gradient stands for all if they are files, so that only one is in memory.
-        let gradients = try (0..<(sweep.input.recordedCount == nil ? trial.size.workers + 1 : 1)).map {
+        let isFromFiles = sweep.input.recordedCount != nil
+        let gradients = try (0..<(isFromFiles ? 1 : trial.size.workers + 1)).map {
             try sweep.input.gradient(count: trial.size.elements, seed: sweep.seed, rank: $0)
         }
         let start = (real: monotonicNanoseconds(), used: Glibc.clock())
         var seconds = try trial.secondsPerMegabyte(iterations: 1) { gradients[$0 % gradients.count] }[0]
         if sweep.collective.codec?.delegatesCoding == true {
-            // The trial has only the real time of such a codec. Leave out the share in which this process did not run.
-            // `clock()` counts microseconds of processor time.
-            let used = Double(Glibc.clock() - start.used) / 1e6
-            seconds *= min(1, used / (Double(monotonicNanoseconds() - start.real) / 1e9))
+            // The trial has only the real time of a codec that runs on another thread. Leave out the share in which
+            // this process did not run. `clock()` counts microseconds of processor time.
+            let usedSeconds = Double(Glibc.clock() - start.used) / 1e6
+            let realSeconds = Double(monotonicNanoseconds() - start.real) / 1e9
+            seconds *= min(1, usedSeconds / realSeconds)
         }
         trials[bytes] = (round, seconds)
         return seconds

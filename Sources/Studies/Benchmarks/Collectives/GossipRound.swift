@@ -55,9 +55,12 @@ final class GossipRound: TimedCollective {
         _ = try perform(from: 0, iteration: 0)
         if messages != nil { return CollectiveCheck(wrong: (0..<x.count).count { !mixed[$0].isFinite }) }
         let rank = communicator.rank
-        let others = zip(mixing.graph.sources(of: rank, round: 0), mixing.incoming(of: rank, round: 0))
-        let mean = others.reduce(Double(rank + 1)) { $0 + $1.1 * Double($1.0 - rank) }
+        let sources = zip(mixing.graph.sources(of: rank, round: 0), mixing.incoming(of: rank, round: 0))
+        // Rank r starts with r + 1, and moves towards each source by that source's weight.
+        var mean = Double(rank + 1)
+        for (source, weight) in sources { mean += weight * Double(source - rank) }
         let slack = 1e-4 * Double(communicator.count)
+        // The negation also counts NaN as wrong.
         return CollectiveCheck(wrong: (0..<x.count).count { !(abs(Double(x[$0]) - mean) <= slack) })
     }
 }
@@ -66,7 +69,7 @@ final class GossipRound: TimedCollective {
 package struct GraphMixing: Sendable {
     /// The mean number of messages that a worker sends in a round.
     package let degree: Double
-    /// Nil if it was not computed.
+    /// The factor by which a round shrinks the workers' disagreement in the long run; nil if it was not computed.
     package let rho: Double?
     /// The rounds that reduce the workers' disagreement tenfold, in the long run; nil if rho is unknown or 1.
     package let roundsToTenth: Int?
@@ -83,6 +86,7 @@ package struct GraphMixing: Sendable {
             guard spectrum.rho < 1 - 1e-12 else { return nil }
             // A graph with rho = 0 reaches the exact mean, but may need several rounds for it.
             if spectrum.rho == 0 { return max(1, spectrum.roundsToConsensus ?? spectrum.period) }
+            // Solve rho^n = 0.1. The 1e-9 keeps a rounding error from adding a round.
             return max(1, Int((log(0.1) / log(spectrum.rho) - 1e-9).rounded(.up)))
         }
     }

@@ -4,7 +4,7 @@ import Collectives
 import Kernels
 import Messaging
 
-/// Sums lists of ones at random places. A place may come twice, as in a minibatch.
+/// Sums sparse vectors that have ones at random indices. An index may occur twice, as in a minibatch.
 final class ListAllReduce: TimedCollective {
     private let sum: SparseSum
     private let communicator: Communicator
@@ -26,7 +26,8 @@ final class ListAllReduce: TimedCollective {
     func prepare(iteration: Int) {
         contribution.removeAll()
         var one: Float = 1
-        for _ in 0..<(communicator.rank < workers ? nonzeros : 0) {
+        let isServer = communicator.rank >= workers
+        for _ in 0..<(isServer ? 0 : nonzeros) {
             unsafe contribution.append(&one, count: 1, at: Int(stream.next(upperBound: UInt64(elements))))
         }
     }

@@ -26,12 +26,12 @@ extension SweptCollective {
             let plain = try SweptCollective(parsing: name, at: place)
             all.append(plain)
             if codecs.isEmpty { continue }
-            guard case .gossip(let name, _) = plain else {
+            guard case .gossip(let nameWithGraph, _) = plain else {
                 throw InputError(
                     at: place, found: "\(name), which takes no \(Setting.codec)",
                     expected: "an AllReduce, natural, all-gather or \(gossipName)")
             }
-            all += codecs.map { .gossip(name: name, $0) }
+            all += codecs.map { .gossip(name: nameWithGraph, $0) }
         }
         return all.distinct
     }
@@ -59,10 +59,11 @@ extension SweptCollective {
         if settings.name == Hierarchy.name {
             self = .hierarchical(groups: try settings.integer("groups", default: 1, in: 1...65_536))
         } else if let algorithm = AllReduceAlgorithm(rawValue: settings.name) {
-            let text = settings.take("density")
+            // An AllReduce with settings sums sparse lists. One without settings has matched `allCases` above.
+            let given = settings.take("density")
             try settings.finish()
-            guard let density = text.flatMap(Double.init), density > 0, density <= 1 else {
-                throw InputError(at: place, found: "density=\(text ?? "")", expected: "a share above 0 and up to 1")
+            guard let density = given.flatMap(Double.init), density > 0, density <= 1 else {
+                throw InputError(at: place, found: "density=\(given ?? "")", expected: "a share above 0 and up to 1")
             }
             self = .lists(algorithm, density: density)
         } else {

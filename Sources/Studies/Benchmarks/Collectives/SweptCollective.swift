@@ -55,8 +55,8 @@ package enum SweptCollective: Hashable, Sendable {
         }
     }
 
-    /// Whether its vectors or its graph can depend on the seed. Released commands also give one with a number of
-    /// groups.
+    /// Whether its vectors or its graph can depend on the seed. `hierarchical` with a number of groups accepts a
+    /// seed only because released commands give it one.
     package var acceptsSeed: Bool {
         switch self {
         case .compressed, .lists, .hierarchical(groups: _?): true
@@ -114,6 +114,7 @@ package enum SweptCollective: Hashable, Sendable {
         return ![.allReduce(.direct), .barrier, .library].contains(self)
     }
 
+    /// The number of workers and dedicated servers.
     package func ranks(workers: Int) -> Int {
         switch self {
         case .compressed(let route, _): route.ranks(workers: workers)
@@ -123,15 +124,15 @@ package enum SweptCollective: Hashable, Sendable {
     }
 
     /// The number of ranks that take part, counted from rank 0. Only their times are reported.
-    func busyRanks(workers: Int) -> Int { self == .pairs ? max(1, workers / 2 * 2) : ranks(workers: workers) }
+    func busyRanks(workers: Int) -> Int { self == .pairs ? max(1, workers - workers % 2) : ranks(workers: workers) }
 
     /// The ratio of bus bandwidth to algorithm bandwidth, as defined in PERFORMANCE.md of nccl-tests. It is the minimum
     /// number of vectors that each worker must transfer. For gossip, the graph decides: see `CollectiveRow`.
     package func busFactor(workers: Int) -> Double {
-        let others = Double(workers - 1) / Double(workers)
+        let shareOfOthers = Double(workers - 1) / Double(workers)
         return switch self {
-        case .allReduce, .hierarchical, .compressed, .lists, .own, .library: 2 * others
-        case .reduceScatter, .allGather: others
+        case .allReduce, .hierarchical, .compressed, .lists, .own, .library: 2 * shareOfOthers
+        case .reduceScatter, .allGather: shareOfOthers
         case .broadcast, .pairs, .gossip: workers == 1 ? 0 : 1
         case .barrier: 0
         }

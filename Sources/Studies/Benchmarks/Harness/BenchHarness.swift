@@ -14,10 +14,11 @@ package struct BenchHarness {
     /// The version of the timed loops; records without one have version 1. Raise it whenever a change to these loops
     /// changes what the same code measures, so that `bench compare` can say so.
     package static let timingMethod = 2
-    /// Undecided contestants get up to this many rounds in all.
+    /// Contestants whose ranking is still within the noise get up to this many rounds in all.
     private static let mostRounds = 20
     /// Further rounds take at most this share of the time of the planned ones, or a second if that is longer.
     private static let shareOfFurtherRounds = 0.3
+    private static let nanosecondsPerSecond = 1e9
     /// The least time between two probes of the load.
     private static let nanosecondsBetweenProbes: UInt64 = 100_000_000
 
@@ -45,6 +46,7 @@ package struct BenchHarness {
     private let deadline: UInt64
     /// The fewest rounds that any case has had before the deadline.
     private var fewestRounds: Int
+    /// For each probe of the load, the share of each worker's core that other programs took.
     private var probes: [[Double]] = []
     private var nextProbe: UInt64 = 0
     private var readsRealClock = false
@@ -53,7 +55,7 @@ package struct BenchHarness {
     /// What other programs did to the first process of MPI that noticed them.
     private var loadOfProcesses: String?
 
-    /// `countsErrors` says whether the measurement of errors counts towards `mostSeconds`. It does only if the user
+    /// `countsErrors` says whether measuring the codecs' errors counts towards `mostSeconds`. It does only if the user
     /// has set that limit. A default limit is for the timed rounds alone, so that a large gradient costs no rounds.
     package init(
         rounds: Int, mostSeconds: Double = .infinity, countsErrors: Bool = true, stop: StopRequest,
@@ -64,11 +66,13 @@ package struct BenchHarness {
         self.machine = machine
         clock = LimitClock(on: machine, countsErrors: countsErrors)
         start = clock.now
-        deadline = start + UInt64(1e9 * min(mostSeconds, 1e9))
+        let secondsWithoutOverflow = min(mostSeconds, 1e9)
+        deadline = start + UInt64(Self.nanosecondsPerSecond * secondsWithoutOverflow)
         fewestRounds = rounds
     }
 
-    /// The log of the distance between the first and the last worker; nil if they have no fixed distance.
+    /// The log of the time that a cache line takes from the first to the last worker; nil if they have no fixed
+    /// distance.
     package mutating func distanceLog(of placement: Placement) throws -> DistanceLog? {
         guard let watch = try machine.lineWatch(placement) else { return nil }
         if !distanceLogs.contains(where: { $0.cpus == watch.cpus }) { distanceLogs.append(DistanceLog(watch)) }
@@ -100,14 +104,15 @@ package struct BenchHarness {
                     results[index].append(try body(benchCase, round))
                 } catch is CancellationError {
                     continue
-                } catch let error as InputError where outlives(error) {
+                } catch let error as InputError where isTolerated(error) {
                     dropped.insert(index)
                     outOfMemory.append(label(benchCase))
                     if dropped.count == cases.count && results.allSatisfy(\.isEmpty) { throw error }
                 }
             }
+            // Even a short benchmark gets one probe before its rounds and one after them.
             try probe(placement, isForced: probes.count < 2 && round == rounds - 1)
-            // The first round also checks the results and estimates errors.
+            // The first round also checks the results and estimates errors, so the next should take half as long.
             expectedNanoseconds = (clock.now - begin) / (round == 0 ? 2 : 1)
         }
         return results
@@ -120,25 +125,25 @@ package struct BenchHarness {
         let spent = clock.now - start
         // A further round may take as long as a planned one.
         guard addsRounds, isComplete, clock.now + spent / UInt64(fewestRounds) < deadline else { return }
-        let end = min(deadline, clock.now + UInt64(max(1e9, Self.shareOfFurtherRounds * Double(spent))))
+        let allowedNanoseconds = max(Self.nanosecondsPerSecond, Self.shareOfFurtherRounds * Double(spent))
+        let end = min(deadline, clock.now + UInt64(allowedNanoseconds))
         var expectedNanoseconds: UInt64 = 0
         for round in rounds..<max(rounds, Self.mostRounds) {
             let begin = clock.now
-            guard !stop.isRequested, begin + expectedNanoseconds < end, case let cases = undecided(), !cases.isEmpty
-            else {
-                return
-            }
+            guard !stop.isRequested, begin + expectedNanoseconds < end else { return }
+            let cases = undecided()
+            if cases.isEmpty { return }
             progress("further rounds for undecided leaders", 1)
             do { try body(cases, round) } catch is CancellationError {
                 return
-            } catch let error as InputError where outlives(error) {
+            } catch let error as InputError where isTolerated(error) {
                 return
             }
             expectedNanoseconds = clock.now - begin
         }
     }
 
-    private func outlives(_ error: InputError) -> Bool { outlivesLackOfMemory && error.place == "memory" }
+    private func isTolerated(_ error: InputError) -> Bool { outlivesLackOfMemory && error.place == "memory" }
 
     /// Tells process 0 what the probes of all processes have found. All processes must call this.
     package mutating func gatherLoad(from group: ProcessGroup) throws(InputError) {

@@ -4,7 +4,7 @@ package import Measurement
 import Platform
 package import Reporting
 
-/// Compares each contestant with the fastest one of the same size and field.
+/// Compares each contestant with the fastest one of the same size and conditions, which is called the leader.
 package struct Contest {
     /// The times of one contestant at one size.
     package struct Entry {
@@ -13,7 +13,7 @@ package struct Contest {
         /// The median time of each round; never empty.
         let roundSeconds: [Double]
         let seconds: Double
-        /// What was timed, as in ` at N = 4`. Only entries of one field compete.
+        /// The conditions of the timing, as in ` at N = 4`. Only entries with the same `field` compete.
         package var field = ""
         /// The share of the time that was measured, and not modelled.
         package var measuredShare = 1.0
@@ -21,7 +21,7 @@ package struct Contest {
         package var isInAnswer = true
         /// Whether a check has found wrong results. The contestant then competes at no size.
         package var isWrong = false
-        /// False if its cores had another distance than those of its competitors. Its comparisons then stay undecided.
+        /// False if the latency between its cores differed from that of its competitors. It then stays undecided.
         package var isComparable = true
 
         /// `seconds` is the time that the table shows, so that the answer agrees with it. Default: the rounds' median.
@@ -72,21 +72,21 @@ package struct Contest {
         var names: [String]
         /// The ratio of each size's runner-up to its leader.
         var leads: [TimeRatio]
-        /// The lowest end of any competitor's interval.
+        /// The lowest end of the interval of any competitor's ratio to its leader.
         var leastLead: Double
     }
 
     /// The standing of each entry; nil if it has no competitor.
     package private(set) var standings: [Standing?]
     private let entries: [Entry?]
-    /// The indices of the entries that compete with each other, the fastest first.
+    /// A heat has the indices of all entries of one field and size, the fastest first.
     private var heats: [[Int]] = []
 
     /// A nil entry does not compete.
     package init(_ entries: [Entry?]) {
         self.entries = entries
         standings = entries.map { _ in nil }
-        let wrongNames = Set(entries.compactMap { $0?.isWrong == true ? $0?.name : nil })
+        let wrongNames = Set(entries.compactMap(\.self).filter(\.isWrong).map(\.name))
         let usable = entries.enumerated().compactMap { index, entry in entry.map { (index: index, entry: $0) } }
             .filter { $0.entry.isUsable && !wrongNames.contains($0.entry.name) }
         for field in usable.grouped(by: \.entry.field) {
@@ -96,7 +96,7 @@ package struct Contest {
         }
     }
 
-    /// Sets the standings of one heat: the entries of one field and size, the fastest first.
+    /// Sets the standings of one heat.
     private mutating func judge(_ ranked: [(index: Int, entry: Entry)]) {
         var places: Set<Place> = []
         for rival in ranked.dropFirst() {
@@ -111,8 +111,9 @@ package struct Contest {
             standings[rival.index] = Standing(place: place, ratio: ratio)
             places.insert(place)
         }
-        let place = [Place.undecided, .equal].first(where: places.contains) ?? .fastest
-        standings[ranked[0].index] = Standing(place: place, ratio: TimeRatio(1, noise: 1))
+        // The leader is the fastest only if no competitor is undecided or equal.
+        let leaderPlace = [Place.undecided, .equal].first(where: places.contains) ?? .fastest
+        standings[ranked[0].index] = Standing(place: leaderPlace, ratio: TimeRatio(1, noise: 1))
         heats.append(ranked.map(\.index))
     }
 
@@ -127,8 +128,9 @@ package struct Contest {
     /// The lines that a full screen may leave out: first those of the middle sizes, then those of the smallest sizes.
     /// Noise can give every size a line of its own.
     package var extras: [BenchmarkResult.Extra] {
-        let smaller = linesByField.map { $0.dropLast() }
-        let lines = smaller.flatMap { $0.dropFirst() } + smaller.dropFirst().compactMap(\.first)
+        // The line of each field's largest sizes always stays, and so does the very first line.
+        let withoutLargest = linesByField.map { $0.dropLast() }
+        let lines = withoutLargest.flatMap { $0.dropFirst() } + withoutLargest.dropFirst().compactMap(\.first)
         return lines.map { ("answer", BenchmarkResult.text(of: [$0])) }
     }
 
@@ -143,13 +145,14 @@ package struct Contest {
         var spans: [Span] = []
         for heat in heats {
             let ranked = heat.compactMap { index in
-                entries[index].flatMap { entry in standings[index].map { (entry, $0) } }
+                entries[index].flatMap { entry in standings[index].map { (entry: entry, standing: $0) } }
             }
-            let (leader, leaderStanding) = ranked[0]
+            let leader = ranked[0].entry
             var next = Span(
-                sizes: leader.bytes...leader.bytes, place: leaderStanding.place,
-                names: ranked.filter { $0.1.place != .slower }.map(\.0.name), leads: [ranked[1].1.ratio],
-                leastLead: ranked.dropFirst().map(\.1.ratio.interval.lowerBound).min() ?? 1)
+                sizes: leader.bytes...leader.bytes, place: ranked[0].standing.place,
+                names: ranked.filter { $0.standing.place != .slower }.map(\.entry.name),
+                leads: [ranked[1].standing.ratio],
+                leastLead: ranked.dropFirst().map(\.standing.ratio.interval.lowerBound).min() ?? 1)
             if let last = spans.last, last.place == next.place,
                 next.place == .undecided || Set(last.names) == Set(next.names)
             {

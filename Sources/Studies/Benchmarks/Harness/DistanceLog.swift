@@ -19,14 +19,16 @@ package final class DistanceLog {
     }
 
     private let watch: CacheLineWatch
+    /// For each round, the times of a cache line before and after it.
     private var spans: [LineSpan] = []
-    /// The states of the first `count` spans.
+    /// A cache of `states`, computed from the first `count` spans.
     private var known: (count: Int, states: DistanceStates?) = (0, nil)
 
     package var cpus: [Int] { watch.cpus }
     /// The number of timed rounds of all cases.
     package var count: Int { spans.count }
 
+    /// The usual distance, and the other one if there is one.
     package var states: DistanceStates? {
         if known.count < count { known = (count, DistanceStates(spans)) }
         return known.states
@@ -48,6 +50,7 @@ extension DistanceLog? {
         try self?.record(round) ?? (round(), nil)
     }
 
+    /// Divides the rounds of one case by the distance at which they ran.
     package func sorted<Round>(_ rounds: [Round], by span: (Round) -> LineSpan?) -> DistanceLog.Sorted<Round> {
         guard let log = self else { return .init(kept: rounds) }
         func within(_ state: DistanceStates.State?) -> [Round] {

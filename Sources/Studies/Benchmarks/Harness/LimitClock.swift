@@ -2,7 +2,8 @@
 
 import Platform
 
-/// A clock that can pause while errors are measured. That happens only once, and must not cost rounds of timing.
+/// A clock that pauses while the codecs' errors are measured, unless `countsErrors` is set. Errors are measured only
+/// once, and must not cost rounds of timing.
 final class LimitClock: Sendable {
     private let read: @Sendable () -> UInt64
     private let countsErrors: Bool

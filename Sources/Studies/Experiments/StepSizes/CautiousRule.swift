@@ -9,7 +9,7 @@ internal import Training
 /// best step size, as a safety margin. If the trials closely resemble the run, it keeps a larger step size whose gain
 /// is certain.
 ///
-/// Rung k of the `StepLadder` is the step size 2^k times `auto`.
+/// Rung k of the `StepLadder` is 2^k times `auto`, the default step size.
 struct CautiousRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
@@ -19,7 +19,7 @@ struct CautiousRule: PilotRule {
     private static let momentum = 0.9
     /// The sample has rows for this many steps, if the data do. Staleness, local steps and momentum take time to act.
     private static let stepsPerEpoch = 32.0
-    /// The usual number of trials of one climb.
+    /// The usual number of trials in one call of `climb`.
     private static let usualTrials = 7
     /// A sample of this size shows even small gains.
     private static let preciseRows = 4_000.0
@@ -36,9 +36,11 @@ struct CautiousRule: PilotRule {
         var setup = setup
         let momenta = setup.request.pilotsMomentum ? [nil, Self.momentum] : [nil]
         let trials = Self.usualTrials * momenta.count
-        let usual = problem.usualShare(within: Self.sampleRows, atLeast: Self.stepsPerEpoch * Double(setup.rowsPerStep))
-        guard let share = setup.fit(share: usual, trials: trials) else { return PilotResult() }
+        let leastRows = Self.stepsPerEpoch * Double(setup.rowsPerStep)
+        let wantedShare = problem.usualShare(within: Self.sampleRows, atLeast: leastRows)
+        guard let share = setup.fit(share: wantedShare, trials: trials) else { return PilotResult() }
         if let steps {
+            // A trial makes its share of the run's steps, but at least 20 if the run and the budget have that many.
             let affordable = setup.budget.rows(ofEach: trials) / Double(setup.rowsPerStep)
             let leastSteps = min(Double(steps), 20, affordable)
             setup.request.options.steps = max(1, Int(max(leastSteps, share * Double(steps))))
@@ -66,8 +68,8 @@ struct CautiousRule: PilotRule {
         return result
     }
 
-    /// The best rung above `rung`, or the one before it if the next is much worse. A small gain is not worth a run at the
-    /// edge of stability.
+    /// The best rung from `rung` upwards. If the rung above that one is much worse, it returns the rung below instead,
+    /// because a small gain is not worth a run at the edge of stability.
     private static func lastSafeGain(on ladder: StepLadder, from rung: Int) throws -> Int {
         let best = try ladder.lastGain(from: rung, by: 1)
         guard best > rung, let bestLoss = try ladder.loss(at: best) else { return best }
@@ -80,15 +82,16 @@ struct CautiousRule: PilotRule {
     static func climb(_ ladder: StepLadder, hasAllRows: Bool) throws -> (rung: Int, loss: Double, lossToBeat: Double) {
         var best = 0
         var bestLoss = Double.infinity
-        var previous = Double.infinity
+        var previousLoss = Double.infinity
         var lossToBeat = Double.greatestFiniteMagnitude
+        // The closure returns a trial's outcome, and whether the search should go on to the next higher rung.
         try StepSizeSearch(rungs: 0...StepLadder.upwards.upperBound, below: 0, above: 1).run { rung in
             guard let loss = try ladder.loss(at: rung) else { return (.tooLarge, false) }
             let constant = ladder.constantLoss
-            defer { previous = loss }
+            defer { previousLoss = loss }
             // A model that has barely started to learn cannot improve by the margin in one doubling, so the search
-            // continues.
-            let isStartingToLearn = loss < previous && loss > (1 - 3 * margin) * constant
+            // continues. Such a model is within three margins of the constant prediction.
+            let isStartingToLearn = loss < previousLoss && loss > (1 - 3 * margin) * constant
             guard loss < lossToBeat else { return (.usable, isStartingToLearn) }
             best = rung
             bestLoss = loss

@@ -13,7 +13,7 @@ struct NetworkRule: PilotRule {
     private static let sampleRows = 20_000.0...50_000.0
     /// The usual number of trials for one dense share.
     private static let usualTrials = 4
-    private static let shares = 0x1p-10...1.0
+    private static let denseShares = 0x1p-10...1.0
     /// Another share must lower the loss by this part of the loss of a constant prediction.
     private static let leastGain = 0.002
 
@@ -26,22 +26,24 @@ struct NetworkRule: PilotRule {
         var setup: PilotSetup
         let loss: Double
         let constantLoss: Double
-        var share: Double? { setup.request.options.stepRule.denseShare }
+        var denseShare: Double? { setup.request.options.stepRule.denseShare }
     }
 
     func search(_ setup: PilotSetup) throws -> PilotResult {
         var setup = setup
         let trials = Self.usualTrials * (choosesShare ? 3 : 1)
-        guard let share = setup.fit(share: problem.usualShare(within: Self.sampleRows), trials: trials),
-            let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce)?.problem
+        guard let rowShare = setup.fit(share: problem.usualShare(within: Self.sampleRows), trials: trials),
+            let sample = try problem.compactSample(share: rowShare, isShuffled: setup.shufflesOnce)?.problem
         else { return PilotResult() }
         var result = PilotResult()
         guard var best = try climb(setup.afterShuffle, on: sample, &result) else { return PilotResult() }
-        let initialShare = best.share
-        for factor in choosesShare ? [0.25, 4] : [] where best.share == initialShare {
-            while let share = best.share.map({ $0 * factor }), Self.shares.contains(share) {
+        let initialShare = best.denseShare
+        // Larger shares are tried only if no smaller one has helped.
+        let factors: [Double] = choosesShare ? [0.25, 4] : []
+        for factor in factors where best.denseShare == initialShare {
+            while let denseShare = best.denseShare.map({ $0 * factor }), Self.denseShares.contains(denseShare) {
                 var other = best.setup
-                other.request.options.stepRule.denseShare = share
+                other.request.options.stepRule.denseShare = denseShare
                 guard let candidate = try climb(other, on: sample, &result),
                     candidate.loss < best.loss - Self.leastGain * best.constantLoss
                 else { break }
@@ -49,9 +51,9 @@ struct NetworkRule: PilotRule {
             }
         }
         // The squared loss has unbounded gradients. Near its best step size, one large error can switch off all ReLUs.
-        let margin = problem.network.perceptron.loss == .squared ? 2.0 : 1
-        result.stepSize = best.setup.request.options.stepSize.start.map { $0 / margin }
-        result.denseShare = choosesShare ? best.share : nil
+        let safetyFactor = problem.network.perceptron.loss == .squared ? 2.0 : 1
+        result.stepSize = best.setup.request.options.stepSize.start.map { $0 / safetyFactor }
+        result.denseShare = choosesShare ? best.denseShare : nil
         return result
     }
 
@@ -59,6 +61,7 @@ struct NetworkRule: PilotRule {
     private func climb(_ setup: PilotSetup, on sample: SparseNetworkProblem, _ result: inout PilotResult) throws
         -> Best?
     {
+        // Spare cores try the rungs in this order. Rung k is 2^k times the step size of `setup`.
         let order = [0, 1] + StepLadder.downwards + StepLadder.upwards.dropFirst()
         guard !setup.stop.isRequested, let ladder = StepLadder(setup, on: sample, order: order) else { return nil }
         // With small steps, a network stays on a plateau, where the next rung may be no better.

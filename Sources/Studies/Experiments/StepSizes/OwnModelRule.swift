@@ -11,7 +11,7 @@ internal import Training
 ///
 /// The trials make no record, so they call no callback and write no file.
 struct OwnModelRule: PilotRule {
-    private static let trials = 3...10
+    private static let trialCounts = 3...10
     private static let fewestSteps = 4.0
     /// A trial longer than both of these would hardly choose better.
     private static let ample = (steps: 200.0, shareOfRun: 1.0 / 40)
@@ -25,9 +25,11 @@ struct OwnModelRule: PilotRule {
         var single = setup
         single.request.workers = 1
         single.request.options = setup.request.options.forOneWorker(on: setup.request.problem)
-        for setup in [setup, single] {
-            guard let (count, rows) = length(of: setup), let trial = Self.trial(of: setup, rows: rows) else { continue }
-            return try search(like: trial, trials: count, isWholeRun: rows >= rowsOfRun, stop: setup.stop)
+        // Fall back to one worker if trials with all workers do not fit into the budget, or cannot run.
+        for candidate in [setup, single] {
+            guard let (count, rows) = length(of: candidate), let trial = Self.trial(of: candidate, rows: rows)
+            else { continue }
+            return try search(like: trial, trials: count, isWholeRun: rows >= rowsOfRun, stop: candidate.stop)
         }
         return PilotResult()
     }
@@ -36,15 +38,17 @@ struct OwnModelRule: PilotRule {
     /// evaluation of all rows, and one more is made at the start. An evaluation counts as a third of an epoch if the
     /// model's own work dominates. In a short run calls dominate, and it counts as a tenth.
     private func length(of setup: PilotSetup) -> (trials: Int, rows: Double)? {
+        // All amounts of work are in rows.
         let epoch = Double(setup.request.problem.rowCount)
         let step = Double(setup.rowsPerStep)
         let longest = min(rowsOfRun, max(Self.ample.steps * step, Self.ample.shareOfRun * rowsOfRun))
         func fitting(_ budget: Double, evaluation: Double) -> (trials: Int, rows: Double)? {
             let shortest = min(longest, max(Self.fewestSteps * step, evaluation / 4))
-            let count = min(
-                Double(Self.trials.upperBound), ((budget - evaluation) / (evaluation + shortest)).rounded(.down))
-            guard count >= Double(Self.trials.lowerBound) else { return nil }
-            return (Int(count), min(longest, (budget - evaluation) / count - evaluation))
+            let forTrials = budget - evaluation
+            let affordableTrials = (forTrials / (evaluation + shortest)).rounded(.down)
+            let count = min(Double(Self.trialCounts.upperBound), affordableTrials)
+            guard count >= Double(Self.trialCounts.lowerBound) else { return nil }
+            return (Int(count), min(longest, forTrials / count - evaluation))
         }
         let lengths = [
             fitting(setup.budget.freeRows, evaluation: epoch / 10),
@@ -64,6 +68,7 @@ struct OwnModelRule: PilotRule {
         if request.options.clock.kind.isVirtual {
             request.options.steps = steps
         } else if epochs < 1 {
+            // Divide the epoch into parts, and train and anneal within the first.
             let parts = (1 / epochs).rounded(.up)
             request.options.derived.epochParts = Int(parts)
             request.options.attached.annealedShare = 1 / parts
@@ -83,7 +88,8 @@ struct OwnModelRule: PilotRule {
         /// 4 to the power of `rung`.
         func factor(_ rung: Int) -> Double { Double(sign: .plus, exponent: 2 * rung, significand: 1) }
         do {
-            try StepSizeSearch(rungs: 1 - trials...trials - 1, below: 1, above: 1).run { rung in
+            try StepSizeSearch(rungs: (1 - trials)...(trials - 1), below: 1, above: 1).run { rung in
+                // Once the trials are used up, further rungs get an outcome without a run.
                 guard result.trials.count < trials else { return (.tooSmall, false) }
                 let size = StepSize.rounded(trial.needs.stepSize * factor(rung))
                 let loss = try TrialResult.all(
@@ -91,16 +97,19 @@ struct OwnModelRule: PilotRule {
                     team: team, ranks: ranks, stop: stop)[0].loss
                 result.trials.append(PilotResult.Trial(stepSize: size, trainLoss: loss.isFinite ? loss : nil))
                 lowestRung = min(lowestRung, rung)
-                let isBest = loss < best?.loss ?? .infinity
+                let isBest = loss < (best?.loss ?? .infinity)
                 if isBest { best = (rung, loss) }
                 if loss == initialLoss { return (.tooSmall, false) }
                 return loss < initialLoss ? (.usable, isBest) : (.tooLarge, false)
             }
         } catch is CancellationError { return PilotResult() }
-        guard best?.loss != initialLoss else { return result }
+        let hasNoEffect = best?.loss == initialLoss
+        if hasNoEffect { return result }
+        // If no trial had a finite loss, go below all of them.
+        let rung = best?.rung ?? (lowestRung - 1)
         // A run that is longer than its trials has more chances to diverge.
-        let chosen = factor(best?.rung ?? lowestRung - 1) / (isWholeRun ? 1 : 2)
-        result.stepSize = chosen == 1 ? nil : StepSize.rounded(chosen * automaticStepSize)
+        let chosen = factor(rung) / (isWholeRun ? 1 : 2)
+        result.stepSize = chosen == 1 ? nil : StepSize.rounded(chosen * automaticStepSize)  // Nil means `auto`.
         return result
     }
 

@@ -10,14 +10,15 @@ package import Training
 ///
 /// The result depends only on the training rows and on the settings of the steps.
 package struct Pilot {
+    /// The longest trial.
     private static let mostEpochs = 20
 
     private let machine: Topology
-    private var cache: [Work: PilotResult] = [:]
+    private var cache: [CacheKey: PilotResult] = [:]
 
     /// What decides a result. Runs share it if they differ only in their network. For some algorithms, the number of
     /// workers may differ, too.
-    private struct Work: Hashable {
+    private struct CacheKey: Hashable {
         let problem: ObjectIdentifier
         let trial: RunIdentity
         let rows: Double
@@ -25,7 +26,8 @@ package struct Pilot {
 
     package init(on machine: Topology) { self.machine = machine }
 
-    /// The step size for `run`. Nil if a stop is requested before the end.
+    /// The step size for `run`. Nil if a stop is requested before the end. An empty `PilotResult` keeps the default
+    /// step size, `auto`.
     package mutating func search(for run: PreparedRun, mostAtOnce: Int, stop: StopRequest) throws -> PilotResult? {
         let problem = run.problem
         let start = monotonicNanoseconds()
@@ -37,14 +39,15 @@ package struct Pilot {
                 problem: problem, workers: request.workers, evaluators: 1, options: request.options)
         else { return PilotResult() }
         let budget = PilotBudget(for: run, trial: needs)
-        let work = Work(problem: ObjectIdentifier(problem as AnyObject), trial: identity, rows: budget.rows(ofEach: 1))
-        if let result = cache[work] { return result }
+        let key = CacheKey(
+            problem: ObjectIdentifier(problem as AnyObject), trial: identity, rows: budget.rows(ofEach: 1))
+        if let result = cache[key] { return result }
         request.options.stepSize.start = needs.stepSize
         var result = try Self.rule(for: run).search(
             PilotSetup(request: request, budget: budget, machine: machine, mostAtOnce: mostAtOnce, stop: stop))
         if stop.isRequested { return nil }
         result.seconds = Double(monotonicNanoseconds() - start) / 1e9
-        cache[work] = result
+        cache[key] = result
         return result
     }
 
@@ -52,15 +55,16 @@ package struct Pilot {
     /// race on one model, or if its workers only split a minibatch among them. The trials of all other algorithms run
     /// in virtual time.
     ///
-    /// An own model keeps its batch size, because a larger one may not fit into memory. Over MPI it gets one worker,
-    /// because its program serves only the ranks of one process.
+    /// A program's own model keeps its batch size, because a larger one may not fit into memory. Over MPI it gets
+    /// one worker, because its program serves only the ranks of one process.
     private static func trial(of run: PreparedRun) throws -> RunRequest {
         let isBuiltIn = run.problem is any SampledProblem
         let servesOneRank = !isBuiltIn && run.options.clock.processes != nil
         let options = servesOneRank ? run.options.forOneWorker(on: run.problem) : run.options
-        let dividesRows =
-            options.algorithm.facts.dividesMinibatch && isBuiltIn && options.exchange.attack == nil
-            && options.exchange.aggregate == nil && options.exchange.codec == nil && options.stepRule.clipNorm == nil
+        let averagesPlainGradients =
+            options.exchange.attack == nil && options.exchange.aggregate == nil && options.exchange.codec == nil
+            && options.stepRule.clipNorm == nil
+        let dividesRows = options.algorithm.facts.dividesMinibatch && isBuiltIn && averagesPlainGradients
         let isSingle = run.workers == 1 && isBuiltIn && !options.hasHostedSteps
         let usesOneWorker = run.needs.isInPlace || dividesRows || isSingle
         var request = RunRequest(

@@ -19,7 +19,8 @@ struct PilotBudget {
     init(for run: PreparedRun, trial: RunNeeds) {
         // A trial on the virtual clock has one thread, where a run on a real clock has one for each worker.
         let losesThreads = trial.rankThreads == nil && !trial.isInPlace && !run.options.clock.kind.isVirtual
-        let threads = losesThreads || run.options.clock.processes != nil ? run.workers : 1
+        let isAcrossProcesses = run.options.clock.processes != nil
+        let threads = (losesThreads || isAcrossProcesses) ? run.workers : 1
         let seconds = run.usualRows * run.needs.nominalSecondsPerRow / Double(threads)
         rowsOfRun = seconds / trial.nominalSecondsPerRow
         freeRows = Self.freeSeconds / trial.nominalSecondsPerRow

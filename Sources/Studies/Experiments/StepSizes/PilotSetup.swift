@@ -11,7 +11,7 @@ struct PilotSetup {
     /// The share of a sample that trials train on. Evaluating the rest costs about as much as training on it.
     private static let trainedShare = 0.75
 
-    /// The trial run, still on all rows. Its initial step size is rung 0.
+    /// The trial run, still on all rows. The search starts at its initial step size.
     var request: RunRequest
     let budget: PilotBudget
     let machine: Topology
@@ -37,13 +37,16 @@ struct PilotSetup {
     /// Returns the share of the rows to sample, at most `wanted`; nil if the trials would be too short to judge.
     mutating func fit(share wanted: Double, trials: Int) -> Double? {
         let rows = Double(request.problem.rowCount)
+        // The work that one trial may do, in epochs of all rows.
         let affordable = budget.rows(ofEach: trials) / rows
+        // A trial trains on a part of its sample and evaluates the rest once. So its work is
+        // wanted * (trainedShare * epochs + 1 - trainedShare). Solve that for the epochs.
         let epochs = (affordable / wanted - (1 - Self.trainedShare)) / Self.trainedShare
         let isCut = epochs < Double(request.options.epochs)
         if isCut { request.options.shorten(toEpochs: max(1, Int(epochs))) }
         let share = min(wanted, affordable)
-        let trained = share * rows * Self.trainedShare
-        let stepsPerEpoch = request.options.algorithm.facts.rowUse == .allRows ? 1 : trained / Double(rowsPerStep)
+        let trainedRows = share * rows * Self.trainedShare
+        let stepsPerEpoch = request.options.algorithm.facts.rowUse == .allRows ? 1 : trainedRows / Double(rowsPerStep)
         let steps = stepsPerEpoch * Double(request.options.epochs)
         request.options.stepRule.warmUpSteps = min(request.options.stepRule.warmUpSteps, Int(steps / 4))
         return isCut && steps < Self.fewestSteps ? nil : share

@@ -27,29 +27,30 @@ struct SparseRule: PilotRule {
     private static let usualTrials = 10
 
     let problem: any SparseRowsProblem
+    /// The most rows of the second sample.
     var mostRows = 200_000.0
 
     func search(_ setup: PilotSetup) throws -> PilotResult {
         var setup = Self.shortened(setup)
         guard let share = setup.fit(share: problem.usualShare(within: Self.firstRows), trials: Self.usualTrials),
-            let first = try Self.stage(setup, of: problem, share: share)
+            let first = try Self.search(setup, onSampleOf: problem, share: share)
         else { return PilotResult() }
-        let wanted = min(1, share * first.neededGrowth, mostRows / Double(problem.rowCount))
-        let larger = setup.fit(share: wanted, trials: Self.usualTrials) ?? share
-        let grows = larger >= Self.leastGrowth * share
-        let last = try (grows ? Self.stage(setup, of: problem, share: larger) : nil) ?? first
+        let neededShare = share * first.neededGrowth
+        let wanted = min(1, neededShare, mostRows / Double(problem.rowCount))
+        let secondShare = setup.fit(share: wanted, trials: Self.usualTrials) ?? share
+        let grows = secondShare >= Self.leastGrowth * share
+        let second = try grows ? Self.search(setup, onSampleOf: problem, share: secondShare) : nil
+        let last = second ?? first
         var result = last.result
         // Record that `mostRows` or the budget limited the sample, unless the sample still has more than half of the rows.
-        if last.neededGrowth > 1, max(share, larger) <= 0.5, larger < share * first.neededGrowth {
-            result.wasLimited = true
-        }
+        if last.neededGrowth > 1, max(share, secondShare) <= 0.5, secondShare < neededShare { result.wasLimited = true }
         return result
     }
 
-    /// Searches on one sample. Also returns the factor by which the sample should grow. Nil if the sample is too small
-    /// for a run.
-    private static func stage(
-        _ setup: PilotSetup, of problem: any SparseRowsProblem, share: Double
+    /// Searches on one sample. Also returns the factor by which the sample should grow, which is 1 if it is large
+    /// enough. Nil if the sample is too small for a run.
+    private static func search(
+        _ setup: PilotSetup, onSampleOf problem: any SparseRowsProblem, share: Double
     ) throws -> (result: PilotResult, neededGrowth: Double)? {
         guard !setup.stop.isRequested,
             let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce),

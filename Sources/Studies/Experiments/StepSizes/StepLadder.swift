@@ -4,8 +4,8 @@ internal import Measurement
 internal import Platform
 internal import Training
 
-/// Computes the held-out loss for a ladder of step sizes. Rung k has the step size 2^k times `auto`. Each trial runs
-/// when a rule first asks for its loss.
+/// Computes the held-out loss for a ladder of step sizes. Rung k has the step size 2^k times `auto`, the default.
+/// Each trial runs when a rule first asks for its loss.
 ///
 /// Spare cores run the next trials speculatively. Trials that no rule asks for do not affect the result.
 final class StepLadder {
@@ -22,11 +22,12 @@ final class StepLadder {
     /// A step size counts as better only if it lowers the loss by this share of `constantLoss`.
     static let leastGain = 0.001
     /// A search stops when the loss exceeds the lowest one by this share of `constantLoss`.
-    private static let clearLoss = 0.01
+    private static let clearRise = 0.01
 
     private let baseRun: PreparedRun
     private let momentum: Double?
     private let order: [Int]
+    /// The number of trials that run concurrently.
     private let width: Int
     private let stop: StopRequest
     private let sampleRows: Int
@@ -44,6 +45,7 @@ final class StepLadder {
         self.baseRun = baseRun
         self.momentum = momentum
         self.order = order
+        // Two runs, because the width of a single run is always 1.
         width = [baseRun, baseRun].width(most: min(setup.mostAtOnce, Self.mostAtOnce))
         stop = setup.stop
         sampleRows = sample.rowCount + (sample.summary.test?.rows ?? 0)
@@ -53,8 +55,9 @@ final class StepLadder {
     /// The held-out loss at the end of the trial for `rung`. Nil if the trial has diverged, or if a stop is requested.
     func loss(at rung: Int) throws -> Double? {
         if !askedRungs.contains(rung) { askedRungs.append(rung) }
-        if losses[rung] == nil {
-            let later = order.drop { $0 != rung }.dropFirst().filter { losses[$0] == nil }
+        func isUntried(_ rung: Int) -> Bool { losses.index(forKey: rung) == nil }
+        if isUntried(rung) {
+            let later = order.drop { $0 != rung }.dropFirst().filter(isUntried)
             let rungs = [rung] + later.prefix(max(0, width - 1))
             let trials = rungs.map { baseRun.starting(at: stepSize(at: $0), momentum: momentum) }
             try SideBySide().make(trials, width: width, stop: stop, by: Self.losses) { ended in
@@ -70,7 +73,7 @@ final class StepLadder {
     }
 
     /// Walks from rung 0 along `rungs` until the loss is clearly above the lowest, and returns the best rung. With
-    /// `whileImproving`, it stops at the first rung that is no better, unless all trials so far have diverged.
+    /// `whileImproving`, it stops at the first rung that is worse, but walks on downwards while all trials diverge.
     func best(along rungs: some Sequence<Int>, whileImproving: Bool = false) throws -> Int {
         var best = 0
         var least = try loss(at: 0) ?? .greatestFiniteMagnitude
@@ -80,7 +83,7 @@ final class StepLadder {
                 if whileImproving && rung < 0 && haveAllDiverged { continue }
                 break
             }
-            guard loss <= least + (whileImproving ? 0 : Self.clearLoss * constantLoss) else { break }
+            guard loss <= least + (whileImproving ? 0 : Self.clearRise * constantLoss) else { break }
             if loss < least - Self.leastGain * constantLoss {
                 best = rung
                 least = loss

@@ -26,9 +26,12 @@ struct StepSizeTuner {
 
     private enum Stage { case widening, refining, finals }
     private static let finalistCount = 4
-    /// How far the search goes from its start: a factor of 2^20.
+    /// How far `power` may move from its start: the step size changes by at most a factor of 2^20.
     private static let reach = 40
+    /// Step sizes of 2^-126 to 2^126 are normal numbers of type Float.
+    private static let mostExponent = 126
 
+    /// The search in the widening stage. One of its rungs doubles the step size, which adds 2 to `power`.
     private static let search = StepSizeSearch(rungs: -reach / 2...reach / 2, below: 2, above: 3)
 
     let schedules: [StepSize]
@@ -51,8 +54,7 @@ struct StepSizeTuner {
         self.schedules = schedules
         self.seeds = seeds
         self.budget = budget
-        // Step sizes of 2^-126 to 2^126 are normal numbers of type Float.
-        start = 2 * min(126, max(-126, Int(log2(stepSize).rounded())))
+        start = 2 * min(Self.mostExponent, max(-Self.mostExponent, Int(log2(stepSize).rounded())))
     }
 
     func stepSize(of candidate: Candidate) -> StepSize {
@@ -64,7 +66,10 @@ struct StepSizeTuner {
 
     /// The trials that are needed now; empty at the end of the search. Add all their records before the next call.
     mutating func next() -> [Task] {
-        if let budget { return trials.count < budget ? nearest.map { [($0, 0)] } ?? [] : [] }
+        if let budget {
+            guard trials.count < budget, let candidate = nextWithinBudget else { return [] }
+            return [(candidate, 0)]
+        }
         if stage == .widening {
             let wider = searched.flatMap(neighbours).filter(mayTry)
             if !wider.isEmpty { return wider.map { ($0, 0) } }
@@ -81,15 +86,16 @@ struct StepSizeTuner {
         if task.seed == 0 {
             firstObjective = heldOut == nil ? record.points[0].objective ?? .infinity : record.points[0].loss
         }
+        let schedule = schedules[task.candidate.schedule]
+        let isConstant = schedule == StepSize(nil)
         trials[task.candidate, default: [:]][task.seed] = StepSizeTuning.Trial(
-            stepSize: stepSize(of: task.candidate).start ?? 0, schedule: schedules[task.candidate.schedule].description,
-            record, byHeldOutRows: heldOut != nil,
-            endsByChance: heldOut != nil && schedules[task.candidate.schedule] == StepSize(nil), isTarget: isTarget)
+            stepSize: stepSize(of: task.candidate).start ?? 0, schedule: schedule.description, record,
+            byHeldOutRows: heldOut != nil, endsByChance: heldOut != nil && isConstant, isTarget: isTarget)
     }
 
     /// Whether the step size is being ignored: several trials have changed the loss, all to exactly the same value.
     var hasNoEffect: Bool {
-        let finalObjectives = Set(trials.values.map { $0[0]?.objective })
+        let finalObjectives = Set(trials.values.map { bySeed in bySeed[0]?.objective })
         return trials.count > 1 && finalObjectives.count == 1
             && finalObjectives.isDisjoint(with: [nil, firstObjective])
     }
@@ -97,9 +103,10 @@ struct StepSizeTuner {
     /// The outcome of a search that has ended.
     var result: StepSizeTuning {
         func summary(_ candidate: Candidate) -> StepSizeTuning.Trial {
-            var trial = all(candidate)[0]
-            if all(candidate).contains(where: { $0.blewUp == true }) { trial.blewUp = true }
-            if all(candidate).count > 1, objective(candidate).isFinite { trial.meanObjective = objective(candidate) }
+            let ofSeeds = seedTrials(candidate)
+            var trial = ofSeeds[0]
+            if ofSeeds.contains(where: { $0.blewUp == true }) { trial.blewUp = true }
+            if ofSeeds.count > 1, objective(candidate).isFinite { trial.meanObjective = objective(candidate) }
             return trial
         }
         // If every finalist has diverged with some seed, the best remaining candidate is the safer choice.
@@ -117,12 +124,13 @@ struct StepSizeTuner {
     /// schedule.
     private var searched: Range<Int> { heldOut == nil ? schedules.indices : schedules.indices.suffix(1) }
 
-    private func all(_ candidate: Candidate) -> [StepSizeTuning.Trial] {
+    private func seedTrials(_ candidate: Candidate) -> [StepSizeTuning.Trial] {
         trials[candidate, default: [:]].sorted { $0.key < $1.key }.map(\.value)
     }
 
+    /// The mean over the seeds of the loss by which trials are judged; infinite if one has diverged.
     private func objective(_ candidate: Candidate) -> Double {
-        Double.mean(of: all(candidate).map { $0.objective ?? .infinity })
+        Double.mean(of: seedTrials(candidate).map { $0.objective ?? .infinity })
     }
 
     /// Whether the candidate was tried, and has diverged or ended above the objective before training.
@@ -139,14 +147,15 @@ struct StepSizeTuner {
 
     /// Whether the candidate is untried and within the range of the search.
     private func mayTry(_ candidate: Candidate) -> Bool {
-        trials[candidate] == nil && abs(candidate.power - start) <= Self.reach && abs(candidate.power) <= 2 * 126
+        let isInRange = abs(candidate.power - start) <= Self.reach && abs(candidate.power) <= 2 * Self.mostExponent
+        return trials[candidate] == nil && isInRange
     }
 
     /// The candidates, best first. Ties go to the step size closest to the start. Among diverged trials, the smallest
     /// step size comes first.
     private var ranked: [Candidate] {
         func rank(_ candidate: Candidate) -> (Double, Double, Int, Int, Int) {
-            let seconds = Double.mean(of: all(candidate).map { $0.secondsToTarget ?? .infinity })
+            let seconds = Double.mean(of: seedTrials(candidate).map { $0.secondsToTarget ?? .infinity })
             let distance = objective(candidate).isFinite ? abs(candidate.power - start) : 0
             return (seconds, objective(candidate), distance, candidate.power, candidate.schedule)
         }
@@ -157,23 +166,24 @@ struct StepSizeTuner {
     /// accepted.
     private func neighbours(in schedule: Int) -> [Candidate] {
         let outcomes = ranked.filter { $0.schedule == schedule }.map {
-            (($0.power - start) / 2, isTooLarge($0) ? StepSizeSearch.Outcome.tooLarge : .usable)
+            (rung: ($0.power - start) / 2, outcome: isTooLarge($0) ? StepSizeSearch.Outcome.tooLarge : .usable)
         }
-        let best = outcomes.first.flatMap { $1 == .usable ? $0 : nil }
-        return Self.search.next(after: Dictionary(uniqueKeysWithValues: outcomes), best: best).map {
-            Candidate(schedule: schedule, power: start + 2 * $0)
-        }
+        let best = outcomes.first.flatMap { $0.outcome == .usable ? $0.rung : nil }
+        let byRung = Dictionary(uniqueKeysWithValues: outcomes.map { ($0.rung, $0.outcome) })
+        return Self.search.next(after: byRung, best: best).map { Candidate(schedule: schedule, power: start + 2 * $0) }
     }
 
     /// The next candidate for a search with a limited number of trials. The search first multiplies and divides the
     /// best step size so far by 4. It then tries finer factors and the other schedules.
-    private var nearest: Candidate? {
+    private var nextWithinBudget: Candidate? {
         guard let best = ranked.first else { return Candidate(schedule: schedules.count - 1, power: start) }
         let wider = (0...2 * Self.reach).flatMap { distance in
             searched.flatMap { schedule in
                 [distance, -distance].map { Candidate(schedule: schedule, power: best.power + $0) }
             }
         }
-        return ((isTooLarge(best) ? [-4, -8] : [4, -4, 2, -2]).map(best.moved) + wider).first(where: mayTry)
+        // A move by 4 powers of sqrt(2) is a factor of 4.
+        let firstMoves = isTooLarge(best) ? [-4, -8] : [4, -4, 2, -2]
+        return (firstMoves.map(best.moved) + wider).first(where: mayTry)
     }
 }
