@@ -19,9 +19,9 @@ private typealias Eight = SIMD8<Float>
     /// The lower bound of a result: 0 for a ReLU.
     let floor: Float
 
-    @inline(__always) init(of layer: LayerParameters, from first: Int, floor: Float) {
+    @inline(always) init(of layer: LayerParameters, from first: Int, floor: Float) {
         let count = unsafe lesser(4, layer.outputs &- first)
-        @inline(__always) func weightRow(_ j: Int) -> UnsafePointer<Float> {
+        @inline(always) func weightRow(_ j: Int) -> UnsafePointer<Float> {
             unsafe UnsafePointer(layer.weights + (first &+ lesser(j, count &- 1)) &* layer.inputs)
         }
         unsafe weights = (weightRow(0), weightRow(1), weightRow(2), weightRow(3))
@@ -33,7 +33,7 @@ private typealias Eight = SIMD8<Float>
     }
 
     /// Calls `body` for each group of eight inputs. The last group may be smaller.
-    @inline(__always) func forEachEight(_ body: (_ first: Int, _ count: Int) -> Void) {
+    @inline(always) func forEachEight(_ body: (_ first: Int, _ count: Int) -> Void) {
         var p = 0
         while unsafe p &+ 8 <= inputCount {
             body(p, 8)
@@ -43,7 +43,7 @@ private typealias Eight = SIMD8<Float>
     }
 
     /// Adds the biases, applies the floor, and stores the results in `row`.
-    @inline(__always) func write(_ dots: SIMD4<Float>, to row: UnsafeMutablePointer<Float>) {
+    @inline(always) func write(_ dots: SIMD4<Float>, to row: UnsafeMutablePointer<Float>) {
         let sums = unsafe relaxed_sum_at_least4(dots, biases, floor)
         let target = unsafe row + first
         if unsafe count == 4 {
@@ -63,21 +63,21 @@ private struct DotSums {
     var s3 = Eight()
 
     /// The four dot products. With `onlyTwo`, the last two repeat the first two.
-    @inline(__always) func totals(onlyTwo: Bool) -> SIMD4<Float> {
+    @inline(always) func totals(onlyTwo: Bool) -> SIMD4<Float> {
         onlyTwo ? relaxed_totals8(s0, s1, s0, s1) : relaxed_totals8(s0, s1, s2, s3)
     }
 }
 
 /// Computes the outputs for 1 or 3 rows of the inputs `a`, and writes them to the same rows of `c`. With `onlyTwo`, it
 /// computes two outputs instead of four. Callers pass constants for `rows` and `onlyTwo`.
-@inline(__always) private func computeTile(
+@inline(always) private func computeTile(
     rows: Int, _ a: Matrix, _ outputs: TileOutputs, onlyTwo: Bool, into c: Matrix
 ) {
     var row0 = DotSums()
     var row1 = DotSums()
     var row2 = DotSums()
-    @inline(__always) func add(at p: Int, count: Int) {
-        @inline(__always) func values(_ row: UnsafePointer<Float>) -> Eight {
+    @inline(always) func add(at p: Int, count: Int) {
+        @inline(always) func values(_ row: UnsafePointer<Float>) -> Eight {
             unsafe relaxed_load_first8(row + p, count)
         }
         // x, y and z are the inputs of the three rows. With a single row, `row1` and `row2` are never stored.
@@ -110,11 +110,11 @@ private struct DotSums {
 }
 
 /// `computeTile` for 8 rows, with two outputs in each register of 16 lanes.
-@inline(__always) private func computePairedTile(_ a: Matrix, _ outputs: TileOutputs, onlyTwo: Bool, into c: Matrix) {
+@inline(always) private func computePairedTile(_ a: Matrix, _ outputs: TileOutputs, onlyTwo: Bool, into c: Matrix) {
     // For each row, the vector `.a` has the partial sums of outputs 0 and 1, and `.b` those of outputs 2 and 3.
     let zero = StripRow()
     var sums = (zero, zero, zero, zero, zero, zero, zero, zero)
-    @inline(__always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
+    @inline(always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
         body(0, &sums.0)
         body(1, &sums.1)
         body(2, &sums.2)
@@ -124,13 +124,13 @@ private struct DotSums {
         body(6, &sums.6)
         body(7, &sums.7)
     }
-    @inline(__always) func add(at p: Int, count: Int) {
-        @inline(__always) func values(_ row: UnsafePointer<Float>) -> Eight {
+    @inline(always) func add(at p: Int, count: Int) {
+        @inline(always) func values(_ row: UnsafePointer<Float>) -> Eight {
             unsafe relaxed_load_first8(row + p, count)
         }
         let weights01 = unsafe relaxed_join8(values(outputs.weights.0), values(outputs.weights.1))
         let weights23 = unsafe onlyTwo ? weights01 : relaxed_join8(values(outputs.weights.2), values(outputs.weights.3))
-        @inline(__always) func addRow(_ r: Int, _ sum: inout StripRow) {
+        @inline(always) func addRow(_ r: Int, _ sum: inout StripRow) {
             // The rows are this thread's own. A plain load of them fills both halves without a shuffle.
             let inputRow = unsafe row(r, of: a)
             let x = unsafe count == 8 ? UnsafeRawPointer(inputRow + p).loadUnaligned(as: Eight.self) : values(inputRow)
@@ -140,7 +140,7 @@ private struct DotSums {
         forEachRow(addRow)
     }
     unsafe outputs.forEachEight(add)
-    @inline(__always) func write(_ r: Int, _ sum: inout StripRow) {
+    @inline(always) func write(_ r: Int, _ sum: inout StripRow) {
         unsafe outputs.write(relaxed_totals16(sum.a, onlyTwo ? sum.a : sum.b), to: row(r, of: c))
     }
     forEachRow(write)
@@ -149,7 +149,7 @@ private struct DotSums {
 extension LayerKernels {
     /// sums = max(`floor`, inputs W^T + b), for a layer with at least 8 inputs. `inPairs` selects the tiles that are
     /// designed for AVX-512. It is a parameter so that tests can run those tiles on other processors too.
-    @inline(__always) package static func dotProducts(
+    @inline(always) package static func dotProducts(
         _ layer: LayerParameters, _ inputs: Matrix, rows: Int, floor: Float, into sums: Matrix, inPairs: Bool
     ) {
         // A block of rows stays in the second-level cache while it is multiplied by all weights: 24 * 1,250 floats are
@@ -158,9 +158,9 @@ extension LayerKernels {
         var first = 0
         while first < rows {
             let end = lesser(first &+ blockRows, rows)
-            @inline(__always) func multiply(_ outputs: TileOutputs, onlyTwo: Bool) {
+            @inline(always) func multiply(_ outputs: TileOutputs, onlyTwo: Bool) {
                 var i = first
-                @inline(__always) func advance(by count: Int) {
+                @inline(always) func advance(by count: Int) {
                     let a: Matrix = unsafe (row(i, of: inputs), inputs.stride)
                     let c: Matrix = unsafe (row(i, of: sums), sums.stride)
                     if count == 8 {

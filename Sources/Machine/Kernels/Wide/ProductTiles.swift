@@ -29,12 +29,12 @@ internal import CPlatformShims
     var scalar: Float = 0
 
     /// Only AVX-512, where a vector takes one register, has enough registers for several rows of several vectors.
-    static var hasWideTiles: Bool { @inline(__always) get { partCount == 1 } }
+    static var hasWideTiles: Bool { @inline(always) get { partCount == 1 } }
 
     /// Computes a strip of C, with the tallest tiles first.
-    @inline(__always) func multiply(by b: Matrix, _ strip: Strip) {
+    @inline(always) func multiply(by b: Matrix, _ strip: Strip) {
         var i = 0
-        @inline(__always) func advance(by count: Int) {
+        @inline(always) func advance(by count: Int) {
             unsafe tile(from: i, rows: count, b, strip)
             i &+= count
         }
@@ -50,10 +50,10 @@ internal import CPlatformShims
     }
 
     /// Computes a strip of a single row. A narrow one has several partial sums, so that no addition waits for another.
-    @inline(__always) func multiplyRow(by b: Matrix, _ strip: Strip) {
+    @inline(always) func multiplyRow(by b: Matrix, _ strip: Strip) {
         var sums = (StripRow(), StripRow(), StripRow(), StripRow())
         var p = 0
-        @inline(__always) func add(to sum: inout StripRow) {
+        @inline(always) func add(to sum: inout StripRow) {
             sum = unsafe sum.adding(a[p], times: strip.load(row(p, of: b)))
             p &+= 1
         }
@@ -73,10 +73,10 @@ internal import CPlatformShims
     }
 
     /// Computes up to 8 rows of a strip. Callers pass a constant for `count`.
-    @inline(__always) func tile(from i: Int, rows count: Int, _ b: Matrix, _ strip: Strip) {
+    @inline(always) func tile(from i: Int, rows count: Int, _ b: Matrix, _ strip: Strip) {
         let start = unsafe epilogue == .activation ? strip.load(operand.unsafelyUnwrapped.first) : StripRow()
         var sums = (start, start, start, start, start, start, start, start)
-        @inline(__always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
+        @inline(always) func forEachRow(_ body: (_ r: Int, inout StripRow) -> Void) {
             body(0, &sums.0)
             if count > 1 { body(1, &sums.1) }
             if count > 2 { body(2, &sums.2) }
@@ -91,7 +91,7 @@ internal import CPlatformShims
         var depthLeft = unsafe depth
         repeat {
             let values = unsafe strip.load(rowOfB)
-            @inline(__always) func add(_ r: Int, _ sum: inout StripRow) {
+            @inline(always) func add(_ r: Int, _ sum: inout StripRow) {
                 sum = unsafe sum.adding(columnOfA[r &* strides.row], times: values)
             }
             forEachRow(add)
@@ -99,14 +99,14 @@ internal import CPlatformShims
             unsafe rowOfB += b.stride
             depthLeft &-= 1
         } while depthLeft > 0
-        @inline(__always) func write(_ r: Int, _ sum: inout StripRow) {
+        @inline(always) func write(_ r: Int, _ sum: inout StripRow) {
             unsafe strip.store(finished(sum, row: i &+ r, strip), row(i &+ r, of: c))
         }
         forEachRow(write)
     }
 
     /// Applies `epilogue` to the sums of row `i`.
-    @inline(__always) private func finished(_ sum: StripRow, row i: Int, _ strip: Strip) -> StripRow {
+    @inline(always) private func finished(_ sum: StripRow, row i: Int, _ strip: Strip) -> StripRow {
         if unsafe epilogue == .activation { return unsafe sum.atLeast(scalar) }
         guard let operand = unsafe operand else { return unsafe epilogue == .step ? sum.times(scalar) : sum }
         let operandRow = unsafe strip.load(row(i, of: operand))
@@ -125,7 +125,7 @@ extension LayerKernels {
 
     /// Dot products read the weights in place, but must sum their lanes for each result. That pays only if the rows are
     /// long, or the outputs few.
-    @inline(__always) private static func usesDotProducts(inputs: Int, outputs: Int) -> Bool {
+    @inline(always) private static func usesDotProducts(inputs: Int, outputs: Int) -> Bool {
         inputs >= 256 || (inputs >= 16 && outputs < 8) || (inputs >= 128 && outputs < 16)
     }
 
@@ -140,7 +140,7 @@ extension LayerKernels {
         let product = unsafe Product(
             a: inputs.first, strides: (inputs.stride, 1), c: sums, rows: rows, depth: layer.inputs,
             epilogue: .activation, operand: (firstBias(of: layer), 0), scalar: floor)
-        @inline(__always) func multiply(_ strip: Strip) {
+        @inline(always) func multiply(_ strip: Strip) {
             let stride = 16 &* strip.vectors
             unsafe transpose(layer, outputs: strip.first, count: strip.count, into: (scratch, stride))
             // The scratch space begins with this strip, so the offset that `strip.load` adds must be subtracted.
@@ -181,13 +181,13 @@ extension LayerKernels {
         let product = unsafe Product(
             a: later.first, strides: (later.stride, 1), c: earlier, rows: rows, depth: layer.outputs,
             epilogue: .derivative, operand: gate)
-        @inline(__always) func multiplyRow(_ strip: Strip) { unsafe product.multiplyRow(by: weights, strip) }
+        @inline(always) func multiplyRow(_ strip: Strip) { unsafe product.multiplyRow(by: weights, strip) }
         if rows == 1 { return unsafe Strip.forEach(of: layer.inputs, multiplyRow) }
         // The rows of a large layer are far apart, and would evict each other from the first-level cache. So each strip
         // is first packed into the scratch space.
         let isWorthPacking = unsafe rows > 12 && layer.inputs &* layer.outputs > 8_192
         let packed = unsafe isWorthPacking ? scratch : nil
-        @inline(__always) func multiply(_ strip: Strip) {
+        @inline(always) func multiply(_ strip: Strip) {
             var b = unsafe weights
             if let packed = unsafe packed {
                 unsafe b = (packed - strip.first, 16 &* strip.vectors)
@@ -207,11 +207,11 @@ extension LayerKernels {
         let product = unsafe Product(
             a: derivatives.first, strides: (1, derivatives.stride), c: weights, rows: layer.outputs, depth: rows,
             epilogue: .step, operand: isAdding ? weights : nil, scalar: scale)
-        @inline(__always) func multiply(_ strip: Strip) { unsafe product.multiply(by: inputs, strip) }
+        @inline(always) func multiply(_ strip: Strip) { unsafe product.multiply(by: inputs, strip) }
         unsafe Strip.forEach(of: layer.inputs, isWide: Product.hasWideTiles, multiply)
 
         // The gradient of the biases is the sum of the rows of `derivatives`.
-        @inline(__always) func addToBiases(_ strip: Strip) {
+        @inline(always) func addToBiases(_ strip: Strip) {
             var sums = (a: StripRow(), b: StripRow(), c: StripRow(), d: StripRow())
             var i = 0
             while i &+ 4 <= rows {

@@ -7,13 +7,13 @@ internal import CPlatformShims
 
 /// The dot products of one vector with the first `count` rows of a matrix, 1 to 4. Each has 16 partial sums. `vector`
 /// loads the vector's part in a strip.
-@inline(__always) private func fourDots(
+@inline(always) private func fourDots(
     _ matrix: Matrix, count: Int, length: Int, _ vector: (Strip) -> Floats
 ) -> SIMD4<Float> {
     // With fewer than 4 rows, the last one is computed repeatedly.
     let last = count &- 1
     var sums = StripRow()
-    @inline(__always) func add(_ strip: Strip) {
+    @inline(always) func add(_ strip: Strip) {
         let x = vector(strip)
         sums.a = unsafe relaxed_fma16(x, strip.load(matrix.first).a, sums.a)
         sums.b = unsafe relaxed_fma16(x, strip.load(row(lesser(1, last), of: matrix)).a, sums.b)
@@ -25,7 +25,7 @@ internal import CPlatformShims
 }
 
 /// The weights of class 1 minus those of class 0.
-@inline(__always) private func weightDifferences(of layer: LayerParameters, _ strip: Strip) -> StripRow {
+@inline(always) private func weightDifferences(of layer: LayerParameters, _ strip: Strip) -> StripRow {
     unsafe strip.load(layer.weights + layer.inputs).adding(-1, times: strip.load(layer.weights))
 }
 
@@ -34,14 +34,14 @@ extension LayerKernels {
     package static func forwardRow(
         _ layer: LayerParameters, _ inputs: UnsafePointer<Float>, floor: Float, into sums: UnsafeMutablePointer<Float>
     ) {
-        @inline(__always) func input(_ strip: Strip) -> Floats { unsafe strip.load(inputs).a }
-        @inline(__always) func fourOutputs(from j: Int, count: Int) -> SIMD4<Float> {
+        @inline(always) func input(_ strip: Strip) -> Floats { unsafe strip.load(inputs).a }
+        @inline(always) func fourOutputs(from j: Int, count: Int) -> SIMD4<Float> {
             guard count > 0 else { return SIMD4() }
             let weights: Matrix = unsafe (layer.weights + j &* layer.inputs, layer.inputs)
             return unsafe fourDots(weights, count: lesser(4, count), length: layer.inputs, input)
         }
         // The next layer loads whole vectors. It would have to wait for narrower stores to reach the cache.
-        @inline(__always) func write(_ strip: Strip) {
+        @inline(always) func write(_ strip: Strip) {
             let (j, count) = (strip.first, strip.count)
             let dots = relaxed_join4(
                 fourOutputs(from: j, count: count), fourOutputs(from: j &+ 4, count: count &- 4),
@@ -53,7 +53,7 @@ extension LayerKernels {
     }
 
     /// Adds `scale` times the gradient of a single row to `layer`.
-    @inline(__always) package static func addRowGradient(
+    @inline(always) package static func addRowGradient(
         _ derivatives: UnsafePointer<Float>, _ inputs: UnsafePointer<Float>, _ scale: Float, to layer: LayerParameters
     ) {
         let weights: Matrix = unsafe (layer.weights, layer.inputs)
@@ -61,13 +61,13 @@ extension LayerKernels {
             // About half of the ReLUs are inactive, with a derivative of 0. Skipping their long rows is worth a branch.
             for j in unsafe 0..<layer.outputs where unsafe derivatives[j] != 0 {
                 let factor = unsafe scale * derivatives[j]
-                @inline(__always) func add(_ strip: Strip) {
+                @inline(always) func add(_ strip: Strip) {
                     unsafe strip.add(factor, times: strip.load(inputs), to: row(j, of: weights))
                 }
                 unsafe Strip.forEach(of: layer.inputs, add)
             }
         } else if unsafe layer.inputs > 0 {
-            @inline(__always) func add(_ strip: Strip) {
+            @inline(always) func add(_ strip: Strip) {
                 let steps = unsafe strip.load(inputs).times(scale)
                 for j in unsafe Range(uncheckedBounds: (0, layer.outputs)) {
                     unsafe strip.add(derivatives[j], times: steps, to: row(j, of: weights))
@@ -82,7 +82,7 @@ extension LayerKernels {
             if unsafe layer.outputs == 2 { unsafe relaxed_add_product(biases + 1, scale, derivatives[1]) }
             return
         }
-        @inline(__always) func addToBiases(_ strip: Strip) {
+        @inline(always) func addToBiases(_ strip: Strip) {
             unsafe strip.add(scale, times: strip.load(derivatives), to: biases)
         }
         unsafe Strip.forEach(of: layer.outputs, isWide: false, addToBiases)
@@ -93,23 +93,23 @@ extension LayerKernels {
     /// Writes the loss's derivatives with respect to the two scores to `scores`, and those with respect to the ReLUs'
     /// inputs to `earlier`. Returns false if a score is not finite. Only the difference of the scores is computed,
     /// because the probability of class 1 is its sigmoid.
-    @inline(__always) package static func passTwoClasses(
+    @inline(always) package static func passTwoClasses(
         _ layer: LayerParameters, _ inputs: Matrix, labels: UnsafePointer<Float>, rows: Int, scores: Matrix,
         into earlier: Matrix
     ) -> Bool {
         let biasDifference = unsafe relaxed_load1(firstBias(of: layer) + 1) - relaxed_load1(firstBias(of: layer))
-        @inline(__always) func difference(_ strip: Strip) -> Floats { unsafe weightDifferences(of: layer, strip).a }
+        @inline(always) func difference(_ strip: Strip) -> Floats { unsafe weightDifferences(of: layer, strip).a }
         // A score that is not finite makes this a NaN.
         var nanCheck: Float = 0
         var i = 0
-        @inline(__always) func advance(by count: Int) {
+        @inline(always) func advance(by count: Int) {
             let dots = unsafe fourDots(
                 (row(i, of: inputs), inputs.stride), count: count, length: layer.inputs, difference)
             var derivatives = SIMD4<Float>()
             for r in 0..<count {
                 derivatives[r] = unsafe sigmoid(dots[r] + biasDifference) - (labels[i &+ r] > 0 ? 1 : 0)
             }
-            @inline(__always) func passBack(_ strip: Strip) {
+            @inline(always) func passBack(_ strip: Strip) {
                 let differences = unsafe weightDifferences(of: layer, strip)
                 for r in 0..<count {
                     let gated = unsafe differences.gated(by: strip.load(row(i &+ r, of: inputs)))

@@ -15,13 +15,13 @@ package typealias LayerParameters = (weights: UnsafeMutablePointer<Float>, input
 /// The order of each sum is the same on every processor.
 package enum LayerKernels {}
 
-@inline(__always) func lesser(_ a: Int, _ b: Int) -> Int { a < b ? a : b }
+@inline(always) func lesser(_ a: Int, _ b: Int) -> Int { a < b ? a : b }
 
-@inline(__always) func row(_ i: Int, of matrix: Matrix) -> UnsafeMutablePointer<Float> {
+@inline(always) func row(_ i: Int, of matrix: Matrix) -> UnsafeMutablePointer<Float> {
     unsafe matrix.first + i &* matrix.stride
 }
 
-@inline(__always) func firstBias(of layer: LayerParameters) -> UnsafeMutablePointer<Float> {
+@inline(always) func firstBias(of layer: LayerParameters) -> UnsafeMutablePointer<Float> {
     unsafe layer.weights + layer.inputs &* layer.outputs
 }
 
@@ -32,27 +32,27 @@ struct StripRow {
     var c = Floats()
     var d = Floats()
 
-    @inline(__always) func map(_ other: StripRow, _ body: (Floats, Floats) -> Floats) -> StripRow {
+    @inline(always) func map(_ other: StripRow, _ body: (Floats, Floats) -> Floats) -> StripRow {
         StripRow(a: body(a, other.a), b: body(b, other.b), c: body(c, other.c), d: body(d, other.d))
     }
 
-    @inline(__always) func adding(_ factor: Float, times other: StripRow) -> StripRow {
+    @inline(always) func adding(_ factor: Float, times other: StripRow) -> StripRow {
         map(other) { relaxed_fma16(Floats(repeating: factor), $1, $0) }
     }
 
-    @inline(__always) func adding(_ other: StripRow) -> StripRow { map(other) { relaxed_add16($0, $1) } }
+    @inline(always) func adding(_ other: StripRow) -> StripRow { map(other) { relaxed_add16($0, $1) } }
 
-    @inline(__always) func times(_ factor: Float) -> StripRow {
+    @inline(always) func times(_ factor: Float) -> StripRow {
         map(self) { values, _ in relaxed_multiply16(Floats(repeating: factor), values) }
     }
 
     /// With a floor of 0, this is a ReLU. A NaN stays a NaN, so that the run ends as diverged.
-    @inline(__always) func atLeast(_ floor: Float) -> StripRow {
+    @inline(always) func atLeast(_ floor: Float) -> StripRow {
         map(self) { values, _ in relaxed_max16(Floats(repeating: floor), values) }
     }
 
     /// Passes derivatives back through ReLUs: a derivative becomes 0 where its activation is at most 0.
-    @inline(__always) func gated(by activations: StripRow) -> StripRow { map(activations) { relaxed_gate16($0, $1) } }
+    @inline(always) func gated(by activations: StripRow) -> StripRow { map(activations) { relaxed_gate16($0, $1) } }
 }
 
 /// Adjacent columns that fill 1, 2 or 4 vectors. Its methods take a pointer to column 0 of a row.
@@ -62,13 +62,13 @@ struct Strip {
     /// The lanes in use in each vector. Only a strip of one vector may have fewer than 16.
     var lanes = 16
 
-    var count: Int { @inline(__always) get { vectors &* lanes } }
+    var count: Int { @inline(always) get { vectors &* lanes } }
 
     /// Calls `body` for the strips of `columns` columns, each time with a constant number of vectors. Pass a function
     /// that is always inlined. Unless `isWide`, every strip has one vector.
-    @inline(__always) static func forEach(of columns: Int, isWide: Bool = true, _ body: (Strip) -> Void) {
+    @inline(always) static func forEach(of columns: Int, isWide: Bool = true, _ body: (Strip) -> Void) {
         var first = 0
-        @inline(__always) func advance(by vectors: Int) {
+        @inline(always) func advance(by vectors: Int) {
             body(Strip(first: first, vectors: vectors))
             first &+= 16 &* vectors
         }
@@ -78,7 +78,7 @@ struct Strip {
         if first < columns { body(Strip(first: first, vectors: 1, lanes: columns &- first)) }
     }
 
-    @inline(__always) func load(_ row: UnsafePointer<Float>) -> StripRow {
+    @inline(always) func load(_ row: UnsafePointer<Float>) -> StripRow {
         var values = StripRow()
         unsafe values.a = relaxed_load_first16(row + first, lanes)
         if vectors > 1 { unsafe values.b = relaxed_load_first16(row + first + 16, 16) }
@@ -89,7 +89,7 @@ struct Strip {
         return values
     }
 
-    @inline(__always) func store(_ values: StripRow, _ row: UnsafeMutablePointer<Float>) {
+    @inline(always) func store(_ values: StripRow, _ row: UnsafeMutablePointer<Float>) {
         unsafe relaxed_store_first16(row + first, values.a, lanes)
         if vectors > 1 { unsafe relaxed_store_first16(row + first + 16, values.b, 16) }
         if vectors > 2 {
@@ -98,11 +98,11 @@ struct Strip {
         }
     }
 
-    @inline(__always) func add(_ factor: Float, times values: StripRow, to row: UnsafeMutablePointer<Float>) {
+    @inline(always) func add(_ factor: Float, times values: StripRow, to row: UnsafeMutablePointer<Float>) {
         unsafe store(load(row).adding(factor, times: values), row)
     }
 
-    @inline(__always) func prefetch(_ row: UnsafePointer<Float>) {
+    @inline(always) func prefetch(_ row: UnsafePointer<Float>) {
         for vector in 0..<vectors { unsafe relaxed_prefetch(row + first + 16 &* vector) }
     }
 }

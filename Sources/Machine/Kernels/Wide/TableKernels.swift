@@ -9,18 +9,18 @@
 
 extension LayerKernels {
     /// sums = max(`floor`, `scale` X table + biases), where X is the sparse rows. The table's stride is its width.
-    @inline(__always) package static func forwardTable(
+    @inline(always) package static func forwardTable(
         _ table: Matrix, scale: Float, biases: UnsafePointer<Float>, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int,
         floor: Float, into sums: Matrix
     ) {
-        @inline(__always) func multiply(_ strip: Strip) {
+        @inline(always) func multiply(_ strip: Strip) {
             // The whole sum is multiplied by `scale` at the end, so the biases are divided by it first.
             let start = unsafe scale == 1 ? strip.load(biases) : strip.load(biases).times(1 / scale)
             for i in 0..<rows {
                 let sparseRow = unsafe nonzeros[i]
                 var (sum, secondSum) = (start, StripRow())
                 var k = 0
-                @inline(__always) func add(to sum: inout StripRow) {
+                @inline(always) func add(to sum: inout StripRow) {
                     unsafe strip.prefetch(row(Int(sparseRow.later[k]), of: table))
                     sum = unsafe sum.adding(
                         sparseRow.values[k], times: strip.load(row(Int(sparseRow.features[k]), of: table)))
@@ -41,10 +41,10 @@ extension LayerKernels {
     }
 
     /// table += `scale` X^T derivatives, where X is the sparse rows. Adds one row after the other.
-    @inline(__always) package static func addTableGradient(
+    @inline(always) package static func addTableGradient(
         _ derivatives: Matrix, _ nonzeros: UnsafePointer<Nonzeros>, rows: Int, scale: Float, to table: Matrix
     ) {
-        @inline(__always) func add(_ strip: Strip) {
+        @inline(always) func add(_ strip: Strip) {
             for i in 0..<rows {
                 let sparseRow = unsafe nonzeros[i]
                 let steps = unsafe strip.load(row(i, of: derivatives)).times(scale)
