@@ -3,8 +3,9 @@
 /// A view of entries, which are stored one after the other. An entry is a 32-bit index and `width` floats, for the
 /// elements from that index on. Entries may come in any order, and those with equal indices add up.
 @unsafe package struct SparseEntries {
-    /// How many entries ahead the dense vector is prefetched.
+    /// How many entries ahead the dense vector is prefetched, if an entry has one float, and if it has more.
     static var ahead: Int { 32 }
+    private static var wideAhead: Int { 4 }
 
     let words: UnsafePointer<UInt32>  // `width` + 1 words for each entry
     package let count: Int
@@ -70,7 +71,16 @@
 
     /// x += factor * self.
     package func add(to x: UnsafeMutablePointer<Float>, scaledBy factor: Float) {
-        unsafe forEachElement(in: x) { element, value in unsafe element.pointee.addProduct(factor, value) }
+        if unsafe width == 1 {
+            return unsafe forEachElement(in: x) { element, value in unsafe element.pointee.addProduct(factor, value) }
+        }
+        @inline(always) func add(_ strip: Strip) {
+            for entry in unsafe 0..<count {
+                unsafe strip.prefetch(x + Int(index(min(entry &+ Self.wideAhead, count &- 1))))
+                unsafe strip.add(factor, times: strip.load(values(entry)), to: x + Int(index(entry)))
+            }
+        }
+        unsafe Strip.forEach(of: width, add)
     }
 
     /// Copies the elements that these entries belong to from one dense vector to another.
@@ -82,18 +92,18 @@
     @inline(__always) func forEachElement(
         in x: UnsafeMutablePointer<Float>, _ body: (_ element: UnsafeMutablePointer<Float>, _ value: Float) -> Void
     ) {
-        // The entries from here on prefetch nothing, so that no index is read beyond the end of the list.
-        let prefetchEnd = unsafe max(0, count &- Self.ahead)
         if unsafe width > 1 {
             for entry in unsafe 0..<count {
-                // Prefetches the `width` elements of the entry four places ahead.
-                if entry < prefetchEnd { unsafe prefetchWeights(x + Int(index(entry &+ 4)), of: 0, classes: width) }
+                let later = unsafe min(entry &+ Self.wideAhead, count &- 1)
+                unsafe prefetchWeights(x + Int(index(later)), of: 0, classes: width)
                 let elements = unsafe x + Int(index(entry))
                 let values = unsafe values(entry)
                 for k in unsafe 0..<width { unsafe body(elements + k, values[k]) }
             }
             return
         }
+        // The entries from here on prefetch nothing, so that no index is read beyond the end of the list.
+        let prefetchEnd = unsafe max(0, count &- Self.ahead)
         // With the width 1, an entry is two words: its index and its value.
         @inline(__always) func visit(_ entry: Int) {
             unsafe body(x + Int(words[2 &* entry]), Float(bitPattern: words[2 &* entry &+ 1]))

@@ -82,19 +82,22 @@ internal import Glibc
         times factors: UnsafePointer<Float>
     ) {
         let width = width
-        var entry = unsafe extend(by: count)
+        let entries = unsafe extend(by: count)
         if width == 1 {
             let factor = unsafe factors[0]
-            let pairs = unsafe UnsafeMutableRawPointer(entry).assumingMemoryBound(to: Pair.self)
+            let pairs = unsafe UnsafeMutableRawPointer(entries).assumingMemoryBound(to: Pair.self)
             for i in 0..<count { unsafe pairs[i] = Pair(index: indices[i], value: factor * values[i]) }
             return
         }
-        for i in 0..<count {
-            let value = unsafe values[i]
-            unsafe entry[0] = indices[i] &* UInt32(truncatingIfNeeded: width)
-            for k in 0..<width { unsafe entry[1 &+ k] = (value * factors[k]).bitPattern }
-            unsafe entry += width &+ 1
+        // An entry is its index, followed by `width` floats.
+        let stride = width &+ 1
+        for i in 0..<count { unsafe entries[i &* stride] = indices[i] &* UInt32(truncatingIfNeeded: width) }
+        let products: Matrix = unsafe (UnsafeMutableRawPointer(entries + 1).assumingMemoryBound(to: Float.self), stride)
+        @inline(always) func multiply(_ strip: Strip) {
+            let ownFactors = unsafe strip.load(factors)
+            for i in 0..<count { unsafe strip.store(ownFactors.times(values[i]), row(i, of: products)) }
         }
+        Strip.forEach(of: width, multiply)
     }
 
     /// Multiplies all floats by `factor`.
