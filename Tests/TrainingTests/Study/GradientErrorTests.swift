@@ -80,7 +80,7 @@ import Testing
         func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) { model[model.count - 1] = 0 }
         func mark(_ row: Int, in marks: LineMarks) {}
         func shrink(by share: Float) {}
-        func prefetchRowOffset(of row: Int) {}
+        func prefetchHeader(of row: Int) {}
         func prefetch(_ rows: Range<Int>) {}
     }
 

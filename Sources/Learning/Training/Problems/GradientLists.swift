@@ -143,7 +143,7 @@ extension SparseDataset {
     /// Prefetches the position of a far row, the features of a nearer one, and the weights of a still nearer one. Each
     /// of these needs the one before.
     @inline(__always) private func prefetch(after i: Int, of rows: WeightedRows) {
-        if let row = unsafe rows[i &+ WeightedRows.lookahead] { unsafe step.prefetchRowOffset(of: row) }
+        if let row = unsafe rows[i &+ WeightedRows.lookahead] { unsafe step.prefetchHeader(of: row) }
         if let row = unsafe rows[i &+ 8] { unsafe step.prefetch(row..<row &+ 1) }
         if unsafe exceedsCache, let row = unsafe rows[i &+ 4] { unsafe step.prefetchWeights(of: row) }
     }

@@ -172,7 +172,7 @@ private final class WeightedGradients: MinibatchGradients {
     }
     func mark(_ row: Int, in marks: LineMarks) { unsafe step.mark(row, in: marks) }
     func shrink(by share: Float) { step.shrink(by: share) }
-    func prefetchRowOffset(of row: Int) { step.prefetchRowOffset(of: row) }
+    func prefetchHeader(of row: Int) { step.prefetchHeader(of: row) }
     func prefetch(_ rows: Range<Int>) { step.prefetch(rows) }
     var prefetchesByRow: Bool { step.prefetchesByRow }
     func prefetchWeights(of row: Int) { step.prefetchWeights(of: row) }

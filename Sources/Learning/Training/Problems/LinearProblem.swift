@@ -243,7 +243,7 @@ extension LinearStep: @unsafe RowStep, @unsafe SharedRowStep {
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: features) }
 
-    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
+    @inline(__always) func prefetchHeader(of row: Int) { unsafe rows.prefetchHeader(of: row) }
 
     @inline(__always) func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
 
@@ -263,6 +263,11 @@ extension LinearStep: @unsafe RowStep, @unsafe SharedRowStep {
 }
 
 extension CSRRows {
+    @inline(__always) func prefetchHeader(of row: Int) {
+        unsafe prefetchForReading(rowOffsets + row)
+        unsafe prefetchForReading(labels + row)
+    }
+
     @inline(__always) func prefetch(_ range: Range<Int>) {
         let begin = unsafe rowOffsets[range.lowerBound]
         let count = unsafe rowOffsets[range.upperBound] &- begin

@@ -305,7 +305,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: features &* classes) }
 
-    func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
+    func prefetchHeader(of row: Int) { unsafe rows.prefetchHeader(of: row) }
 
     func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
 

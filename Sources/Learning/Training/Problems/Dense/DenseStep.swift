@@ -100,7 +100,7 @@ internal import Synchronization
 
     func shrink(by share: Float) { unsafe Kernels.shrink(model, by: share, count: inputCount &* scoreCount) }
 
-    func prefetchRowOffset(of row: Int) {}
+    func prefetchHeader(of row: Int) {}
 
     func prefetch(_ range: Range<Int>) {
         guard let rows = unsafe rows else { return }

@@ -186,7 +186,7 @@ extension SparseNetworkProblem: InPlaceProblem {
         shrinkDensePart(by: share * denseShare)
     }
 
-    func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
+    func prefetchHeader(of row: Int) { unsafe rows.prefetchHeader(of: row) }
 
     func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
 

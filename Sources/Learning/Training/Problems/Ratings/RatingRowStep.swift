@@ -233,7 +233,7 @@ internal import Synchronization
 
     func shrink(by share: Float) { preconditionFailure("each rating's step applies its share of the penalty") }
 
-    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe prefetchForReading(step.ratings + row) }
+    @inline(__always) func prefetchHeader(of row: Int) { unsafe prefetchForReading(step.ratings + row) }
 
     @inline(__always) func prefetch(_ rows: Range<Int>) {
         for row in rows {

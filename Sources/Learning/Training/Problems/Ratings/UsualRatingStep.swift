@@ -75,7 +75,7 @@ internal import Synchronization
 
     func mark(_ row: Int, in marks: LineMarks) { unsafe general.mark(row, in: marks) }
     func shrink(by share: Float) { general.shrink(by: share) }
-    @inline(__always) func prefetchRowOffset(of row: Int) { general.prefetchRowOffset(of: row) }
+    @inline(__always) func prefetchHeader(of row: Int) { general.prefetchHeader(of: row) }
 
     /// Prefetches for the first ratings of a block, which the steps of the previous block have not covered.
     @inline(__always) func prefetch(_ rows: Range<Int>) {

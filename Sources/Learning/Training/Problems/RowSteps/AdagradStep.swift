@@ -131,7 +131,7 @@ internal import Synchronization
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("Adagrad has no replicas") }
     func shrink(by share: Float) { preconditionFailure("the penalty is part of Adagrad's gradient") }
 
-    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe linear.prefetchRowOffset(of: row) }
+    @inline(__always) func prefetchHeader(of row: Int) { unsafe linear.prefetchHeader(of: row) }
     @inline(__always) func prefetch(_ rows: Range<Int>) { unsafe linear.prefetch(rows) }
     @inline(__always) var prefetchesByRow: Bool { unsafe linear.prefetchesByRow }
 

@@ -53,9 +53,16 @@
     /// Prefetches the first rows of later blocks, whose addresses the hardware cannot predict. Within a block, the
     /// hardware prefetcher takes over.
     @inline(__always) private func prefetch(_ step: some RowStep, rows: Int) {
-        // Prefetching a row reads its offset, so the offset is prefetched earlier.
+        // Prefetching a row reads its header, so the headers are prefetched earlier. A cache line has at least four.
         let distantBlock = block &+ 8
-        if distantBlock < endBlock { unsafe step.prefetchRowOffset(of: Int(starts[distantBlock])) }
+        if distantBlock < endBlock {
+            let first = unsafe Int(starts[distantBlock])
+            var row = first
+            repeat {
+                step.prefetchHeader(of: row)
+                row &+= 4
+            } while row <= first &+ blockLength
+        }
         // `block` is already the next block. Blocks of a single row pass quickly, so they look further ahead.
         let comingBlock = blockLength == 1 ? block &+ 3 : block
         if comingBlock < endBlock {

@@ -30,8 +30,9 @@ protocol RowStep {
     /// Multiplies the penalised parameters by 1 - `share`. Call it only if a single thread writes to the model.
     func shrink(by share: Float)
 
-    /// Prefetches the position of a row, which `prefetch` reads.
-    func prefetchRowOffset(of row: Int)
+    /// Prefetches what is stored about a row in arrays with one element per row: its offset and label, or a whole
+    /// rating. `prefetch` reads these. The row may lie beyond the end of the data.
+    func prefetchHeader(of row: Int)
     /// Prefetches rows that will be visited soon.
     func prefetch(_ rows: Range<Int>)
     /// Whether a loop should call `prefetchWeights` for the row after the current one. Default: false.

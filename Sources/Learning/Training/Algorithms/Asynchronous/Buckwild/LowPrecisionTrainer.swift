@@ -231,6 +231,6 @@ extension LowPrecisionStep: @unsafe RowStep {
     func mark(_ row: Int, in marks: LineMarks) { preconditionFailure("low-precision models have no replicas") }
     func shrink(by share: Float) { preconditionFailure("each row's step applies its share of the penalty") }
 
-    @inline(__always) func prefetchRowOffset(of row: Int) { unsafe floats.prefetchRowOffset(of: row) }
+    @inline(__always) func prefetchHeader(of row: Int) { unsafe floats.prefetchHeader(of: row) }
     @inline(__always) func prefetch(_ rows: Range<Int>) { unsafe floats.prefetch(rows) }
 }

@@ -85,7 +85,7 @@ extension GradientHogwild: LoggedAlgorithm {}
 
     func mark(_ row: Int, in marks: LineMarks) { unsafe step.mark(row, in: marks) }
     func shrink(by share: Float) { step.shrink(by: share) }
-    @inline(__always) func prefetchRowOffset(of row: Int) { step.prefetchRowOffset(of: row) }
+    @inline(__always) func prefetchHeader(of row: Int) { step.prefetchHeader(of: row) }
     @inline(__always) func prefetch(_ rows: Range<Int>) { step.prefetch(rows) }
     @inline(__always) var prefetchesByRow: Bool { step.prefetchesByRow }
     @inline(__always) func prefetchWeights(of row: Int) { step.prefetchWeights(of: row) }
