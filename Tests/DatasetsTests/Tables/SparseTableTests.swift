@@ -85,7 +85,11 @@ import Testing
         #expect(try sparse(text, mostCodes: 3).rows == sparse(text, as: .sparse(hashing: 3)).rows)
     }
 
-    @Test(arguments: [["5939e862", "12345678", "12345678", "0000001a"], ["1e999", "red", "blue", "red"]], 0..<4)
+    @Test(
+        arguments: [
+            ["5939e862", "12345678", "12345678", "0000001a"], ["1e999", "red", "blue", "red"],
+            ["10e9223372036854775807", "red", "blue", "red"], ["1e99999999999999999999", "red", "blue", "red"],
+        ], 0..<4)
     func `the kind of a column does not depend on the order of the rows`(codes: [String], first: Int) throws {
         let text = lines("y,c", 4) { "\($0 % 2),\(codes[($0 + first) % 4])" }
         #expect(try sparse(text).table.dataset.featureCount == 3)

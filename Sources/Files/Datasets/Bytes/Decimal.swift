@@ -200,6 +200,8 @@ package enum Decimal {
         for k in (isSigned ? 1 : 0)..<text.count {
             let byte = unsafe text[k]
             if byte | 0x20 == UInt8(ascii: "e") {
+                // The exponent of a finite value is small enough to compute with.
+                guard value.isFinite else { return 0 }
                 hasOnlyDigits = false
                 exponent = unsafe Int(String(decoding: text[(k + 1)...], as: UTF8.self)) ?? 0
                 break
