@@ -202,7 +202,8 @@ package import Platform
         let step = selection.count / size
         for i in 0..<size {
             // Jitter the sample's positions, because evenly spaced ones could coincide with a pattern in the vector.
-            let jitter = (i &* 0x9E37_79B9 & 0xFFFF_FFFF) &* step &>> 32
+            let fraction = (i &* 0x9E37_79B9) & 0xFFFF_FFFF  // of a step, in units of 2^-32
+            let jitter = (fraction &* step) &>> 32
             let place = i &* step &+ jitter
             unsafe sample[i] = x[place]
             guard let feedback = unsafe feedback else { continue }
