@@ -312,6 +312,21 @@ import Testing
         #expect(found[0] == [1, 2, 3, 3, 3] && x[0] == 123)
     }
 
+    @Test(arguments: [FabricClock.wall(cost), .virtual(cost)])
+    func `an average sees a posted push that arrived before it`(clock: FabricClock) throws {
+        let fabric = try Fabric(count: 2, clock: clock)
+        let own = try fabric.openWindow(.parameters, on: 0, count: 4)
+        try fabric.openWindow(.parameters, on: 1, count: 4)
+        _ = try fabric.run { communicator in
+            guard communicator.rank == 0 else { return }
+            let window = communicator.window(.parameters, on: 1)
+            try communicator.post([window]) { _, x, _ in x[0] = 8 }
+            _ = try window.average(with: communicator.window(.parameters, on: 0))
+            try communicator.awaitPosted(atMost: 0)
+        }
+        #expect(own[0] == 4)
+    }
+
     @Test(arguments: clocks) func `the newest version that a rank knows counts updates of counted windows alone`(
         clock: FabricClock
     ) throws {

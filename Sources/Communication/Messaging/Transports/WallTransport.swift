@@ -448,6 +448,7 @@ final class WallTransport: Transport {
             due = try awaitArrival(from: window.owner, at: due, expected: inbound)
         }
         native.exchange(window, with: own, byteCount: byteCount) {
+            for window in [window, own] { window.applyPostedPushes(until: due.seconds) }
             apply()
             for window in [window, own] { window.changedSeconds = max(window.changedSeconds, due.seconds) }
         }
