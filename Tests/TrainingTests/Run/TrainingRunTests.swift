@@ -199,6 +199,10 @@ import Testing
         #expect { try StepSize(parsing: text) } throws: { ($0 as? InputError)?.place == "--step-size" }
     }
 
+    @Test func `a step size prints its decay beside a power`() {
+        #expect(StepSize(2, decay: 0.5, power: .inverse).description == "2.0*0.5^epoch/t")
+    }
+
     @Test(arguments: ["0.5", "0.5*0.8^epoch", "2.0/t", "2.0/sqrt(t)", "auto"])
     func `a step size prints in the form in which it was given`(
         text: String

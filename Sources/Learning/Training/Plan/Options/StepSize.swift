@@ -195,10 +195,12 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// The schedule as text, with `word` as the placeholder if the initial step size is not known yet.
     package func description(calling word: String) -> String {
         if start == 1, let name = annealing?.hosted?.name { return name }
-        let head = (start.map { "\($0)" } ?? word) + (annealing.map { "*\($0)" } ?? "")
+        var head = start.map { "\($0)" } ?? word
+        if let annealing { head += "*\(annealing)" }
+        if decay != 1 { head += "*\(decay)^epoch" }
         let divisor = growth == 1 ? "t" : "1+\(growth)t"
         switch power {
-        case .constant: return decay == 1 ? head : "\(head)*\(decay)^epoch"
+        case .constant: return head
         case .inverse: return growth == 1 ? "\(head)/t" : "\(head)/(\(divisor))"
         case .inverseSquareRoot: return "\(head)/sqrt(\(divisor))"
         }
