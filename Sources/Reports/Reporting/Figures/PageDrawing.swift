@@ -12,6 +12,7 @@ enum PageDrawing {
         <path id="gpPt1" stroke-width="0.4" stroke="currentColor" d="M-1,-1 L1,1 M1,-1 L-1,1"/>\
         <path id="gpPt4" fill="currentColor" stroke="none" d="M-1,-1 h2 v2 h-2z"/>\
         <path id="gpPt8" fill="currentColor" stroke="none" d="M0,-1.33 L-1.33,0.67 L1.33,0.67z"/>\
+        <path id="gpPt9" stroke-width="0.3" stroke="currentColor" fill="none" d="M0,1.33 L-1.33,-0.67 L1.33,-0.67z"/>\
         <path id="gpPt10" fill="currentColor" stroke="none" d="M0,1.33 L-1.33,-0.67 L1.33,-0.67z"/>\
         <path id="gpPt12" fill="currentColor" stroke="none" d="M0,-1.4 L1.4,0 L0,1.4 L-1.4,0z"/>\
         <circle id="gpPt6" r="1" fill="currentColor" stroke="none"/></defs></svg>
