@@ -313,9 +313,9 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
             unsafe base = pages.pointer
             self.pages = consume pages
         } else {
+            try MemoryCount.add(4 * count)
             unsafe base = .allocate(capacity: count)
             unsafe base.initialize(repeating: 0, count: count)
-            try MemoryCount.add(4 * count)
             pages = nil
         }
     }
