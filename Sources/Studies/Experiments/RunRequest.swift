@@ -112,7 +112,7 @@ public struct RunRequest {
     }
 
     var keepsSchedule: Bool {
-        let defaultSchedules = [options.algorithm.facts.stepSize, options.derived.usualStepSize]
+        let defaultSchedules: [StepSize?] = [options.algorithm.facts.stepSize, options.derived.usualStepSize]
         return namesSchedule ?? !defaultSchedules.contains(options.stepSize)
     }
 

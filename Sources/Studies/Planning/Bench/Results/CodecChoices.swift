@@ -134,7 +134,8 @@ struct CodecChoices {
         // This time is computed, so it has no noise.
         uncompressed.measuredShare = 0
         let places = Contest(codecs + [uncompressed]).standings.map { $0?.place }
-        let leadersPlace = [Contest.Place.fastest, .undecided].first { places.contains($0) } ?? .equal
+        let leadingPlaces: [Contest.Place] = [.fastest, .undecided]
+        let leadersPlace = leadingPlaces.first { places.contains($0) } ?? .equal
         let undecided = zip(totals, places).filter { _, place in place == .undecided }
         return (leadersPlace, undecided.map { total, _ in total.configuration.description })
     }
