@@ -120,7 +120,7 @@ struct EncodedFileTests {
 
     @Test(arguments: [
         (#""w": "c.safetensors""#, "x", "c.safetensors: found no such file"), ("", "x", "found no tensors"),
-        (#""v": "a.safetensors""#, "x", "found no tensor \"v\""),
+        (#""v": "a.safetensors""#, "x", "in/a.safetensors: found no tensor \"v\""),
         (#""w": "../model.safetensors""#, "x", "in the folder"),
         (#""w": "a.safetensors""#, "in/a.safetensors", "an input"),
     ]) func `an index that does not match its shards is refused`(map: String, out: String, fragment: String) throws {

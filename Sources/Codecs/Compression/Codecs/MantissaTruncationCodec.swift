@@ -1,4 +1,4 @@
-// Sends floats without their low bits, which the book calls clipping (section 3.3). Only one thread at a time uses an
+// Sends floats without their low bits, which the book calls clipping (section 3.2). Only one thread at a time uses an
 // instance.
 
 internal import CodecKernels

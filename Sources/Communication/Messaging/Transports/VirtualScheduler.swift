@@ -167,7 +167,8 @@ internal import SwitchModel
         let error = FabricError.deadlock(
             waiting: waiting.map { $0 % owners }, for: waiting.map { unsafe states[$0].awaited % owners },
             inBarrier: barriers.values.joined().map { $0 % owners }.sorted(),
-            forAnybody: ranks { $0.awaited == State.anybody }, atWindow: ranks { $0.awaited == State.window })
+            forAnybody: ranks { $0.awaited == State.anybody }.map { $0 % owners },
+            atWindow: ranks { $0.awaited == State.window }.map { $0 % owners })
         failure.note(rank: rank % owners, error)
     }
 

@@ -100,7 +100,8 @@ package final class Checkpoint {
         }
         let absentTensors = index.weightMap.filter { pathOfTensor[$0.key] == nil }
         if let (tensor, shard) = absentTensors.min(by: <) {
-            throw InputError(at: folder + shard, found: "no tensor \"\(tensor)\"", expected: "all that \(name) lists")
+            throw InputError(
+                at: folder + "/" + shard, found: "no tensor \"\(tensor)\"", expected: "all that \(name) lists")
         }
         if tensors.isEmpty { throw InputError(at: name, found: "no tensors", expected: "a weight_map that names some") }
     }

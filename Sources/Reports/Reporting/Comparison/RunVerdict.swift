@@ -129,7 +129,7 @@ package struct RunVerdict: Encodable, Sendable {
     /// word is for alternatives that have the same result with every seed.
     private static func doubt(about best: Score, against others: [Score]) -> String {
         let shown = others.prefix(3).map(\.label) + (others.count > 3 ? ["\(others.count - 3) more"] : [])
-        let names = shown.joined(separator: " and ")
+        let names = shown.listed("and")
         let hasUpperBounds = others.contains(where: \.isUpperBound)
         let areEqual = others.allSatisfy { other in
             other.canWin && other.values.elementsEqual(best.values) { abs($0 - $1) <= 1e-4 * abs($1) }

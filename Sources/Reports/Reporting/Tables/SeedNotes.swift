@@ -8,7 +8,8 @@ enum SeedNotes {
     /// in their numbers.
     private struct Note {
         let algorithm: String
-        let words: String
+        /// The letters of the text, by which texts with different numbers are matched.
+        let letters: String
         var runs: [(seed: UInt64, text: String)] = []
 
         /// The runs that the note is about, and its text. It lists the seeds, unless all `count` runs of the algorithm
@@ -31,15 +32,16 @@ enum SeedNotes {
         for record in records {
             let algorithm = record.settings.algorithm
             for case let text? in texts(record) {
-                let words = text.filter(\.isLetter)
-                let index = notes.firstIndex { $0.algorithm == algorithm && $0.words == words } ?? notes.count
-                if index == notes.count { notes.append(Note(algorithm: algorithm, words: words)) }
+                let letters = text.filter(\.isLetter)
+                let index = notes.firstIndex { $0.algorithm == algorithm && $0.letters == letters } ?? notes.count
+                if index == notes.count { notes.append(Note(algorithm: algorithm, letters: letters)) }
                 notes[index].runs.append((record.settings.seed, text))
             }
         }
         let lines = notes.map { note in note.line(ofRuns: records.count { $0.settings.algorithm == note.algorithm }) }
+        // Algorithms with the same text share a line.
         return lines.map(\.text).distinct.map { text in
-            lines.filter { $0.text == text }.map(\.runs).joined(separator: " and ") + ": \(text)\n"
+            lines.filter { $0.text == text }.map(\.runs).listed("and") + ": \(text)\n"
         }.joined()
     }
 }

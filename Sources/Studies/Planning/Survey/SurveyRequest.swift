@@ -72,7 +72,7 @@ public struct SurveyRequest: Sendable {
         save: (SurveyRecord) -> Void
     ) throws -> SurveyRecord {
         guard budgetSeconds > 0, budgetSeconds <= 1e9 else {
-            throw InputError(at: "budgetSeconds", "needs a positive number")
+            throw InputError(at: "budgetSeconds", "needs a positive number up to 1e9")
         }
         let machine = try Topology.ofThisMachine()
         let placement = try Placement(.physicalFirst, workers: workers, on: machine)
