@@ -26,7 +26,7 @@ import Testing
     }
 
     private func fabric(_ ranks: Int, byTree: Bool = true) throws -> Fabric {
-        try Fabric(count: ranks, processes: nil, meetsByTree: byTree)
+        try Fabric(count: ranks, processes: nil, synchronisesByTree: byTree)
     }
 
     /// Up to 512 floats travel with the signals, and 9,000 take several blocks for each rank of a group.

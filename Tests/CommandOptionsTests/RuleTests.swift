@@ -7,7 +7,7 @@ struct RuleTests {
     /// A valid value for `option`, and for all options that it needs with this verb. Two options may need each other.
     private static func valid(_ option: OptionFacts, for verb: Verb, value: String? = nil) -> [String: String] {
         var texts = [option.name: value ?? option.example]
-        let needs = Options.rules.filter { $0.isNeed && $0.verbs.contains(verb) }
+        let needs = Options.rules.filter { $0.isRequirement && $0.verbs.contains(verb) }
         while let rule = needs.first(where: { texts[$0.option.name] != nil && texts[$0.other.name] == nil }) {
             texts[rule.other.name] = rule.values?.first ?? rule.other.example
         }
@@ -22,7 +22,7 @@ struct RuleTests {
         #expect(Self.cases.count > 60)
         for (rule, verb) in Self.cases {
             var texts = Self.valid(rule.option, for: verb)
-            if rule.isNeed {
+            if rule.isRequirement {
                 texts[rule.other.name] = nil
             } else {
                 texts.merge(Self.valid(rule.other, for: verb, value: rule.values?.first)) { old, _ in old }

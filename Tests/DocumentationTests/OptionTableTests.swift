@@ -43,7 +43,7 @@ import Testing
 
     private func sentence(on rule: OptionRule) -> String {
         let others = rule.values?.map { "`\(rule.other) \($0)`" } ?? ["`\(rule.other)`"]
-        return (rule.isNeed ? "It needs " : "It excludes ") + others.joined(separator: " or ") + "."
+        return (rule.isRequirement ? "It needs " : "It excludes ") + others.joined(separator: " or ") + "."
     }
 
     /// The text for a cell of a Markdown table. Options become code, because a renderer may join two hyphens to a dash.

@@ -60,7 +60,7 @@ import Testing
             let model = try model(Int8.self) { Float($0 % 7) / 8 }
             var expected = try floats(model)
             let ones = [Float](repeating: 1, count: count)
-            let parts = try CarriedRounding.makeParts(count: 60, rank: 0, seed: 1)
+            let parts = try CarriedRounding.makeFractions(count: 60, rank: 0, seed: 1)
             let draws = Draws(seed: 1)
             sparseAdd(model.codes, features, ones, count, scale: 3, rounding: CarriedRounding(parts.pointer))
             sparseAdd(model.codes, features, ones, count, scale: -1, rounding: DrawnRounding(draws.pointer))
@@ -81,7 +81,7 @@ import Testing
         for seed in 0..<UInt64(models) {
             for (rounding, isCarried) in [true, false].enumerated() {
                 let model = try model(Int16.self, seed: seed) { _ in 0 }
-                let parts = try CarriedRounding.makeParts(count: 60, rank: 0, seed: seed)
+                let parts = try CarriedRounding.makeFractions(count: 60, rank: 0, seed: seed)
                 let draws = Draws(seed: seed)
                 for _ in 0..<updates {
                     if isCarried {
@@ -115,7 +115,7 @@ import Testing
 
     @Test func `what would leave the range stays at its end, and a larger unit is found for it`() throws {
         let model = try model(Int8.self) { _ in 1 }
-        let parts = try CarriedRounding.makeParts(count: 60, rank: 0, seed: 1)
+        let parts = try CarriedRounding.makeFractions(count: 60, rank: 0, seed: 1)
         sparseAdd(
             model.codes, features, [Float](repeating: 1, count: 19), 19, scale: 1e30,
             rounding: CarriedRounding(parts.pointer))
@@ -128,7 +128,7 @@ import Testing
 
     @Test func `the penalty shrinks codes as it shrinks floats`() throws {
         let model = try model(Int16.self) { Float($0) }
-        let parts = try CarriedRounding.makeParts(count: 60, rank: 0, seed: 1)
+        let parts = try CarriedRounding.makeFractions(count: 60, rank: 0, seed: 1)
         let weights = [Float](repeating: 2, count: 60)
         let before = try floats(model)
         sparseAddDecaying(

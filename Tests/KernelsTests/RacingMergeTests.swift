@@ -22,7 +22,7 @@ import Testing
         let count = (features * width + 15) / 16 * 16
         let floats = try PageBuffer<Float>(count: 4 * count + RacingMerge.scratchCount(width: width))
         let curvatures = try PageBuffer<UInt16>(count: count)
-        let flags = try PageBuffer<UInt32>(count: MergeTurns.wordCount(floats: count))
+        let flags = try PageBuffer<UInt32>(count: MergeLocks.wordCount(floats: count))
         let total = floats.pointer
         let own = total + count
         let base = total + 2 * count
@@ -42,7 +42,7 @@ import Testing
             from: own, since: base, count: count, width: width, direction: direction, curvature: 3,
             scratch: direction + count
         )
-        .merge(into: atomics(total), shares: shares, turns: width == 8 ? nil : MergeTurns(flags.pointer))
+        .merge(into: atomics(total), shares: shares, turns: width == 8 ? nil : MergeLocks(flags.pointer))
         let held = UnsafeBufferPointer(start: flags.pointer, count: flags.count).max()
         #expect(held == 0)
         for (k, change) in change.enumerated() {
@@ -59,8 +59,8 @@ import Testing
     }
 
     @Test func `each chunk has one turn, and a wait for it ends`() throws {
-        let flags = try PageBuffer<UInt32>(count: MergeTurns.wordCount(floats: 512))
-        let turns = MergeTurns(flags.pointer)
+        let flags = try PageBuffer<UInt32>(count: MergeLocks.wordCount(floats: 512))
+        let turns = MergeLocks(flags.pointer)
         #expect([0, 256, 0].map(turns.enter) == [true, true, false])
         turns.leave(0)
         #expect([256, 0].map(turns.enter) == [false, true])

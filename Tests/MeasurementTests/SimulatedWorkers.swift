@@ -97,7 +97,7 @@ struct SimulatedWorkers {
                         begin: update.begin, readEnd: update.readEnd, write: update.write,
                         completed: UInt64(updates.count))
                     updates.append(update)
-                    if update.end - update.begin > probe.absenceTicks {
+                    if update.end - update.begin > probe.pauseThresholdTicks {
                         probe.noteAbsence(
                             in: &window, until: update.end, completed: UInt64(updates.count),
                             interrupted: update.isInterrupted)
@@ -106,7 +106,7 @@ struct SimulatedWorkers {
                 probe.leave(window, at: now, completed: UInt64(updates.count))
             } else {
                 var isInterrupted = false
-                for _ in 0..<probe.updatesUntilLook(completed: UInt64(updates.count)) where now < end {
+                for _ in 0..<probe.updatesUntilClockCheck(completed: UInt64(updates.count)) where now < end {
                     updates.append(next(0))
                     isInterrupted = isInterrupted || updates[updates.count - 1].isInterrupted
                 }

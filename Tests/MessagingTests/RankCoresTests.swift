@@ -18,7 +18,7 @@ import Testing
     @Test func `a server beyond the cores stops only itself and the rank on its core from spinning`() throws {
         let (cores, cpus) = try cores(beyond: 1)
         #expect(cores.spinning == [.never] + Array(repeating: .long, count: cpus - 1) + [.never])
-        #expect(cores.mostHaveOwn && !cores.allSpin)
+        #expect(cores.mostHaveOwnCore && !cores.allSpin)
     }
 
     @Test func `a server that runs no program takes no rank's core`() throws {
@@ -28,6 +28,6 @@ import Testing
 
     @Test func `ranks that all share their cores never spin`() throws {
         let (cores, _) = try cores(beyond: 1_000)
-        #expect(cores.spinning.allSatisfy { $0 == .never } && !cores.mostHaveOwn)
+        #expect(cores.spinning.allSatisfy { $0 == .never } && !cores.mostHaveOwnCore)
     }
 }

@@ -59,7 +59,7 @@ extension Communicator {
     /// `directAllReduce` for more than one group of ranks.
     @inline(never) private func sumInGroups(_ vector: FloatVector) throws(FabricError) {
         // If the ranks wait along a tree, they can sum a short vector during that wait.
-        if meetsByTree, try unsafe sumAlongTree(vector) { return }
+        if synchronisesByTree, try unsafe sumAlongTree(vector) { return }
         let memory = UnsafeMutableRawBufferPointer(vector)
         let wasShort = try unsafe withCopies(of: memory, operation: "direct") { copyOf in
             unsafe TreeSum.sum(ranks: count, into: vector) { other, sum, adding in
@@ -69,7 +69,7 @@ extension Communicator {
         if wasShort { return }
         let sum = TreeSum(
             try unsafe show(memory, operation: "direct"), rank: rank, count: count, elements: vector.count)
-        if meetsByTree { sum.reduceByLevels() } else { sum.reduceAtOnce() }
+        if synchronisesByTree { sum.reduceByLevels() } else { sum.reduceAtOnce() }
     }
 
     /// `directAllReduce` for ranks that share no memory. It sends messages like `multiServerAllReduce`, but keeps the

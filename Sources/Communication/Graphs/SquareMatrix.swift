@@ -54,7 +54,7 @@ package struct SquareMatrix: Sendable, Equatable {
         var result = SquareMatrix(count: left.count)
         let n = Int32(left.count)
         if n == 0 { return result }
-        _ = oneThread
+        _ = limitBLASToOneThread
         unsafe cblas_dgemm(
             CblasRowMajor, CblasNoTrans, CblasNoTrans, n, n, n, 1, left.elements, n, right.elements, n, 0,
             &result.elements, n)
@@ -71,7 +71,7 @@ package struct SquareMatrix: Sendable, Equatable {
 
     /// Limits OpenBLAS to one thread, and ends the threads that OpenBLAS started when it was loaded. For small
     /// matrices, extra threads cost more time than they save, and idle threads waste processor time by spinning.
-    package static let oneThread: Void = {
+    package static let limitBLASToOneThread: Void = {
         openblas_set_num_threads(1)
         relaxed_end_blas_threads()
     }()
@@ -84,7 +84,7 @@ package struct SquareMatrix: Sendable, Equatable {
 
     /// Returns all eigenvalues by decreasing real part, from dsyev for symmetric matrices and dgeev for others.
     package func eigenvalues() throws(InputError) -> [Eigenvalue] {
-        _ = Self.oneThread
+        _ = Self.limitBLASToOneThread
         if isSymmetric() {
             return try symmetricEigen(withVectors: false).values.map { Eigenvalue(real: $0, imaginary: 0) }
         }
@@ -116,7 +116,7 @@ package struct SquareMatrix: Sendable, Equatable {
     /// Returns the eigenvalues of a symmetric matrix in decreasing order and, if requested, the eigenvector of each.
     package func symmetricEigen(withVectors: Bool = true) throws(InputError) -> (values: [Double], vectors: [[Double]])
     {
-        _ = Self.oneThread
+        _ = Self.limitBLASToOneThread
         var n = Int32(count)
         var info = Int32(0)
         var matrix = elements

@@ -57,7 +57,7 @@ package final class Fabric: Sendable {
     /// The number of ranks that run a program.
     private let activeCount: Int
     /// Whether ranks synchronise in shared memory through a `TreeRendezvous`.
-    private let meetsByTree: Bool
+    private let synchronisesByTree: Bool
     /// The state that this process's ranks share with the link to other processes; nil if there is no such link.
     let processState: ProcessState?
     /// The recorded activity of each rank of this process. It is only kept if the fabric spans processes.
@@ -109,12 +109,12 @@ package final class Fabric: Sendable {
     /// - `passiveRanks`: how many of the last ranks run no program and only own windows.
     /// - `lanes`: on the virtual clock, how many background tasks each rank can run at a time: see `VirtualRank`.
     ///   Across processes, any number above 0 allows a `ProcessRank`.
-    /// - `meetsByTree`: whether to use a `TreeRendezvous`. By default this depends on the number of cores.
+    /// - `synchronisesByTree`: whether to use a `TreeRendezvous`. By default this depends on the number of cores.
     /// - `logsAllThreads`: whether each rank gets a `ThreadLog`, even without a timeline or a straggler.
     package init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
         placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?, passiveRanks: Int = 0,
-        meetsByTree: Bool? = nil, lanes: Int = 0, logsAllThreads: Bool = false
+        synchronisesByTree: Bool? = nil, lanes: Int = 0, logsAllThreads: Bool = false
     ) throws(InputError) {
         precondition(count >= 1, "a fabric of \(count) ranks")
         precondition(processes.map { !clock.isModel && count <= $0.capacity } ?? true, "\(count) ranks in processes")
@@ -141,7 +141,7 @@ package final class Fabric: Sendable {
         activeCount = count - passiveRanks
         // A tree only helps if the ranks have their own cores. Otherwise each level would cost another context switch.
         let exceedsOneGroup = count > RankTree.span(1)
-        self.meetsByTree = meetsByTree ?? (exceedsOneGroup && cores.mostHaveOwn)
+        self.synchronisesByTree = synchronisesByTree ?? (exceedsOneGroup && cores.mostHaveOwnCore)
         let barrierBytes = DisseminationBarrier.byteCount(ranks: count)
         let sharedBytes = clock.isModel ? 0 : MemoryRendezvous.byteCount(ranks: count)
         synchronizationMemory = try PageBuffer(
@@ -149,7 +149,7 @@ package final class Fabric: Sendable {
         let memory = unsafe UnsafeMutableRawPointer(synchronizationMemory.pointer)
         sleepers = unsafe RankSleepers(cores, sleepsOften: clock.isModel, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
-        gate = PauseGate(count: local.count, oneStopsAll: clock.isVirtual, resumesTogether: cores.mostHaveOwn)
+        gate = PauseGate(count: local.count, oneStopsAll: clock.isVirtual, resumesTogether: cores.mostHaveOwnCore)
         processState = processes.map { ProcessState($0, count: count, hasTasks: lanes > 0) }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         let hasThreads = !clock.isVirtual && processes == nil
@@ -301,7 +301,8 @@ package final class Fabric: Sendable {
         let memory =
             unsafe UnsafeMutableRawPointer(synchronizationMemory.pointer) + DisseminationBarrier.byteCount(ranks: count)
         return unsafe MemoryRendezvous(
-            seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals, byTree: meetsByTree)
+            seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals,
+            byTree: synchronisesByTree)
     }
 
     /// `lane` is 0 for the rank's main program, and above 0 for its background tasks.

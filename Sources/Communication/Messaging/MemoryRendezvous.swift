@@ -158,7 +158,7 @@ internal import Synchronization
     }
 
     /// Waits for this rank's group at a level of the `RankTree`. All ranks must make the same calls. Requires
-    /// `Communicator.meetsByTree`.
+    /// `Communicator.synchronisesByTree`.
     @inline(never) package func waitForGroup(level: Int) { tree!.wait(beginPhase(), level: level) }
 
     /// Tells the other ranks that this one has finished with their memory, and waits until all have finished. This

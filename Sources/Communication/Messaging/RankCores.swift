@@ -30,5 +30,5 @@ package struct RankCores: Sendable {
 
     /// Whether more than half of the ranks have a core of their own. A majority is enough, so that one server on a
     /// shared core does not change the result.
-    package var mostHaveOwn: Bool { 2 * spinning.count { $0 == .long } > spinning.count }
+    package var mostHaveOwnCore: Bool { 2 * spinning.count { $0 == .long } > spinning.count }
 }

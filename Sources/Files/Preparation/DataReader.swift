@@ -30,7 +30,7 @@ package final class DataReader {
         /// The groups of rows for `--partition by:COLUMN`.
         var groups: RowGroups?
         /// The separator, header and decimal mark; nil unless the file is a table.
-        var spelling: TableSpelling?
+        var spelling: TableDialect?
         /// The classes that the labels of sparse rows stand for; nil if they stand for themselves.
         var classes: ClassNames?
         /// Whether the labels of sparse rows are known to be classes, whatever their values.
@@ -63,7 +63,7 @@ package final class DataReader {
 
     /// Adds the plan's options and the spelling of a training file to the `earlier` rules, and returns the result. It
     /// applies to all later files, and is saved with the model.
-    func remember(_ input: DataInput, _ spelling: TableSpelling?, classes: ClassNames? = nil) -> ReadingRules {
+    func remember(_ input: DataInput, _ spelling: TableDialect?, classes: ClassNames? = nil) -> ReadingRules {
         func union(_ old: [String]?, _ new: [String]?) -> [String]? { new.map { ((old ?? []) + $0).distinct } ?? old }
         var rules = earlier ?? ReadingRules()
         rules.addFormat(of: input)
@@ -266,7 +266,7 @@ package final class DataReader {
         if case .dense(let columns, let inFile, let label) = known {
             options.like = columns
             options.likeColumns = inFile
-            options.usualLabel = label
+            options.defaultLabel = label
         }
         var reader = TableReader(team: team, options: options)
         if purpose == .training, plan.test == nil { reader.holdOut = plan.holdOut.map { ($0, plan.seed) } }

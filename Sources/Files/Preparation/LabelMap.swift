@@ -14,7 +14,7 @@ package struct LabelMap: Codable, Sendable {
     var joinsLabels = false
 
     /// Whether any class has a name that is not a number.
-    package var areTexts: Bool { classes.contains { Label(parsing: $0) == nil } }
+    package var hasTextClasses: Bool { classes.contains { Label(parsing: $0) == nil } }
 
     /// Returns the rows with their labels converted to targets. Throws if a label does not suit the loss or the
     /// classes.

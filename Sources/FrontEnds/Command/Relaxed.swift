@@ -69,7 +69,7 @@ struct Relaxed: ParsableCommand {
         var words = words
         do {
             // Reading this value limits OpenBLAS to one thread. Its idle threads would disturb measurements.
-            _ = SquareMatrix.oneThread
+            _ = SquareMatrix.limitBLASToOneThread
             words = try ArgumentFile.expanding(words)
             // Start MPI before parsing the arguments, so that only one process reports a mistake in them.
             if Processes.isAsked(by: words) { try MPIWorld.start(isShared: false) }

@@ -7,7 +7,7 @@ package struct OptionRule: Sendable {
     package let option: OptionFacts
     package let other: OptionFacts
     /// Whether `option` needs `other`; otherwise they exclude each other.
-    package let isNeed: Bool
+    package let isRequirement: Bool
     /// The values of `other` that the rule is about; nil for all values.
     package let values: [String]?
     /// The verbs for which the rule holds.
@@ -17,7 +17,7 @@ package struct OptionRule: Sendable {
         self.option = option
         self.other = other
         self.values = values
-        isNeed = false
+        isRequirement = false
         self.verbs = option.verbs.intersection(other.verbs).intersection(verbs ?? option.verbs)
     }
 
@@ -25,7 +25,7 @@ package struct OptionRule: Sendable {
         self.option = option
         self.other = other
         self.values = values
-        isNeed = true
+        isRequirement = true
         self.verbs = option.verbs.intersection(verbs ?? option.verbs)
     }
 
@@ -35,11 +35,11 @@ package struct OptionRule: Sendable {
         let value = given.text(of: other)
         let isValueCovered = values?.contains(value ?? "") ?? true
         let isOtherGiven = given.has(other) && isValueCovered
-        if isNeed && !isOtherGiven {
+        if isRequirement && !isOtherGiven {
             let wanted = values?.map { "\(other) \($0)" }.joined(separator: " or ") ?? "\(other)"
             throw InputError(at: option.description, "needs \(wanted)")
         }
-        if !isNeed && isOtherGiven {
+        if !isRequirement && isOtherGiven {
             let found = values == nil ? "\(other)" : "\(other) \(value ?? "")"
             throw InputError(at: option.description, "cannot be combined with \(found)")
         }

@@ -126,7 +126,9 @@ package import Platform
     }
 
     /// The number of updates to make before the next call of `look`.
-    package func updatesUntilLook(completed: UInt64) -> Int { updatesPerLook - Int(completed &- lastCheck.completed) }
+    package func updatesUntilClockCheck(completed: UInt64) -> Int {
+        updatesPerLook - Int(completed &- lastCheck.completed)
+    }
 
     /// Checks whether the worker was paused, and whether a window has opened or closed.
     ///
@@ -162,7 +164,7 @@ package import Platform
 
     /// If a stamped update takes more ticks than this, the worker was paused. Then call
     /// `noteAbsence(in:until:completed:interrupted:)`.
-    package var absenceTicks: UInt64 { notesAbsences ? thresholds.absence : .max }
+    package var pauseThresholdTicks: UInt64 { notesAbsences ? thresholds.absence : .max }
 
     /// Whether absences in stamped updates are recorded. If all updates are stamped, their times already show them.
     package var notesAbsences = true
@@ -359,7 +361,7 @@ extension UpdateProbe {
                 continue
             }
             var wasInterrupted = false
-            for _ in 0..<updatesUntilLook(completed: stamped[index].completed) {
+            for _ in 0..<updatesUntilClockCheck(completed: stamped[index].completed) {
                 guard let (_, absence) = nextUpdate() else {
                     hasUpdates = false
                     break

@@ -213,7 +213,7 @@ package struct Candidate: Sendable, CustomStringConvertible {
     /// The codec and the collective, as far as the candidate sets them.
     package var wholeExchange: String { [codec?.description, collective].compactMap(\.self).joined(separator: " on ") }
     /// Whether the messages depend on the model's layers, and so do not grow in proportion to its size.
-    package var hasLayeredCodec: Bool { codec?.specimen is any LayeredCodec }
+    package var hasLayeredCodec: Bool { codec?.sampleCodec is any LayeredCodec }
     package var description: String { exchange.isEmpty ? "\(algorithm)" : "\(algorithm), \(exchange)" }
 
     /// The options for `relaxed train`.

@@ -167,7 +167,7 @@ package func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
     @inlinable package init(_ parts: UnsafeMutablePointer<UInt16>) { unsafe self.parts = unsafe parts }
 
     /// The initial fractions of worker `rank` for `count` parameters: uniformly random.
-    package static func makeParts(count: Int, rank: Int, seed: UInt64) throws(InputError) -> PageBuffer<UInt16> {
+    package static func makeFractions(count: Int, rank: Int, seed: UInt64) throws(InputError) -> PageBuffer<UInt16> {
         let parts = try PageBuffer<UInt16>(count: count, hugePages: true)
         // `purpose` keeps these bits apart from those that round the model (1) and the updates (0).
         var draws = DrawBits(seed: seed, rank: UInt32(rank), step: 0, purpose: 2, for: .lowPrecision).cursor(at: 0)

@@ -91,7 +91,7 @@ package func addWhereNonzero(
 
 /// Adds a * b to a parameter, and detects lost updates. If other workers change the parameter between the load and the
 /// store, their changes are overwritten. Returns the sum of the overwritten changes, or nil if there are none.
-package func addWatching(_ a: Float, _ b: Float, to parameter: ParameterPointer) -> Float? {
+package func addDetectingLostUpdates(_ a: Float, _ b: Float, to parameter: ParameterPointer) -> Float? {
     let loaded = unsafe parameter.pointee.load(ordering: .relaxed)
     // The replaced value differs from the loaded one exactly if another worker's update came in between.
     let replaced = unsafe parameter.pointee.exchange(loaded.addingProduct(a, b), ordering: .relaxed)

@@ -288,7 +288,7 @@ public struct PreparedRun: Sendable {
         let factor = pilotStepFactor ?? 1
         guard let earlierRuns else { return factor }
         // A small or easy file can suit much larger steps than all rows together.
-        let length = (piloted ?? needs.stepSize) * options.stepsPerRow(of: problem, workers: workers)
+        let length = (piloted ?? needs.stepSize) * options.stepSizeSumPerRow(of: problem, workers: workers)
         return factor * pow(min(1, StepSize.rounded(earlierRuns.length / length)), earlierRuns.share)
     }
 
@@ -395,7 +395,7 @@ public struct PreparedRun: Sendable {
         result.record = completed(result.record)
         if options.attached.hasPilotedStep {
             let start = options.stepSize.start ?? needs.stepSize
-            result.pilotedLength = start * options.stepsPerRow(of: problem, workers: workers)
+            result.pilotedLength = start * options.stepSizeSumPerRow(of: problem, workers: workers)
         }
         return result
     }

@@ -169,10 +169,10 @@ package struct VariantData {
 
     /// The dense share of a network on sparse rows, if the user gives none. A pilot may still change it. A named
     /// algorithm with a given step size takes plain steps, as on dense rows.
-    private var usualDenseShare: Double? {
+    private var defaultDenseShare: Double? {
         let isPlain = request.stepSizeChoice != nil && automatic == nil && !hasPilot
         guard request.commonOptions.stepRule.denseShare == nil, !isPlain else { return nil }
-        return (rows.problem as? SparseNetworkProblem)?.usualDenseShare
+        return (rows.problem as? SparseNetworkProblem)?.defaultDenseShare
     }
 
     /// The options of each algorithm with N `workers`, for the first seed.
@@ -205,7 +205,7 @@ package struct VariantData {
                 options.steps = max(1, trainedRows / (workers * options.batchSize))
             }
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
-            try options.completeDenseShare(with: usualDenseShare)
+            try options.completeDenseShare(with: defaultDenseShare)
             if hasPilot(for: options), request.schedule == nil {
                 useScheduleOfPilot(&options, usualEpochs: defaults.usualEpochs)
             }
@@ -338,7 +338,7 @@ package struct VariantData {
             // Probes are extra evaluations that time the speed-up over one worker. That time varies much between runs,
             // and a program's own model may be slow to evaluate. So such a model gets them only with several seeds.
             let isWorthwhile = request.problem == nil || request.seeds.count >= StudyReport.seedsForTimeToLoss
-            run.options.attached.probing = isWorthwhile ? .forSpeedUp : .besideSpeedUp
+            run.options.attached.probing = isWorthwhile ? .forSpeedUp : .forSpeedUpWithoutProbes
         }
         run.options.attached.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
@@ -359,7 +359,7 @@ package struct VariantData {
         run.pilotsStepSize = hasPilot(for: options)
         run.hasHostedParts = !request.parts.isEmpty
         run.pilotsMomentum = run.pilotsStepSize && pilotsMomentum
-        run.pilotsDenseShare = run.pilotsStepSize && usualDenseShare != nil && options.stepRule.denseShare != nil
+        run.pilotsDenseShare = run.pilotsStepSize && defaultDenseShare != nil && options.stepRule.denseShare != nil
         run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.options.attached.scalesAsNeeded = request.data.scalesAsNeeded
         run.options.attached.returnsOptimizerState = request.savesModel && chosenOptimizer(of: options) != nil

@@ -28,7 +28,7 @@ package struct WorkerCount {
 extension VariantData {
     /// The number of CPUs that the placement selects, by a list or by a distance; nil if it may use all CPUs.
     private var listedCPUs: Int? {
-        request.placement.hasOwnCPUs ? request.placement.defaultWorkerCount(on: machine) : nil
+        request.placement.selectsCPUs ? request.placement.defaultWorkerCount(on: machine) : nil
     }
 
     /// The number of cores that the workers can use. In virtual time it is fixed, so that all machines get the same

@@ -115,7 +115,7 @@ import Testing
         func label(_ text: String, _ label: String? = nil) throws -> String? {
             try dense(scratch.file("data.csv", text)) {
                 $0.label = label
-                $0.usualLabel = "y"
+                $0.defaultLabel = "y"
             }.labelName
         }
         #expect(try label("x,y\n1,2\n") == "y" && label("x,z\n1,2\n") == nil && label("x,y\n1,2\n", "x") == "x")

@@ -222,6 +222,8 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
 
     @Test func `names that differ only in a no-break space are reported`() throws {
         let names = NameTable(["film 1", "film\u{A0}2", "film 2", "a\u{A0}b"])
-        #expect(names.nearlyTwice == "film\u{A0}2" && NameTable(["film 1", "à", "a\u{A0}b"]).nearlyTwice == nil)
+        #expect(
+            names.nameDifferingByNoBreakSpace == "film\u{A0}2"
+                && NameTable(["film 1", "à", "a\u{A0}b"]).nameDifferingByNoBreakSpace == nil)
     }
 }

@@ -244,11 +244,11 @@ import Testing
         let test = try read("Y,1,5\nX,0,6\n") {
             $0.like = train.columns
             $0.likeColumns = train.fileColumns
-            $0.usualLabel = train.labelName
+            $0.defaultLabel = train.labelName
         }
         #expect(test.dataset.allValues == [[0, 1, 5], [1, 0, 6]] && test.dataset.allLabels == [1, 0])
         #expect(test.notes.contains { $0.contains("in the order") })
-        let unlabelled = try read("Y,5\nX,6\n") { ($0.like, $0.usualLabel) = (train.columns, "label") }.dataset
+        let unlabelled = try read("Y,5\nX,6\n") { ($0.like, $0.defaultLabel) = (train.columns, "label") }.dataset
         #expect(unlabelled.allValues == [[0, 1, 5], [1, 0, 6]] && unlabelled.labelName == nil)
     }
 

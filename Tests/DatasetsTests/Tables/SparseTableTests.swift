@@ -10,22 +10,22 @@ import Testing
 
     private func rows(
         _ text: some Sequence<UInt8>, as form: TableReader.Form, label: String? = "y", workers: Int = 1,
-        mostCodes: Int = 5_000
+        maxCategories: Int = 5_000
     ) throws -> TableReader.Rows {
         var options = DenseReader.Options()
         options.label = label
         var reader = TableReader(team: try WorkerTeam(placement: .unpinned(workers: workers)), options: options)
-        (reader.mostCodes, reader.dense.chunkBytes) = (mostCodes, workers == 1 ? 1 << 20 : 23)
+        (reader.maxCategories, reader.dense.chunkBytes) = (maxCategories, workers == 1 ? 1 << 20 : 23)
         return try reader.read(DataInput(scratch.file("log.csv", text), format: .csv), as: form)
     }
 
     private func sparse(
         _ text: String, as form: TableReader.Form = .sparse(hashing: nil), label: String? = "y", workers: Int = 1,
-        mostCodes: Int = 5_000
+        maxCategories: Int = 5_000
     ) throws -> (table: SparseTable, rows: [[UInt32: Float]], notes: String) {
         guard
             case .sparse(let table, _, _, let notes) = try rows(
-                text.utf8, as: form, label: label, workers: workers, mostCodes: mostCodes)
+                text.utf8, as: form, label: label, workers: workers, maxCategories: maxCategories)
         else { throw CancellationError() }
         return (table, checkedRows(table.dataset), notes.joined(separator: "\n"))
     }
@@ -81,8 +81,8 @@ import Testing
         #expect(try sparse(text, as: .sparse(hashing: 1)).rows == [[0: -1, 1: 2], [0: 1, 1: 2]])
         // These hashed feature numbers must never change, because saved models depend on them.
         #expect(try sparse(text, as: .sparse(hashing: 1_000)).rows[0] == [0: -1, 939: 1, 497: 1])
-        #expect(try sparse(text, mostCodes: 4).table.encoding.hashedFeatures == nil)
-        #expect(try sparse(text, mostCodes: 3).rows == sparse(text, as: .sparse(hashing: 3)).rows)
+        #expect(try sparse(text, maxCategories: 4).table.encoding.hashedFeatures == nil)
+        #expect(try sparse(text, maxCategories: 3).rows == sparse(text, as: .sparse(hashing: 3)).rows)
     }
 
     @Test(

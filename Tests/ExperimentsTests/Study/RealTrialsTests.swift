@@ -35,9 +35,9 @@ import Training
         try trials.study()
         #expect(trials.timingsOfSpeed.keys.sorted() == [0, 1])
         #expect(trials.record.tables.contains { $0.delays == [[10, 1]] })
-        #expect(StalenessRecording.exact.sparingSpeed == .sampled(every: 127))
-        #expect(StalenessRecording.sampled(every: 31).sparingSpeed == .sampled(every: 31))
-        #expect(StalenessRecording.off.sparingSpeed == .off)
+        #expect(StalenessRecording.exact.forSpeedMeasurement == .sampled(every: 127))
+        #expect(StalenessRecording.sampled(every: 31).forSpeedMeasurement == .sampled(every: 31))
+        #expect(StalenessRecording.off.forSpeedMeasurement == .off)
     }
 
     @Test func `without their result, the replay stays and is marked`() throws {

@@ -48,7 +48,7 @@ import Testing
     ) throws -> (workers: [Placement.Worker], caches: [[Int]]) {
         let topology = try Topology(machineRoot: root)
         let placement = try Placement(.physicalFirst, workers: workers ?? topology.usableCPUs.count, on: topology)
-        return (placement.workers, topology.lastCaches)
+        return (placement.workers, topology.lastLevelCacheCPUs)
     }
 
     /// Workers for tests in which only their NUMA nodes matter.

@@ -86,8 +86,8 @@ import Testing
             let recorded = try #require(first.order)
             var replay = TrainingOptions(.asgd)
             (replay.epochs, replay.replay) = (2, recorded)
-            replay.order = try #require(recorded.openSettings[.order].flatMap(RowOrder.init))
-            replay.stepSize = try StepSize(parsing: #require(recorded.openSettings[.stepSize]))
+            replay.order = try #require(recorded.inheritedSettings[.order].flatMap(RowOrder.init))
+            replay.stepSize = try StepSize(parsing: #require(recorded.inheritedSettings[.stepSize]))
             #expect(try trainingRun(problem, workers: 2, replay).run().parameters == first.parameters)
         }
     }

@@ -80,7 +80,7 @@ import Testing
         let study = try RunExplainer(problem, workers: 2, options, team: team(2), ranks: nil, stop: StopRequest())
         var record = run
         var scope = StudyScope()
-        scope.explainsRun = true
+        scope.measuresControls = true
         study.explain(&record, scope)
         #expect(record.controls?.runSeconds == 2 / run.updatesPerSecond)
         #expect(record.staleness == run.staleness && record.points == run.points)

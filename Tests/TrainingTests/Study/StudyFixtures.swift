@@ -14,7 +14,7 @@ func studiedError(
     _ change: (inout TrainingOptions) throws -> Void = { _ in }
 ) throws -> RunRecord.GradientError? {
     var scope = StudyScope()
-    scope.explainsRun = true
+    scope.measuresControls = true
     return try studied(problem, algorithm, workers: workers, scope, change).gradientError
 }
 

@@ -424,10 +424,10 @@ package import Platform
         let last = UInt32(lastCode)
         #if arch(x86_64)
             if instructions == .avx512 {
-                return unsafe KernelsAVX512.wideIsWithin(bits: bits, codes, units: units, last: last)
+                return unsafe KernelsAVX512.wideCodesAreAtMost(bits: bits, codes, units: units, last: last)
             }
         #endif
-        return unsafe wideIsWithin(bits: bits, codes, units: units, last: last)
+        return unsafe wideCodesAreAtMost(bits: bits, codes, units: units, last: last)
     }
 
     // MARK: Dispatch by instruction set

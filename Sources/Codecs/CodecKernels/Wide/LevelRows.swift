@@ -7,7 +7,7 @@ internal import CPlatformShims
 ///
 /// Each of 16 lanes packs its codes into 32-bit words, and a vector of 64 bytes has one word of each lane. A unit is
 /// the fewest vectors in which the codes end on a word boundary: bits / gcd(bits, 32). There are `units` of them.
-package func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
+package func wideCodesAreAtMost(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
     var largest = Words()
     var from = unsafe codes
     // For 2, 4, 8 and 16 bits, a unit is one vector.

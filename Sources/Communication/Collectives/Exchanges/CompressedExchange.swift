@@ -41,7 +41,7 @@ package struct CompressedExchange: Sendable {
     /// The value of `--collective`; nil if the route is the codec's default for every model.
     package var collectiveOption: String? {
         // The default for a layered codec depends on the model's tensors: see `usualRoute`.
-        let isDefault = route == .coded(.multiServer) && !(codec.specimen is any LayeredCodec)
+        let isDefault = route == .coded(.multiServer) && !(codec.sampleCodec is any LayeredCodec)
         return isDefault ? nil : route.name
     }
 
@@ -58,9 +58,9 @@ package struct CompressedExchange: Sendable {
 // `tree` has a codec's parsed name and settings, unless the codec is a closure. In `a+b`, `tree.joined` has `b`.
 extension CodecConfiguration {
     /// A codec for one float, from which to read the properties that do not depend on the length of the vector.
-    package var specimen: (any Codec)? { try? makeCodec(count: 1) }
+    package var sampleCodec: (any Codec)? { try? makeCodec(count: 1) }
 
-    package var hasHalfFloats: Bool { specimen is HalfCodec }
+    package var hasHalfFloats: Bool { sampleCodec is HalfCodec }
 
     /// Whether a message leaves out most coordinates, or gives them all the same magnitude. Adam and its relatives lose
     /// much of a step's gain with such a codec, however small its error is.
@@ -75,11 +75,11 @@ extension CodecConfiguration {
         guard let tree else { return false }
         let dropping = [TopKCodec.facts, ThresholdCodec.facts, RandomKCodec.facts, SparsifyCodec.facts].map(\.name)
         return ([tree] + tree.joined).contains { dropping.contains($0.name) }
-            || (specimen as? CountSketchCodec)?.recovery == .topK
+            || (sampleCodec as? CountSketchCodec)?.recovery == .topK
     }
 
     /// Whether a plain AllReduce can add the encoded vectors.
-    package var isSummable: Bool { if case .sums? = specimen?.aggregation { true } else { hasHalfFloats } }
+    package var isSummable: Bool { if case .sums? = sampleCodec?.aggregation { true } else { hasHalfFloats } }
 
     /// Whether the codec is biased on vectors of `count` floats, so that an exchange needs error feedback.
     package func needsFeedback(count: Int) throws(InputError) -> Bool { try !makeCodec(count: count).isUnbiased }

@@ -38,7 +38,7 @@ extension Communicator {
     /// - `memory` is longer than `MemoryRendezvous.mostBytes`, or than half of that with two ranks. Copying would then
     ///   take longer than a second wait.
     /// - The memory of all ranks together is longer than four times `MemoryRendezvous.mostBytes`.
-    /// - `memory` is empty, or `meetsByTree` is true.
+    /// - `memory` is empty, or `synchronisesByTree` is true.
     package func withCopies(
         of memory: UnsafeMutableRawBufferPointer, operation: StaticString,
         _ body: (_ copy: (_ rank: Int) -> UnsafeRawPointer) -> Void
@@ -46,17 +46,17 @@ extension Communicator {
         let bytes = memory.count
         let mostPerRank = count == 2 ? MemoryRendezvous.mostBytes / 2 : MemoryRendezvous.mostBytes
         let isTooLong = bytes > mostPerRank || bytes * count > 4 * MemoryRendezvous.mostBytes
-        if bytes == 0 || isTooLong || meetsByTree { return false }
+        if bytes == 0 || isTooLong || synchronisesByTree { return false }
         let shared = try unsafe show(memory, asBytes: true, operation)
         unsafe body { unsafe shared.bytes(of: $0) }
         return true
     }
 
     /// Whether ranks synchronise along the `RankTree`: if there are more than eight, and most have their own core.
-    package var meetsByTree: Bool { shared?.tree != nil }
+    package var synchronisesByTree: Bool { shared?.tree != nil }
 
     /// Replaces `floats` by their sums over all ranks, added along the `RankTree` during one rendezvous. Requires
-    /// `meetsByTree`. Returns false at once if `floats` take more than `MemoryRendezvous.mostBytes`.
+    /// `synchronisesByTree`. Returns false at once if `floats` take more than `MemoryRendezvous.mostBytes`.
     package func sumAlongTree(_ floats: UnsafeMutableBufferPointer<Float>) throws(FabricError) -> Bool {
         guard let shared, 4 * floats.count <= MemoryRendezvous.mostBytes else { return false }
         enter(.transfer)

@@ -28,7 +28,7 @@ public struct DenseReader: Sendable {
         /// it has one.
         public var label: String?
         /// The name of the column with the labels if `label` is nil. A CSV file without such a column has no labels.
-        package var usualLabel: String?
+        package var defaultLabel: String?
         /// The array with the rows in an NPZ file. Default: `x` or `X`.
         package var array: String?
         /// Whether the first line of a CSV file names the columns. Default: the reader detects it.
@@ -77,7 +77,7 @@ public struct DenseReader: Sendable {
         /// Notes for the user on how the file was read, a sentence each.
         package let notes: [String]
         /// Nil unless the file is a table.
-        package let spelling: TableSpelling?
+        package let spelling: TableDialect?
     }
 
     /// How this reader interprets its files.
@@ -114,7 +114,7 @@ public struct DenseReader: Sendable {
             spelling: spelling)
     }
 
-    private typealias Result = (dataset: DenseDataset, textBytes: Int, notes: [String], spelling: TableSpelling?)
+    private typealias Result = (dataset: DenseDataset, textBytes: Int, notes: [String], spelling: TableDialect?)
 
     private func readDense(_ input: DataInput) throws(InputError) -> Result {
         switch input.format {

@@ -18,7 +18,7 @@ package struct ReadingRules: Codable, Sendable, Equatable {
     /// The encoding of text files, if an option has named it.
     package var encoding: String?
     /// The separator, the header and the decimal mark of the training file, if it was a table.
-    package var table: TableSpelling?
+    package var table: TableDialect?
     /// The lists of `DenseReader.Options` with the same names.
     package var missing, ignored, categories: [String]?
     /// The arrays of an NPZ file with the rows and with the labels.

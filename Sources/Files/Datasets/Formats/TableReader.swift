@@ -39,7 +39,7 @@ package struct TableReader {
     /// The reader for dense rows. Its options also apply to sparse rows.
     package var dense: DenseReader
     /// If the table has more categories than this, they are hashed into this many features.
-    package var mostCodes = TableEncoding.mostCodes
+    package var maxCategories = TableEncoding.maxCategories
     private let team: WorkerTeam
 
     package init(team: WorkerTeam, options: DenseReader.Options) {
@@ -55,7 +55,7 @@ package struct TableReader {
         if case .like(let encoding) = form {
             options.like = encoding.columns.map(Self.denseColumn)
             options.likeColumns = encoding.fileColumns
-            options.usualLabel = encoding.label
+            options.defaultLabel = encoding.label
         }
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: dense.chunkBytes)
         return try input.checkingForChanges { () throws(InputError) -> Rows in
@@ -90,7 +90,7 @@ package struct TableReader {
 
     /// The rows, before their reading time and notes are known.
     private enum ParsedTable {
-        case dense(DenseDataset, TableSpelling)
+        case dense(DenseDataset, TableDialect)
         case sparse(SparseTable)
     }
 
@@ -108,7 +108,7 @@ package struct TableReader {
         var defaultScaling: ColumnScaling { (hasClasses ?? fields.hasClassLabels) ? .logarithmic : .byKind }
         func fitted(hashing: Int?, byDefault: ColumnScaling) throws(InputError) -> TableEncoding {
             try fields.encoding(
-                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? byDefault, positive: positive)
+                hashing: hashing, maxCategories: maxCategories, scaling: scaling ?? byDefault, positive: positive)
         }
         if case .sparse(let hashing) = form { return try fitted(hashing: hashing, byDefault: defaultScaling) }
         let categoryCounts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }

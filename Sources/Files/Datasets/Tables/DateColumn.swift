@@ -151,7 +151,7 @@ extension CategoryTable {
     func strayDate(dayFirst: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
         guard let reading = DateReading(self, isDayFirst: dayFirst, allowsNonDates: true),
             let firstNonDate = reading.nonDates.first,
-            !TableSpelling.isClear(reading.nonDates.reduce(0) { $0 + counts[$1] }, of: counts.reduce(0, +))
+            !TableDialect.isClear(reading.nonDates.reduce(0) { $0 + counts[$1] }, of: counts.reduce(0, +))
         else { return nil }
         return unsafe CSVFault(
             position: fields[firstNonDate].text.baseAddress! - base, found: quoted(Array(fields[firstNonDate].text)),

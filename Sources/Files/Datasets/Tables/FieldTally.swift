@@ -198,7 +198,7 @@ struct FieldTally {
     /// rare, and switching the mark would change the values of other fields.
     func stray(from usual: DecimalMark) -> Sample? {
         let (usualReading, otherReading) = usual == .point ? (point, comma) : (comma, point)
-        let areRare = !TableSpelling.isClear(present - usualReading.agreement.numbers, of: present)
+        let areRare = !TableDialect.isClear(present - usualReading.agreement.numbers, of: present)
         let otherMarkFitsAll = otherReading.agreement.numbers == present
         return ambiguous != nil && otherMarkFitsAll && areRare ? usualReading.agreement.outlier : nil
     }

@@ -14,7 +14,7 @@ internal import Platform
     let notes: [String]
     let name: String
     /// The separator, header and decimal mark of the training file, if there is one.
-    let usual: TableSpelling?
+    let usual: TableDialect?
     /// The separator as the file has it, and whether the user has given it.
     private let separator: (byte: UInt8, isGiven: Bool)
     /// Owns `text` if the separators had to be replaced.
@@ -68,8 +68,8 @@ internal import Platform
     }
 
     /// The spelling of this table, given what its reader has decided.
-    func spelling(columns: [String], hasNames: Bool, decimal: DecimalMark?) -> TableSpelling {
-        TableSpelling(
+    func spelling(columns: [String], hasNames: Bool, decimal: DecimalMark?) -> TableDialect {
+        TableDialect(
             separator: separator.byte, isSeparatorGiven: separator.isGiven, columns: columns, hasNames: hasNames,
             hasDecimalComma: decimal == .comma)
     }

@@ -177,7 +177,7 @@ struct TableForm {
             if hasMark { rows.withMarks += 1 }
             if isDecisive { rows.decisive += 1 }
         }
-        if provenMarks.count == 1, earlier == nil || TableSpelling.isClear(rows.decisive, of: rows.withMarks) {
+        if provenMarks.count == 1, earlier == nil || TableDialect.isClear(rows.decisive, of: rows.withMarks) {
             return (mark: provenMarks.first, isKnown: true, isDoubtful: false)
         }
         if let earlier { return (mark: earlier, isKnown: hasNumberWithComma || earlier == .comma, isDoubtful: false) }

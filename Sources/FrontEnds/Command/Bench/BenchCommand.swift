@@ -43,7 +43,7 @@ extension VerbCommand {
         if Processes.isFollower { return }
 
         // Codecs that a host program supplies also spend time on the call into that program.
-        let calls = console.parts.sharesOfCalls.sorted { $0.key < $1.key }.map {
+        let calls = console.parts.callOverheadShares.sorted { $0.key < $1.key }.map {
             "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
         }
         running?.show(result.findings + BenchmarkResult.text(of: calls + result.warnings))
@@ -58,7 +58,7 @@ extension VerbCommand {
 extension OutputPlan {
     /// Writes the files of a benchmark. If one cannot be written, the others still are, and the first error is thrown.
     fileprivate func write(_ result: BenchmarkResult) throws {
-        let calls = console.parts.sharesOfCalls
+        let calls = console.parts.callOverheadShares
         let record = result.body.merging([
             "options": given.texts(without: (Options.output.options + Options.files.options).map(\.facts)),
             "shareOfCalls": calls.isEmpty ? nil : calls,

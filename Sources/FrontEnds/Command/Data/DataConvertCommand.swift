@@ -68,7 +68,7 @@ struct DataConvertCommand: VerbCommand {
         }
         let givenNumbering: Numbering? =
             if let preparation {
-                (preparation.columns, preparation.labels.areTexts ? preparation.labels : nil, preparation.reading)
+                (preparation.columns, preparation.labels.hasTextClasses ? preparation.labels : nil, preparation.reading)
             } else {
                 try given.like.map { try numbering(of: $0, for: input, &plan, team) }
             }

@@ -17,7 +17,7 @@ extension [String: String] {
         // Each of these replaces the others.
         let alternatives: [[Setting]] = [[.epochs, "steps", "rounds"], [.seed, .seeds]]
         let given = texts
-        for (setting, value) in order.openSettings {
+        for (setting, value) in order.inheritedSettings {
             let names = alternatives.first { $0.contains(setting) } ?? [setting]
             if names.allSatisfy({ given[$0.name] == nil }) { texts[setting.name] = value }
         }

@@ -13,7 +13,8 @@ extension Topology {
     /// The CPUs of each last-level cache; empty if the caches are unknown.
     var lastCacheLine: String {
         guard let level = caches.filter({ $0.type != "Instruction" }).map(\.level).max() else { return "" }
-        return ("CPUs that share an L\(level): " + lastCaches.map(list).joined(separator: "; ")).wrapped() + "\n"
+        return ("CPUs that share an L\(level): " + lastLevelCacheCPUs.map(list).joined(separator: "; ")).wrapped()
+            + "\n"
     }
 
     private func summary(isDescribed: Bool) -> String {

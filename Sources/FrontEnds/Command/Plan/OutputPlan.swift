@@ -49,7 +49,8 @@ struct OutputPlan {
         try OutputTargets.requireDistinct(named, from: inputs + labels + files)
         // Without --out, a figure goes to its default path. It may replace only an earlier figure there.
         if given.out == nil, let figure = given.figure {
-            try OutputTargets.requireOwn(figure + ".svg", mark: "Produced by GNUPLOT", option: "\(Options.output.out)")
+            try OutputTargets.requireWrittenByVerb(
+                figure + ".svg", mark: "Produced by GNUPLOT", option: "\(Options.output.out)")
         }
         let outputsExceptModel = named.filter { $0.option != Options.files.modelOut.description }
         if given.modelIn != "-" {

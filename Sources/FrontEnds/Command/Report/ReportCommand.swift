@@ -67,7 +67,8 @@ struct ReportCommand: VerbCommand {
         try OutputTargets.requireDistinct([("\(Options.output.out)", out)], from: records + given.inputFiles)
         if given.out == nil {
             // The default file may replace only an earlier page, which always has this heading.
-            try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
+            try OutputTargets.requireWrittenByVerb(
+                out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
         let isLaTeX = out.lowercased().hasSuffix(".tex")
         let isMarkdown = out.lowercased().hasSuffix(".md")

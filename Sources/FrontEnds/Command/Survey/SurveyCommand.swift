@@ -98,8 +98,8 @@ struct SurveyCommand: VerbCommand {
         try OutputTargets.requireDistinct([(out, page), (json, record)], from: [data] + given.inputFiles)
         for (option, path) in [(out, page), (json, record)] { try AtomicFile.check(path, option: option) }
         // A default path may replace only an earlier survey. The marks are texts that its page and its record contain.
-        if given.out == nil { try OutputTargets.requireOwn(page, mark: "class=\"findings\"", option: out) }
-        if given.json == nil { try OutputTargets.requireOwn(record, mark: "\"loadOfOthers\"", option: json) }
+        if given.out == nil { try OutputTargets.requireWrittenByVerb(page, mark: "class=\"findings\"", option: out) }
+        if given.json == nil { try OutputTargets.requireWrittenByVerb(record, mark: "\"loadOfOthers\"", option: json) }
         return (page, record)
     }
 }

@@ -17,7 +17,7 @@ extension RunPlan {
             throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
         }
         var options = options
-        options.epochs = try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
+        options.epochs = try RunPlan(problem: problem, workers: workers, options: options).epochCount()
         RunDefaults.complete(&options, for: problem)
         var problem = problem
         if let share = options.stepRule.denseShare {
@@ -90,7 +90,7 @@ extension RunPlan {
     }
 
     /// The number of epochs in the run. If its length is given in rounds or steps, a partial epoch counts as one.
-    func epochsOfRounds() throws(InputError) -> Int {
+    func epochCount() throws(InputError) -> Int {
         if let steps = options.steps, options.algorithm.facts.ownSettings.contains(.steps) {
             return epochs(inPlaceFor: steps)
         }

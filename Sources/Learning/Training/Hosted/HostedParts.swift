@@ -98,7 +98,7 @@ package struct HostedParts: Sendable {
     }
 
     /// For each codec, the share of its time so far that went into calling the host and copying vectors.
-    package var sharesOfCalls: [String: Double] { links.compactMapValues(\.shareOfCalls) }
+    package var callOverheadShares: [String: Double] { links.compactMapValues(\.shareOfCalls) }
 
     package var isEmpty: Bool { optimizers.isEmpty && algorithms.isEmpty && codecs.isEmpty && stepSizes.isEmpty }
 }

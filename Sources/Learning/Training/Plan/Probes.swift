@@ -12,9 +12,9 @@ package enum Probing: Sendable {
     /// To compute speed-ups, which compare the times to a loss that is only chosen after all runs.
     case forSpeedUp
     /// Like `forTarget`, but with the regular evaluations of `forSpeedUp`, whose probes would cost too much.
-    case besideSpeedUp
+    case forSpeedUpWithoutProbes
 
-    var comparesTimesToLoss: Bool { self == .forSpeedUp || self == .besideSpeedUp }
+    var comparesTimesToLoss: Bool { self == .forSpeedUp || self == .forSpeedUpWithoutProbes }
 }
 
 /// The probes of a run whose ranks exchange messages. A segment is the steps between two pauses of the run. Each probe

@@ -23,13 +23,13 @@ extension SampledProblem {
 }
 
 /// A problem in which each row uses few of the parameters.
-package protocol SparseRowsProblem: SampledProblem {
+package protocol CompactlySampledProblem: SampledProblem {
     /// Like `sample`, but with parameters only for the features of the sample. `neededGrowth` is the factor by which
     /// the sample must grow until rare features hardly matter.
     func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (problem: Self, neededGrowth: Double)?
 }
 
-extension LinearProblem: SparseRowsProblem {
+extension LinearProblem: CompactlySampledProblem {
     package func sample(share: Double) throws(InputError) -> LinearProblem? {
         try train.sample(share: share).map { LinearProblem(objective: objective, train: $0, test: $1) }
     }
@@ -44,7 +44,7 @@ extension LinearProblem: SparseRowsProblem {
     package var minorityShare: Double { objective.loss == .squared ? 1 : train.minorityShare(classes: 2) }
 }
 
-extension SoftmaxProblem: SparseRowsProblem {
+extension SoftmaxProblem: CompactlySampledProblem {
     package func sample(share: Double) throws(InputError) -> SoftmaxProblem? {
         guard let (rows, held) = try train.sample(share: share) else { return nil }
         return try SoftmaxProblem(l2: objective.l2, intercept: objective.intercept, train: rows, test: held)

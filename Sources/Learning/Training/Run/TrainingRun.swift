@@ -24,7 +24,7 @@ public struct TrainingResult: Sendable {
     package let timeline: Timeline?
     /// The final state of the optimizer, if it was requested.
     package internal(set) var optimizerState: OptimizerState? = nil
-    /// The length of the run (see `TrainingOptions.stepsPerRow`), if it had the step size that a pilot has found.
+    /// The length of the run (see `TrainingOptions.stepSizeSumPerRow`), if it had the step size that a pilot has found.
     package var pilotedLength: Double? = nil
 }
 
@@ -95,7 +95,7 @@ public final class TrainingRun {
     package static func epochs(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> Int {
-        try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
+        try RunPlan(problem: problem, workers: workers, options: options).epochCount()
     }
 
     /// The initial step size of a run, with `auto` resolved to a number.

@@ -36,7 +36,7 @@ package final class RunExplainer {
         if plan.isDisturbedBaseline && record.undisturbedRowsPerSecond == nil {
             record.undisturbedRowsPerSecond = try? passes.make(asLong(run, as: record).alone).rowsPerSecond
         }
-        if scope.explainsRun && plan.comparesGradients && record.staleness.counts == .staleness {
+        if scope.measuresControls && plan.comparesGradients && record.staleness.counts == .staleness {
             try? addControls(of: asLong(run, as: record), to: &record, seconds: scope.secondsOfControls)
         }
         return record.repeats.count < scope.repeatCount ? addRepeats(of: run, to: &record, scope) : []

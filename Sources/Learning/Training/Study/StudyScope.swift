@@ -5,7 +5,7 @@ package struct StudyScope: Sendable {
     /// The number of repeats that the record is to have.
     package var repeatCount = 0
     /// Whether to measure the gradient error, and to time the control runs.
-    package var explainsRun = false
+    package var measuresControls = false
     /// The approximate time limit for the gradient error and the control runs together.
     package var secondsOfControls = Double.infinity
     /// If a search or a theorem has chosen the run's step size: the options that it has chosen for one worker.

@@ -3,7 +3,7 @@
 internal import CPlatformShims
 
 /// Merges a worker's changes into a common copy while other threads do the same. If two threads merge the same cache
-/// line at once, the changes of one thread are lost, as in a shared model. `MergeTurns` makes that rare.
+/// line at once, the changes of one thread are lost, as in a shared model. `MergeLocks` makes that rare.
 ///
 /// The merge damps the change: it multiplies each coordinate's change by its share (see `MergeShares`), at most 1.
 ///
@@ -59,7 +59,7 @@ internal import CPlatformShims
     }
 
     /// Adds the damped changes to `total`, and then sets the worker's copy and its base to the new values of `total`.
-    package func merge(into total: ParameterPointer, shares: MergeShares, turns: MergeTurns? = nil) {
+    package func merge(into total: ParameterPointer, shares: MergeShares, turns: MergeLocks? = nil) {
         let own = unsafe own
         let base = unsafe base
         let direction = unsafe direction
@@ -88,7 +88,7 @@ internal import CPlatformShims
             return unsafe relaxed_fma8(eight(correctionAlongU, lane), eight(direction, i), eight(own, i))
         }
         let prefetchFloats = 8 * lineFloats
-        let chunkFloats = turns == nil ? count : MergeTurns.chunkFloats
+        let chunkFloats = turns == nil ? count : MergeLocks.chunkFloats
         for first in stride(from: 0, to: count, by: chunkFloats) {
             let end = min(count, first + chunkFloats)
             let holdsLock = turns?.enter(first) == true

@@ -237,7 +237,7 @@ public struct Topology: Sendable, Equatable, Codable {
     func hasRemoteMemory(on node: Int) -> Bool { !memoryNodes.isEmpty && !memoryNodes.contains(node) }
 
     /// The CPUs of each last-level cache.
-    package var lastCaches: [[Int]] {
+    package var lastLevelCacheCPUs: [[Int]] {
         let data = caches.filter { $0.type != "Instruction" }
         let lastLevel = data.map(\.level).max()
         return data.filter { $0.level == lastLevel }.map(\.cpus)

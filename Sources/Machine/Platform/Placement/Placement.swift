@@ -218,7 +218,7 @@ private struct Notices {
     /// Slurm or the control group lowers the default number of workers, or the workers share a quota of CPU time.
     func cpuLimit(isDefaultCount: Bool) -> String? {
         let usable = topology.usableCoreCount
-        let isDefaultCapped = isDefaultCount && !rule.hasOwnCPUs && count < usable
+        let isDefaultCapped = isDefaultCount && !rule.selectsCPUs && count < usable
         if isDefaultCapped, count == topology.grantedCPUs {
             return "SLURM_CPUS_PER_TASK sets the default number of workers to \(count)"
         }

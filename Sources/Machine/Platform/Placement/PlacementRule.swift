@@ -35,7 +35,7 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
 
     /// Whether the rule selects specific CPUs, as a list and a distance do. The other rules only put all CPUs in an
     /// order.
-    package var hasOwnCPUs: Bool {
+    package var selectsCPUs: Bool {
         switch self {
         case .policy(.explicit), .distance: true
         case .policy, .spread: false
@@ -76,7 +76,7 @@ package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
         if order.isEmpty || needsAllCPUs { return (order, nil) }
         // Changes `order`, and returns the CPUs to claim. `claimed` counts the other processes that claim each CPU.
         func reorder(claimed: [Int: Int]) -> Set<Int> {
-            if hasOwnCPUs { return Set(order.prefix(workers)) }
+            if selectsCPUs { return Set(order.prefix(workers)) }
             let claimLoads = Self.loads(of: claimed, on: topology)
             let threadLoads = Self.loads(of: topology.busyCPUs, on: topology)
             let taken = Set(claimLoads.keys).union(threadLoads.keys)

@@ -5,7 +5,7 @@ struct UsableCore {
     /// The number of the socket.
     let package: Int
     let node: Int
-    /// The index in `Topology.lastCaches`; nil if the kernel lists no caches, or if the core lies outside all of them.
+    /// The index in `Topology.lastLevelCacheCPUs`; nil if the kernel lists no caches, or if the core lies outside all of them.
     let cache: Int?
     /// The core's CPUs that this process may use.
     let cpus: [Int]
@@ -37,10 +37,10 @@ struct UsableCore {
 }
 
 extension Topology {
-    /// The index in `lastCaches` of each CPU's cache.
+    /// The index in `lastLevelCacheCPUs` of each CPU's cache.
     var lastCacheOfCPU: [Int: Int] {
         var cacheOf: [Int: Int] = [:]
-        for (index, cpus) in lastCaches.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
+        for (index, cpus) in lastLevelCacheCPUs.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
         return cacheOf
     }
 }

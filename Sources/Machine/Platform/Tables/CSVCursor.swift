@@ -26,18 +26,18 @@ internal import Glibc
     @usableFromInline package let text: UnsafeBufferPointer<UInt8>
     @usableFromInline package let isQuoted: Bool
     /// Whether `text` contains doubled quotes, each of which stands for one quote.
-    @usableFromInline package let hasQuotes: Bool
+    @usableFromInline package let hasDoubledQuotes: Bool
 
-    @inlinable package init(text: UnsafeBufferPointer<UInt8>, isQuoted: Bool = false, hasQuotes: Bool = false) {
+    @inlinable package init(text: UnsafeBufferPointer<UInt8>, isQuoted: Bool = false, hasDoubledQuotes: Bool = false) {
         unsafe self.text = unsafe text
         unsafe self.isQuoted = isQuoted
-        unsafe self.hasQuotes = hasQuotes
+        unsafe self.hasDoubledQuotes = hasDoubledQuotes
     }
 
     /// The field as a string. A leading apostrophe that protects a formula from spreadsheets is removed.
     package var string: String {
         let string = unsafe String(decoding: text, as: UTF8.self).restoringFormula
-        if unsafe !hasQuotes { return string }
+        if unsafe !hasDoubledQuotes { return string }
         return string.split(separator: "\"\"", omittingEmptySubsequences: false).joined(separator: "\"")
     }
 }
@@ -121,7 +121,7 @@ internal import Glibc
     @usableFromInline mutating func quotedField(_ start: UnsafePointer<UInt8>) throws(CSVFault) -> CSVField {
         let textStart = unsafe p + 1
         var q = unsafe textStart
-        var hasQuotes = false
+        var hasDoubledQuotes = false
         let quoteInASCII: Int32 = 0x22
         while true {
             guard let quote = unsafe memchr(q, quoteInASCII, end - q) else {
@@ -129,7 +129,7 @@ internal import Glibc
             }
             let quoteAt = unsafe UnsafePointer(quote.assumingMemoryBound(to: UInt8.self))
             if unsafe quoteAt + 1 < end && quoteAt[1] == UInt8(ascii: "\"") {
-                hasQuotes = true
+                hasDoubledQuotes = true
                 unsafe q = unsafe quoteAt + 2
                 continue
             }
@@ -140,7 +140,7 @@ internal import Glibc
             }
             return unsafe CSVField(
                 text: UnsafeBufferPointer(start: textStart, count: quoteAt - textStart), isQuoted: true,
-                hasQuotes: hasQuotes)
+                hasDoubledQuotes: hasDoubledQuotes)
         }
     }
 

@@ -29,7 +29,7 @@ package enum OutputTargets {
 
     /// Protects a default output path. Throws if a file exists there, unless it contains `mark`, which shows that the
     /// same verb wrote it.
-    package static func requireOwn(_ path: String, mark: String, option: String) throws(InputError) {
+    package static func requireWrittenByVerb(_ path: String, mark: String, option: String) throws(InputError) {
         guard Target(of: path)?.isFile == true, unsafe access(path, F_OK) == 0 else { return }
         // A file that cannot be read, or that is larger than 256 MiB, counts as foreign.
         let bytes = (try? TextLines.contents(of: path, expected: "", atMost: 1 << 28))?.bytes

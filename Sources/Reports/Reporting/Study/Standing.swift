@@ -56,7 +56,8 @@ struct Standing {
     /// The factor by which these workers are faster or slower, such as `1.8 ± 0.1 times`.
     var times: String {
         (isBound
-            ? "over " + Quantity.shortest(speedUp.atLeastOne.value, digits: 2) : Quantity.short(speedUp.atLeastOne))
+            ? "over " + Quantity.shortest(speedUp.largerOverSmaller.value, digits: 2)
+            : Quantity.short(speedUp.largerOverSmaller))
             + " times"
     }
 

@@ -18,7 +18,9 @@ struct StudyColumn {
 
     static var workers: StudyColumn {
         StudyColumn(header: "N") { config in
-            config.record.settings.knownWorkers.map { "\($0)" + (config.tookTurns ? StalenessRemarks.turnsMark : "") }
+            config.record.settings.knownWorkers.map {
+                "\($0)" + (config.tookTurns ? StalenessRemarks.oversubscriptionMark : "")
+            }
         }
     }
 
@@ -92,7 +94,7 @@ struct StudyColumn {
             return config.workers == 1 && config.name == timeToTarget.baseline
                 ? "best single worker" : "at the same time"
         }
-        let text = Quantity.times(speedUp.atLeastOne) + (speedUp.value > 1 ? " sooner" : " later")
+        let text = Quantity.times(speedUp.largerOverSmaller) + (speedUp.value > 1 ? " sooner" : " later")
         return text + (speedUp.isClear || speedUp.isNearOne ? "" : ", undecided")
     }
 

@@ -43,7 +43,7 @@ struct MeasuredRatio {
     }
 
     /// This ratio or its inverse, whichever is at least 1.
-    var atLeastOne: MeasuredRatio { value >= 1 ? self : MeasuredRatio() / self }
+    var largerOverSmaller: MeasuredRatio { value >= 1 ? self : MeasuredRatio() / self }
 
     var standardError: Double { value * errorOfLog }
     /// The 95% interval.

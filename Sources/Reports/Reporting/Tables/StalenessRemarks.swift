@@ -6,7 +6,7 @@ import Platform
 /// The lines below a table of staleness.
 package enum StalenessRemarks {
     /// The mark after a worker count that exceeds the number of cores.
-    package static let turnsMark = "*"
+    package static let oversubscriptionMark = "*"
 
     package static func text(on records: [RunRecord]) -> String {
         onTau(of: records) + (busyMachine(during: records).map { $0 + "\n" } ?? "")
@@ -24,7 +24,7 @@ package enum StalenessRemarks {
 
     private static func onTakingTurns(_ records: [RunRecord]) -> String? {
         guard records.contains(where: \.workersTookTurns) else { return nil }
-        return "\(turnsMark) more workers than cores took turns: this is not the tau or loss of N cores"
+        return "\(oversubscriptionMark) more workers than cores took turns: this is not the tau or loss of N cores"
     }
 
     static func busyMachine(during records: [RunRecord]) -> String? {

@@ -53,7 +53,7 @@ package struct StalenessTable: Sendable {
         -> String
     {
         let tookTurns = runs.contains { $0.takesTurns == true }
-        let mark = if tookTurns { StalenessRemarks.turnsMark } else if marksTurns { " " } else { "" }
+        let mark = if tookTurns { StalenessRemarks.oversubscriptionMark } else if marksTurns { " " } else { "" }
         let head = ["\(workers)\(mark)", updatesPerSecond.map { Quantity.count($0) } ?? "-", lossText]
         let isNeverStale = runs.allSatisfy { $0.method == .serial || $0.method == .inStep }
         if isNeverStale { return table.line(head + ["0", "-", "0", "0", "0", "-"]) }

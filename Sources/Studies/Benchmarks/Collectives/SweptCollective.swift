@@ -155,7 +155,7 @@ extension SweptCollective: Encodable {
 
 extension CodecConfiguration {
     /// Whether another thread runs the codec, as for a codec in Python.
-    package var delegatesCoding: Bool { specimen is any DelegatingCodec }
+    package var delegatesCoding: Bool { sampleCodec is any DelegatingCodec }
 
     /// Whether the size of a message does not depend on its values.
     package var hasFixedSize: Bool { (try? makeCodec(count: 1_024))?.hasFixedSize == true }

@@ -31,7 +31,7 @@ package struct BenchHarness {
     /// Whether `measureFurther` may add rounds.
     package var addsRounds = false
     /// Whether a case that runs out of memory is left out, instead of ending the benchmark.
-    package var outlivesLackOfMemory = false
+    package var skipsCasesOutOfMemory = false
     /// Whether no case is missing.
     package var isComplete: Bool { !stop.isRequested && outOfMemory.isEmpty }
     /// A log for each pair of CPUs whose distance is watched.
@@ -143,7 +143,7 @@ package struct BenchHarness {
         }
     }
 
-    private func isTolerated(_ error: InputError) -> Bool { outlivesLackOfMemory && error.place == "memory" }
+    private func isTolerated(_ error: InputError) -> Bool { skipsCasesOutOfMemory && error.place == "memory" }
 
     /// Tells process 0 what the probes of all processes have found. All processes must call this.
     package mutating func gatherLoad(from group: ProcessGroup) throws(InputError) {

@@ -94,7 +94,7 @@ package struct Pilot {
         if let network = problem as? SparseNetworkProblem {
             return NetworkRule(problem: network, choosesShare: run.pilotsDenseShare)
         }
-        guard let sparse = problem as? any SparseRowsProblem, options.stepSize.decay < 1,
+        guard let sparse = problem as? any CompactlySampledProblem, options.stepSize.decay < 1,
             problem.rowCount >= SparseRule.fewestRows
         else { return cautious }
         return SparseRule(problem: sparse)

@@ -26,7 +26,7 @@ struct SparseRule: PilotRule {
     /// The usual number of trials on both samples. The first sample is often much smaller than the second.
     private static let usualTrials = 10
 
-    let problem: any SparseRowsProblem
+    let problem: any CompactlySampledProblem
     /// The most rows of the second sample.
     var mostRows = 200_000.0
 
@@ -50,7 +50,7 @@ struct SparseRule: PilotRule {
     /// Searches on one sample. Also returns the factor by which the sample should grow, which is 1 if it is large
     /// enough. Nil if the sample is too small for a run.
     private static func search(
-        _ setup: PilotSetup, onSampleOf problem: any SparseRowsProblem, share: Double
+        _ setup: PilotSetup, onSampleOf problem: any CompactlySampledProblem, share: Double
     ) throws -> (result: PilotResult, neededGrowth: Double)? {
         guard !setup.stop.isRequested,
             let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce),

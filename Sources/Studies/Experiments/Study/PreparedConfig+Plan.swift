@@ -33,7 +33,7 @@ extension PreparedConfig {
         plan.isTuned = run.isTuned && !hasGivenStep
         plan.repeatCount = scope.repeatCount
         plan.hasGivenRepeats = hasGivenRepeats && plan.repeatCount > 0
-        plan.hasControls = scope.explainsRun
+        plan.hasControls = scope.measuresControls
         plan.isQuick = isQuick
         plan.isModelled = run.options.clock.kind.isModel
         plan.isVirtual = run.options.clock.kind.isVirtual

@@ -108,7 +108,7 @@ final class TrainedStudy: StudyTrials {
         let limit = run.needs.isInPlace ? seconds : nil
         var options = recipe.timed(rows: limit == nil ? rows : run.usualRows)
         options.maxSeconds = limit
-        if forSpeed && run.needs.isInPlace { options.staleness = options.staleness.sparingSpeed }
+        if forSpeed && run.needs.isInPlace { options.staleness = options.staleness.forSpeedMeasurement }
         let result = try Stage.controls.time { try train(options, recipe) }
         return (result.rows, result.seconds, result.delays)
     }
@@ -230,7 +230,7 @@ final class TrainedStudy: StudyTrials {
         let jobs = try orders.flatMap { config, count, stepSize in
             var scope = prepared(config).scope
             scope.repeatCount = count
-            scope.explainsRun = false
+            scope.measuresControls = false
             if prepared(config).runs[0].searchesStepSize {
                 var single = try run(of: config.single, isSearched: true).options
                 single.stepSize.start = stepSize ?? single.stepSize.start
@@ -244,7 +244,7 @@ final class TrainedStudy: StudyTrials {
     func makeControls(of config: Config, seconds: Double) throws {
         let pending = repeatableRuns(of: config).filter { $1.gradientError == nil && $1.controls == nil }
         var scope = StudyScope()
-        scope.explainsRun = true
+        scope.measuresControls = true
         scope.secondsOfControls = seconds / Double(pending.count)
         try explain(pending.map { ($0.index, scope) })
     }

@@ -76,7 +76,7 @@ package struct BenchmarkPlan {
             mostSeconds: min(hasFixedRounds ? .infinity : Self.usualSeconds, allowedSeconds),
             countsErrors: request.maxSeconds != nil, stop: isOneProcess ? stop : StopRequest(), on: machine)
         harness.addsRounds = planned.isNoisy && !hasFixedRounds && request.iterations == nil
-        harness.outlivesLackOfMemory = isOneProcess
+        harness.skipsCasesOutOfMemory = isOneProcess
         harness.progress = progress
 
         var (rows, result) = try planned.measure(in: &harness)

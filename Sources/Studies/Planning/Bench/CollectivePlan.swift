@@ -147,7 +147,7 @@ struct CollectivePlan {
         var counts = request.workerCounts.isEmpty ? nil : Set(request.workerCounts).sorted()
         if counts == nil, files > 1 { counts = [files] }
         if counts == nil, request.clock == .virtual {
-            if try request.placementRules()[0].hasOwnCPUs { return nil }
+            if try request.placementRules()[0].selectsCPUs { return nil }
             return [max(WorkerCount.usual, (network.links?.namedRanks.max() ?? 0) + 1)]
         }
         guard let layout = request.processes else { return counts }

@@ -39,7 +39,7 @@ extension VariantData {
         if request.isQuick { return scope }
         let algorithm = run.options.algorithm
         let isLargest = run.workers == counts.max() || algorithm.facts.isSerial
-        scope.explainsRun =
+        scope.measuresControls =
             isLargest && run.options.needsStaleness && run.needs.comparesGradients && request.needsDetails
         let hasExcessLoss = algorithm.facts.isSerial ? run.needs.hasTwin : run.workers > 1
         // On a modelled clock, the repeats also give the speed-up its error.
@@ -196,15 +196,16 @@ extension ExperimentPlan {
     /// Sets the peak memory of the extra runs, and throws if they do not fit.
     private mutating func checkMemory(of config: inout PreparedConfig, series index: Int, freeBytes: Int?) throws {
         let run = config.runs[0]
-        guard config.scope.explainsRun || config.scope.repeatCount > 0 else { return }
+        guard config.scope.measuresControls || config.scope.repeatCount > 0 else { return }
         var memory = MemoryEstimate(run.memoryBytes)
         // A pass for the gradient error holds two gradients and the finished run's model: 3 x 4 bytes per parameter.
         memory.add(
-            max(run.needs.studyBytes, config.scope.explainsRun ? run.problem.parameterCount.multiplied(by: 12) : 0))
+            max(run.needs.studyBytes, config.scope.measuresControls ? run.problem.parameterCount.multiplied(by: 12) : 0)
+        )
         try memory.requireFit(
             at: run.problem.summary.train.name, "a study of \(run.options.algorithm.name) at N = \(run.workers)")
         config.peakBytes = memory.peakBytes
-        if config.scope.explainsRun, memory.bytes / Self.surprisingMemory.factor > run.memoryBytes,
+        if config.scope.measuresControls, memory.bytes / Self.surprisingMemory.factor > run.memoryBytes,
             memory.bytes > Self.surprisingMemory.leastBytes
         {
             let note =

@@ -15,7 +15,7 @@ struct ArrayNames: Decodable {
     let classes: [String]?
 
     /// Returns `rows` with the names in `json`, and the format of the CSV table that they stand for.
-    static func naming(_ rows: DenseDataset, json: NumberArray) throws(InputError) -> (DenseDataset, TableSpelling) {
+    static func naming(_ rows: DenseDataset, json: NumberArray) throws(InputError) -> (DenseDataset, TableDialect) {
         guard let names = try? JSONDecoder().decode(Self.self, from: json.bytes), names.fit(rows) else {
             throw InputError(at: json.name, found: "unusable names", expected: "a distinct name for each column")
         }
@@ -24,7 +24,7 @@ struct ArrayNames: Decodable {
             name: rows.name, columns: zip(names.columns, rows.columns).map { DenseColumn(name: $0, kind: $1.kind) },
             labelName: names.label, classNames: names.classes, values: rows.values, labels: rows.labels,
             fileColumns: all, groups: rows.groups)
-        let spelling = TableSpelling(
+        let spelling = TableDialect(
             separator: UInt8(ascii: ","), isSeparatorGiven: false, columns: all, hasNames: true, hasDecimalComma: false)
         return (named, spelling)
     }

@@ -52,7 +52,7 @@ struct CSVLayout {
         if head.names == nil, let like = options.like,
             let given = Self.names(
                 like: like, in: options.likeColumns, count: names.count, label: options.label,
-                usualLabel: options.usualLabel)
+                defaultLabel: options.defaultLabel)
         {
             names = given
             notes.append("the file has no column names; its columns are taken in the order of the training data")
@@ -73,7 +73,7 @@ struct CSVLayout {
         }
         let label =
             try options.label.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.label)") }
-            ?? options.usualLabel.flatMap(places.place(of:))
+            ?? options.defaultLabel.flatMap(places.place(of:))
         self.label = label
         group = try options.groups.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.partition)")
         }
@@ -81,7 +81,7 @@ struct CSVLayout {
             try index(of: wanted, by: "\(Setting.category)")
         }
         // If `options.like` is set, the training data say which features are categorical, and only the label is open.
-        let labelWasCategorical = options.usualLabel.flatMap { options.earlier?.isCategory($0) } ?? false
+        let labelWasCategorical = options.defaultLabel.flatMap { options.earlier?.isCategory($0) } ?? false
         let categoricalLabel = [label].compactMap(\.self).filter { labelWasCategorical || categoryColumns.contains($0) }
         let declaredByTable = table.form.declared?.categories ?? []
         declaredCategorical = Set(options.like == nil ? categoryColumns + declaredByTable : categoricalLabel)
@@ -227,8 +227,8 @@ struct CSVLayout {
     /// the training data have no column names, or if the position of the label is unknown.
     ///
     /// `all` has the names of all columns of the training file. `label` is the column that the user has chosen for this
-    /// file, and `usualLabel` is that of the training file.
-    private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, usualLabel: String?)
+    /// file, and `defaultLabel` is that of the training file.
+    private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, defaultLabel: String?)
         -> [String]?
     {
         var sources = sourceColumns(of: like).map(\.name)
@@ -242,7 +242,7 @@ struct CSVLayout {
         let areOnlyNumbered = sources.allSatisfy { Int($0) != nil }
         if areOnlyNumbered {
             // If this file lacks the label column, the columns after it are shifted by one.
-            let unlabelled = all?.filter { $0 != usualLabel }
+            let unlabelled = all?.filter { $0 != defaultLabel }
             return label == nil && unlabelled?.count == count ? unlabelled : nil
         }
         if count == sources.count { return sources }

@@ -125,7 +125,7 @@ struct CSVReader {
     }
 
     /// How the table is written, as far as its first lines tell. A model saves this to read later files alike.
-    private func initialSpelling(of table: Table, _ layout: CSVLayout) -> TableSpelling {
+    private func initialSpelling(of table: Table, _ layout: CSVLayout) -> TableDialect {
         var spelling = table.spelling(
             columns: layout.names, hasNames: table.head.names != nil, decimal: layout.syntax.decimal)
         if let label = layout.label, table.form.declared?.categories.contains(label) == true {

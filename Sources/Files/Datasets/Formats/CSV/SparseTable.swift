@@ -9,7 +9,7 @@ package struct SparseTable: Sendable {
     package let encoding: TableEncoding
     package let hasLabels: Bool
     package let groups: RowGroups?
-    package let spelling: TableSpelling
+    package let spelling: TableDialect
 
     /// The rows in the form that loading a sparse file returns.
     package func loaded(textBytes: Int, seconds: Double) -> DatasetFile.Loaded {
@@ -19,10 +19,10 @@ package struct SparseTable: Sendable {
 
 extension TableFields {
     /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
-    /// into that many features. Otherwise they are hashed only if there are more than `mostCodes` categories ("codes").
+    /// into that many features. Otherwise they are hashed only if there are more than `maxCategories` categories ("codes").
     /// `positive` has the labels to merge into the positive class.
     func encoding(
-        hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?
+        hashing: Int?, maxCategories: Int, scaling: ColumnScaling, positive: [String]?
     ) throws(InputError) -> TableEncoding {
         try removeUniqueNumbers()
         for k in 0..<width where !isDeclaredCategorical(k) { try checkCategories(ofFeature: k) }
@@ -30,7 +30,7 @@ extension TableFields {
             notes.append(note)
         }
         let codeCount = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
-        let hashedFeatures = hashing ?? (codeCount > mostCodes ? mostCodes : nil)
+        let hashedFeatures = hashing ?? (codeCount > maxCategories ? maxCategories : nil)
         let isHashed = hashedFeatures != nil
         if let hashedFeatures, hashing == nil {
             notes.append(

@@ -60,7 +60,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     }
 
     /// If all columns together have more categories than this, they are hashed into this many features.
-    static let mostCodes = 1 << 22
+    static let maxCategories = 1 << 22
     /// The valid values of `hashedFeatures`.
     package static let hashableFeatures = 1...1 << 30
 

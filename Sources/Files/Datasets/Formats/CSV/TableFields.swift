@@ -10,7 +10,7 @@ final class TableFields {
     /// The classes that the labels index; nil if the labels are numbers.
     let classNames: [String]?
     let groups: RowGroups?
-    let spelling: TableSpelling
+    let spelling: TableDialect
     let team: WorkerTeam
     /// The rows of each chunk. Until `renumber` is called, each chunk numbers its strings independently.
     let chunks: [Range<Int>]
@@ -40,7 +40,7 @@ final class TableFields {
 
     init(
         name: String, _ layout: CSVLayout, values: consuming PageBuffer<Double>, labels: consuming PageBuffer<Double>,
-        chunks: [CSVChunk], texts: [Int: TextColumn], groups: RowGroups?, spelling: TableSpelling, team: WorkerTeam
+        chunks: [CSVChunk], texts: [Int: TextColumn], groups: RowGroups?, spelling: TableDialect, team: WorkerTeam
     ) throws(InputError) {
         var classes: [String]?
         if let label = layout.label, let column = texts[label] {

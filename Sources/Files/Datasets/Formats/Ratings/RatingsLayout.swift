@@ -14,7 +14,7 @@ struct RatingsLayout {
     /// The columns of the user, the item and the rating: their names, or their numbers in a file without names.
     private(set) var columnNames: [String]
     /// Nil if the file has no column of ratings.
-    private(set) var spelling: TableSpelling?
+    private(set) var spelling: TableDialect?
     /// Notes for the user on how the ratings are read.
     private(set) var notes: [String] = []
 
@@ -139,7 +139,7 @@ struct RatingsLayout {
     }
 }
 
-extension TableSpelling {
+extension TableDialect {
     /// The columns of a later file that have the names of this file's user, item and rating; nil if it lacks the user
     /// or the item.
     fileprivate func ratingColumns(namedIn fields: [String]) -> [Int]? {

@@ -41,7 +41,7 @@ package struct RatingsReader: Sendable {
         /// Notes for the user on how the file was read, a sentence each.
         package let notes: [String]
         /// Nil for a Matrix Market file, and for a file without ratings.
-        package let spelling: TableSpelling?
+        package let spelling: TableDialect?
     }
 
     /// The approximate number of bytes in a chunk. Default: few large chunks, since each has its own tables of names.
@@ -62,7 +62,7 @@ package struct RatingsReader: Sendable {
     }
 
     /// The ratings, and the number of lines that were left out, with a note on them.
-    private typealias Result = (dataset: RatingsDataset, leftOut: Int, notes: [String], spelling: TableSpelling?)
+    private typealias Result = (dataset: RatingsDataset, leftOut: Int, notes: [String], spelling: TableDialect?)
 
     /// Reads the ratings of open data.
     ///

@@ -6,7 +6,7 @@ extension RatingsDataset {
     /// A note on the first user or item whose name differs from another one only in no-break spaces; nil if there is
     /// none.
     package var nameNote: String? {
-        (users.nearlyTwice ?? items.nearlyTwice).map { name in
+        (users.nameDifferingByNoBreakSpace ?? items.nameDifferingByNoBreakSpace).map { name in
             "\"\(name)\" occurs with a no-break space and with a plain one, which count as different names"
         }
     }

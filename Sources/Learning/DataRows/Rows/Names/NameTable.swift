@@ -47,7 +47,7 @@ internal import Synchronization
     }
 
     /// The first name that differs from another name only in no-break spaces; nil if there is none.
-    package var nearlyTwice: String? {
+    package var nameDifferingByNoBreakSpace: String? {
         // A no-break space is 0xC2 0xA0 in UTF-8. Hardly any names have one.
         let bytes = list.bytes
         if Blocks.matches(of: bytes.count, where: { bytes[$0] == 0xA0 }) == 0 { return nil }

@@ -16,7 +16,7 @@ extension RunPlan {
     func codecStepFactor(of algorithm: (any TrainingAlgorithm)?, isNormalised: Bool) throws(InputError) -> Double {
         // A `DelegatingCodec` may keep state, which measuring its error would change.
         guard let exchange = (algorithm as? any MessageAlgorithm)?.exchange, let coding = exchange.coding,
-            coding.movesMeanModel, !(coding.codec.specimen is any DelegatingCodec)
+            coding.movesMeanModel, !(coding.codec.sampleCodec is any DelegatingCodec)
         else { return 1 }
         // The steps between two exchanges act like one long step.
         let steps = Double(max(exchange.period, coding.localSteps))
@@ -38,7 +38,7 @@ extension RunPlan {
 
     /// The variance that an unbiased codec adds to a model's gradient, as a multiple of its squared norm.
     private func addedVariance(of coding: MessageCoding) throws(InputError) -> Double {
-        guard coding.codec.specimen?.isUnbiased == true, !coding.omitsZeros else { return 0 }
+        guard coding.codec.sampleCodec?.isUnbiased == true, !coding.omitsZeros else { return 0 }
         let error = try coding.codec.distortion(count: coding.length).error
         guard error.isFinite else { return 0 }
         // In gossip, a worker's model takes the whole error of its step, and that of its mixing.
@@ -57,7 +57,7 @@ extension RunPlan {
         var kept = 1.0
         if let large = try codec.distortionIfLarge(count: coding.length) {
             kept = large.kept
-        } else if codec.dropsCoordinates && codec.specimen?.checksEveryElement == false {
+        } else if codec.dropsCoordinates && codec.sampleCodec?.checksEveryElement == false {
             // The codec samples elements at random.
             kept = try codec.distortion(count: coding.length).kept
         } else if codec.dropsCoordinates, try hasUnboundedGradients() {

@@ -101,7 +101,7 @@ extension GradientServerAlgorithm {
     ) throws(FabricError) -> ServerLink {
         let link = link(of: worker, gradients, over: communicator)
         // With many workers, setting up takes milliseconds. Wait for all, or the first ones would train alone.
-        if communicator.meetsByTree { worker.restartClock(at: try communicator.beginTogether()) }
+        if communicator.synchronisesByTree { worker.restartClock(at: try communicator.beginTogether()) }
         return link
     }
 

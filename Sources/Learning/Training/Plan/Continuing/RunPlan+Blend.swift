@@ -12,7 +12,7 @@ extension RunPlan {
         // The run's length is the sum of its step sizes per row. It cannot be computed from the step size of an
         // adaptive optimizer, which has another unit.
         let firstStepSize = options.stepRule.optimizer.facts.isAdaptive ? nil : options.stepSize.start
-        let estimatedLength = firstStepSize.map { $0 * options.stepsPerRow(of: problem, workers: workers) }
+        let estimatedLength = firstStepSize.map { $0 * options.stepSizeSumPerRow(of: problem, workers: workers) }
         let length = estimatedLength ?? problem.automaticStepSize
         return try blend.parameters(saved: saved, trained: trained, on: rows, length: length)
     }
@@ -29,7 +29,7 @@ extension RunPlan {
 extension TrainingOptions {
     /// An estimate of the sum of all step sizes if the first is 1, divided by the number of rows. Times the first step
     /// size, that is the length of the run: how far one row can move the weights.
-    package func stepsPerRow(of problem: any MinibatchProblem, workers: Int) -> Double {
+    package func stepSizeSumPerRow(of problem: any MinibatchProblem, workers: Int) -> Double {
         let sampledRows = rowsPerUpdate * (algorithm.facts.isDataParallel ? workers : 1)
         let rows = algorithm.facts.rowUse == .allRows ? problem.rowCount : sampledRows
         let decay = stepSize.decay

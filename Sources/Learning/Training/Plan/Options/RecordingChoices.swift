@@ -17,7 +17,7 @@ public enum StalenessRecording: Sendable, Equatable {
     var givenPeriod: Int? { if case .sampled(let every) = self { every } else { nil } }
 
     /// The recording for a run that only measures a speed. It samples, however short the run is.
-    package var sparingSpeed: StalenessRecording {
+    package var forSpeedMeasurement: StalenessRecording {
         self == .off ? .off : .sampled(every: givenPeriod ?? Self.defaultPeriod)
     }
 

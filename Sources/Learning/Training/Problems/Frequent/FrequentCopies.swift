@@ -50,7 +50,7 @@ internal import Platform
     let direction: PageBuffer<Float>
     /// Scratch memory for `RacingMerge`, divided equally among the workers.
     let scratch: PageBuffer<Float>
-    /// The memory of `MergeTurns`; empty if workers do not take turns to merge.
+    /// The memory of `MergeLocks`; empty if workers do not take turns to merge.
     let turns: PageBuffer<UInt32>
     /// For each worker, its copy after its last merge.
     let bases: PageBuffer<Float>
@@ -92,7 +92,7 @@ internal import Platform
         curvatures = try PageBuffer(count: floats)
         direction = try PageBuffer(count: floats)
         scratch = try PageBuffer(count: workers * Self.aligned(RacingMerge.scratchCount(width: tables.width)))
-        turns = try PageBuffer(count: setup.takesTurns ? MergeTurns.wordCount(floats: floats) : 0)
+        turns = try PageBuffer(count: setup.takesTurns ? MergeLocks.wordCount(floats: floats) : 0)
         bases = try PageBuffer(count: workers * floats)
         remainders = try PageBuffer(count: workers * floats)
         // Only the entries of frequent features are written, and each touches at most one page of 1,024 entries.

@@ -30,7 +30,7 @@ internal import Platform
     private let curvatures: UnsafePointer<UInt16>
     private let discount: DampingDiscount
     private let penaltyCurvature: Float
-    private let turns: MergeTurns?  // Nil unless workers merge one at a time.
+    private let turns: MergeLocks?  // Nil unless workers merge one at a time.
     /// Measures the curvature of the worker's rows; nil if the assumed curvature is used.
     private let meter: CurvatureMeter?
     private let workers: Int
@@ -63,7 +63,7 @@ internal import Platform
         unsafe self.wide = wide
         unsafe self.base = base
         unsafe common = copies.common.pointer
-        turns = unsafe copies.turns.count == 0 ? nil : MergeTurns(copies.turns.pointer)
+        turns = unsafe copies.turns.count == 0 ? nil : MergeLocks(copies.turns.pointer)
         unsafe remainder = copies.remainders.pointer + worker.rank * copies.common.count
         unsafe curvatures = UnsafePointer(copies.curvatures.pointer)
     }
@@ -86,7 +86,7 @@ internal import Platform
 
     /// Adds the worker's changes since its last merge to `total`. The higher a parameter's curvature, the more its
     /// change is scaled down (damped), so that the changes of all workers together do not overshoot.
-    private func merge(into total: ParameterPointer, _ turns: MergeTurns?, rows: Int, rowStep: Double) {
+    private func merge(into total: ParameterPointer, _ turns: MergeLocks?, rows: Int, rowStep: Double) {
         let divisor = discount.divisor(atStep: rowStep)
         var measured = meter?.take(rows: rows) ?? MeasuredCurvature(penalty: penaltyCurvature)
         measured.ratio /= divisor

@@ -62,7 +62,7 @@ package final class SparseNetworkProblem: MinibatchProblem {
 
     /// The dense share that suits most data, a power of two. The curvature along the table grows with the squared norm of
     /// the rows, and that along the dense part does not.
-    package var usualDenseShare: Double {
+    package var defaultDenseShare: Double {
         let share = min(1, max(1 / 256, train.meanRowNormSquared / 32))
         return exp2(log2(share).rounded())
     }
@@ -148,7 +148,7 @@ package final class SparseNetworkProblem: MinibatchProblem {
     }
 }
 
-extension SparseNetworkProblem: SparseRowsProblem {
+extension SparseNetworkProblem: CompactlySampledProblem {
     package func sample(share: Double) throws(InputError) -> SparseNetworkProblem? {
         guard let (rows, held) = try train.sample(share: share) else { return nil }
         return try SparseNetworkProblem(network, train: rows, test: held)

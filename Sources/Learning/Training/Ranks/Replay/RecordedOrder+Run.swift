@@ -99,7 +99,7 @@ extension RecordedOrder {
 
     /// The settings of the recorded run that have a default which can depend on the data, the machine or the version.
     /// They are spelled as options. A replay takes those that the user leaves open.
-    package var openSettings: [Setting: String] {
+    package var inheritedSettings: [Setting: String] {
         let length: (Setting, String) = value("steps") == nil ? (.epochs, "epochs") : (.steps, "steps")
         let keys: [(Setting, String)] = [
             (.algorithm, "algorithm"), (.workers, "workers"), (.seed, "seed"), (.batchSize, "batchSize"),

@@ -163,7 +163,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
         let draws: UnsafeMutablePointer<DrawBits.Cursor>
 
         init(parameters: Int, _ rounding: LowPrecisionRounding, rank: Int, seed: UInt64) throws(InputError) {
-            remainders = unsafe try CarriedRounding.makeParts(
+            remainders = unsafe try CarriedRounding.makeFractions(
                 count: rounding == .carried ? parameters : 0, rank: rank, seed: seed)
             unsafe draws = .allocate(capacity: 1)
             let bits = DrawBits(seed: seed, rank: UInt32(rank), step: 0, for: .lowPrecision)

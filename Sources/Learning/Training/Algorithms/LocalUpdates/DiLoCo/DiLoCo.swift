@@ -54,7 +54,7 @@ package struct DiLoCo: StatefulAlgorithm {
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
-        if let fragments { return State(parts: try fragments.makeParts(outer, for: worker)) }
+        if let fragments { return State(parts: try fragments.makeFractions(outer, for: worker)) }
         return State(whole: try wholeAverageMaker.average(average.makeState(for: worker).mean, for: worker))
     }
 

@@ -94,7 +94,7 @@ struct Fragments: Sendable {
         }
     }
 
-    func makeParts(_ outer: OuterStep, for worker: RankWorker) throws(InputError) -> [Part] {
+    func makeFractions(_ outer: OuterStep, for worker: RankWorker) throws(InputError) -> [Part] {
         // With a codec or a robust rule, evaluate a separate model instead of x, as `MeanOfChanges` does. That model
         // contains only changes that have passed through the codec or the rule.
         if !reducers[0].isExact { worker.pauses.model = try worker.makeVector() }

@@ -172,7 +172,7 @@ final class DenseWorkerGradient: WorkerGradient {
         add(scale, in: range.lowerBound..<checked)
         if unsafe gradient.pointer[checked] != 0 {
             watched.writes += 1
-            if unsafe addWatching(scale, gradient.pointer[checked], to: model.pointer + checked) != nil {
+            if unsafe addDetectingLostUpdates(scale, gradient.pointer[checked], to: model.pointer + checked) != nil {
                 watched.lost += 1
             }
         }

@@ -71,7 +71,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
                 }
                 let end = clock.now()
                 window.record(begin: begin, readEnd: update.readEnd, write: update.write, completed: worker.updates - 1)
-                if end &- begin > probe.absenceTicks {
+                if end &- begin > probe.pauseThresholdTicks {
                     probe.noteAbsence(
                         in: &window, until: end, completed: worker.updates, interrupted: update.wasInterrupted)
                 }

@@ -20,7 +20,7 @@ func runMeasuringStaleness(
             hasRows = updateWithTimestamps(worker, step, &cursor, stepSize, probe, clock, interruption)
             continue
         }
-        let untilClockCheck = probe.updatesUntilLook(completed: worker.updates)
+        let untilClockCheck = probe.updatesUntilClockCheck(completed: worker.updates)
         hasRows = runUpdates(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption: interruption)
         // `look` is the clock check. The bits start as all ones, and become 0 if the system interrupts an update.
         probe.look(
@@ -45,7 +45,7 @@ func runMeasuringStaleness(
     var hasRows = true
     var areAllFinite = true
     // An update that takes more clock ticks than this means that the worker was paused.
-    let absenceTicks = probe.absenceTicks
+    let pauseThresholdTicks = probe.pauseThresholdTicks
     // Always set or read the interruption mark before reading the clock. The mark and the time stamps then attribute an
     // interruption to the same interval, because an interrupt that arrives during a clock read is only handled after
     // that read.
@@ -85,7 +85,7 @@ func runMeasuringStaleness(
         let end = clock.now()
         window.record(begin: begin, readEnd: readEnd, write: writeBegin, completed: updates)
         updates &+= 1
-        if end &- begin > absenceTicks {
+        if end &- begin > pauseThresholdTicks {
             let interrupted = interruptionBits.map { $0 == 0 }
             probe.noteAbsence(in: &window, until: end, completed: updates, interrupted: interrupted)
         }

@@ -8,7 +8,7 @@ internal import Synchronization
 ///
 /// The locks only make lost updates rare: a worker that has waited for some microseconds merges anyway. So the wait
 /// does not grow with N, and a preempted worker blocks no other.
-@safe package struct MergeTurns {
+@safe package struct MergeLocks {
     static let chunkFloats = 256
     /// The distance between two locks, in 32-bit words (128 bytes).
     private static let wordsPerLock = 32

@@ -4,7 +4,7 @@
 ///
 /// A later table is read in the same way, unless it clearly has another spelling. So a few rows that are ambiguous on
 /// their own mean what they meant in the training file.
-package struct TableSpelling: Codable, Sendable, Equatable {
+package struct TableDialect: Codable, Sendable, Equatable {
     /// The byte between fields; a blank for runs of blanks and tabs.
     var separator: UInt8
     let isSeparatorGiven: Bool
@@ -79,7 +79,7 @@ package struct TableSpelling: Codable, Sendable, Equatable {
     }
 }
 
-extension TableSpelling {
+extension TableDialect {
     /// Whether there is clear evidence that a file uses another format, such as another decimal mark: at least a fifth
     /// of its fields contradict the expected format. Fewer count as typos, so that they cannot change how the rest is read.
     static func isClear(_ contradicting: Int, of total: Int) -> Bool { 5 * contradicting >= total }
