@@ -21,7 +21,7 @@ public final class Experiment {
     package var mostAtOnce: Int
     let scheduler: RunScheduler
     /// Set if the runs are the configurations of a staleness study.
-    var study: (plan: StudyPlan, owner: Study, trials: TrainedStudy)?
+    var studyState: (plan: StudyPlan, study: Study, trials: TrainedStudy)?
 
     /// Checks all runs, and starts none. Throws if one of them cannot work.
     public convenience init(_ requests: [RunRequest]) throws {
@@ -78,7 +78,7 @@ public final class Experiment {
     package func resume(_ stored: [RunRecord], of path: String) throws -> Int {
         let matched = try FinishedRuns.match(stored, to: runs.map(\.identity), path: path)
         try scheduler.take(matched)
-        study?.trials.storedTables = stored.filter { $0.status == .interrupted }.flatMap(\.lossTables)
+        studyState?.trials.storedTables = stored.filter { $0.status == .interrupted }.flatMap(\.lossTables)
         return matched.count { $0 != nil }
     }
 
@@ -117,7 +117,7 @@ public final class Experiment {
         var missingRuns = records.count { $0 == nil || $0?.status == .interrupted }
         func saveSoFar() {
             // After the last run the caller saves, but a study goes on to add results to its records.
-            let hasWorkLeft = missingRuns > 0 || study != nil
+            let hasWorkLeft = missingRuns > 0 || studyState != nil
             if let file, !isSaved, hasWorkLeft { isSaved = file.saveIfCheap(series.map(\.records)) }
         }
         var savingObserver = observer

@@ -14,7 +14,7 @@ internal import Platform
     let notes: [String]
     let name: String
     /// The separator, header and decimal mark of the training file, if there is one.
-    let usual: TableDialect?
+    let trainingDialect: TableDialect?
     /// The separator as the file has it, and whether the user has given it.
     private let separator: (byte: UInt8, isGiven: Bool)
     /// Owns `text` if the separators had to be replaced.
@@ -38,7 +38,9 @@ internal import Platform
             // The copy has tabs between its fields, so examine it anew.
             var tabOptions = options
             tabOptions.separator = UInt8(ascii: "\t")
-            if tabOptions.usual?.separator == separator { tabOptions.usual?.separator = UInt8(ascii: "\t") }
+            if tabOptions.trainingDialect?.separator == separator {
+                tabOptions.trainingDialect?.separator = UInt8(ascii: "\t")
+            }
             form = unsafe try TableForm(whole, name: name, options: tabOptions)
         }
         guard form.sample.lines.contains(where: { !$0.isBare }) else {
@@ -64,7 +66,7 @@ internal import Platform
         self.name = name
         self.copy = copy
         self.separator = (separator, options.separator != nil)
-        usual = options.usual
+        trainingDialect = options.trainingDialect
     }
 
     /// The spelling of this table, given what its reader has decided.

@@ -40,7 +40,7 @@ struct TableForm {
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
-        if chosenSeparator == nil, let training = options.usual,
+        if chosenSeparator == nil, let training = options.trainingDialect,
             unsafe training.keepsSeparator(in: text, sample, detected: found?.separator.byte)
         {
             chosenSeparator = training.separator
@@ -60,9 +60,9 @@ struct TableForm {
             }
         // With `::`, n columns are parsed as 2 n - 1 fields.
         fieldCount = declared?.count ?? (hasDoubleColons ? (count + 1) / 2 : count)
-        earlierDecimal = options.usual?.separator == separator ? options.usual?.decimal : nil
+        earlierDecimal = options.trainingDialect?.separator == separator ? options.trainingDialect?.decimal : nil
         // If the training file had both marks, then finding one of them here says nothing about the other columns.
-        let trainingHadBothMarks = options.usual?.otherDecimalColumns != nil
+        let trainingHadBothMarks = options.trainingDialect?.otherDecimalColumns != nil
         let remembered = trainingHadBothMarks ? earlierDecimal : nil
         let fixedMark = options.decimal ?? (declared == nil ? remembered : .point)
         let evidence = unsafe Self.decimal(in: text, sample, separator, earlier: earlierDecimal)

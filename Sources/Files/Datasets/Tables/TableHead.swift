@@ -10,8 +10,8 @@ internal import Platform
     private(set) var areNamesInComment = false
     /// Where the rows begin in the text.
     private(set) var dataStart = 0
-    /// The first field of the first line that is a number; nil if there is none. A line with a number is not a header.
-    private(set) var number: String?
+    /// The first number among `firstFields`; nil if there is none. A line with a number is usually not a header.
+    private(set) var firstNumericField: String?
     /// The fields of the first line, whether they are names or data.
     private(set) var firstFields: [String] = []
     /// Whether the last column has neither a name nor values, because each line ends with a separator.
@@ -56,7 +56,7 @@ internal import Platform
     /// Skips the lines that are not rows: comments, titles and other lines with fewer fields. Then reads the header.
     private mutating func findNamesAndRows() throws(CSVFault) {
         var namesInComment: [String]?
-        var k = options.hasNames == false ? 0 : skipTitles()
+        var k = userDeniesHeader ? 0 : skipTitles()
         while k < min(lines.count - 1, mostLinesAbove) {
             if unsafe lines[k].isSpacedComment(in: text) {
                 if isHeader(comment: k) { break }
@@ -95,19 +95,42 @@ internal import Platform
     private mutating func readFirstLine(_ k: Int, namesInComment: [String]?) throws(CSVFault) {
         firstFields = try fields(of: lines[k])
         dataStart = lines[k].range.lowerBound
-        number = firstFields.first(where: isNumber)
-        // The training file or the format may know the names. The result is nil if neither can tell.
-        let isKnownHeader = options.usual?.areNames(firstFields) == true ? true : options.areNames(firstFields)
-        let isNamedAbove = isKnownHeader != true && number != nil && namesInComment.flatMap(options.areNames) == true
-        if !isNamedAbove && (options.hasNames ?? isKnownHeader ?? guessIsHeader(above: lines[(k + 1)...])) {
+        firstNumericField = firstFields.first(where: isNumber)
+        if decideIsHeader(firstLine: k, namesInComment: namesInComment) {
             names = Self.trimming(firstFields)
             areNamesInComment = lines[k].isComment
             dataStart = lines[k].range.upperBound + 1
             try skipUnits(at: k + 1)
-        } else if options.hasNames != false, let namesInComment {
+        } else if !userDeniesHeader, let namesInComment {
             names = namesInComment
             areNamesInComment = true
         }
+    }
+
+    /// Whether line `k`, which has `firstFields`, is the header. The first piece of evidence that applies decides.
+    private mutating func decideIsHeader(firstLine k: Int, namesInComment: [String]?) -> Bool {
+        if userDeniesHeader { return false }
+        if repeatsTrainingNames(firstFields) { return true }
+        // Nil if the file format cannot tell.
+        let formatSeesNames = options.areNames(firstFields)
+        if formatSeesNames == true { return true }
+        // The comment above is the header then, even if the user has said that the table has one.
+        if firstNumericField != nil && formatRecognises(namesInComment) { return false }
+        if userDeclaresHeader { return true }
+        if formatSeesNames == false { return false }
+        return guessIsHeader(above: lines[(k + 1)...])
+    }
+
+    // Both are false if the user has said nothing about a header.
+    private var userDeclaresHeader: Bool { options.hasNames == true }
+    private var userDeniesHeader: Bool { options.hasNames == false }
+
+    /// Whether `fields` are the column names of the file on which the model was trained; false without such a file.
+    private func repeatsTrainingNames(_ fields: [String]) -> Bool { options.trainingDialect?.areNames(fields) == true }
+
+    /// Whether the file format is sure that the words of a comment are column names; false for nil.
+    private func formatRecognises(_ namesInComment: [String]?) -> Bool {
+        namesInComment.flatMap(options.areNames) == true
     }
 
     /// Leaves out line `k`, which follows the header, if it has the units of the columns.
@@ -136,15 +159,17 @@ internal import Platform
     }
 
     /// Whether line `k` has the column names, although it begins like a comment, as `# of rooms,price` does. Only the
-    /// training file or the user can tell that.
+    /// training file or the user can tell that. The first piece of evidence that applies decides.
     private func isHeader(comment k: Int) -> Bool {
-        guard let names = try? fields(of: lines[k]), names.count == fieldCount, !lines[k + 1].isComment,
-            let next = try? fields(of: lines[k + 1]), options.usual?.areNames(next) != true
-        else { return false }
-        if options.hasNames != false, options.usual?.areNames(names) == true { return true }
-        // A format that knows its columns finds them in the comment.
-        if commentNames(lines[k]).flatMap(options.areNames) == true { return false }
-        return options.hasNames == true && next.contains(where: isNumber)
+        guard let ownFields = try? fields(of: lines[k]), ownFields.count == fieldCount else { return false }
+        guard !lines[k + 1].isComment, let nextFields = try? fields(of: lines[k + 1]) else { return false }
+        if userDeniesHeader { return false }
+        if repeatsTrainingNames(nextFields) { return false }
+        if repeatsTrainingNames(ownFields) { return true }
+        // The line stays a comment, and the caller takes the names from it without the `#` or `%`.
+        if formatRecognises(commentNames(lines[k])) { return false }
+        // A next line with a number is a row, so the header that the user has declared must be this line.
+        return userDeclaresHeader && nextFields.contains(where: isNumber)
     }
 
     /// Whether line `k` is a comment, although no space follows its `#` or `%`. The other lines must decide this,
@@ -158,7 +183,7 @@ internal import Platform
             guard let rowFields = try? self.fields(of: row), isNumber(rowFields[0]) else { return false }
         }
         if rows.isEmpty { return false }
-        return lines[k + 1].isComment || (options.hasNames != true && fields.contains(where: isNumber))
+        return lines[k + 1].isComment || (!userDeclaresHeader && fields.contains(where: isNumber))
     }
 
     /// Takes the names from line `k`, which has one field less than the rows.
@@ -296,15 +321,15 @@ internal import Platform
     private mutating func guessIsHeader(above lines: ArraySlice<TextSample.Line>) -> Bool {
         let first = firstFields
         let option = Setting.header
-        if number == nil && options.usual?.hasNames == false {
+        if firstNumericField == nil && options.trainingDialect?.hasNames == false {
             // The training file had no header, so this line is one only if it has a word above a number.
             let below = lines.first.flatMap(comparableRow) ?? []
             if zip(first, below).contains(where: { !isMissing($0) && isNumber($1) }) { return true }
             notes.append("the first line is read as data, as in training; \(option) yes changes that")
             return false
         }
-        guard let next = lines.first.flatMap(comparableRow) else { return number == nil }
-        if number == nil {
+        guard let next = lines.first.flatMap(comparableRow) else { return firstNumericField == nil }
+        if firstNumericField == nil {
             if next.contains(where: isNumber) { return true }
             let rows = lines.prefix(200).compactMap(comparableRow)
             // Count the fields of the first line that recur in their column. Skip check-box columns, whose values are

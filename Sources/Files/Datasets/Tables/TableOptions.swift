@@ -21,7 +21,7 @@ struct TableOptions {
     var keepsEmptyRows = false
 
     /// The training file's separator, header and decimal mark. They apply where neither the user nor the text decides.
-    var usual: TableDialect?
+    var trainingDialect: TableDialect?
 
     // MARK: Set by the format
 

@@ -19,6 +19,9 @@ struct BenchCommand: ParsableCommand {
 }
 
 extension VerbCommand {
+    /// Plans and runs the benchmark that the command line asks for, prints its result, and writes its files.
+    ///
+    /// `furtherInputs` are the files after the first, if a shell has expanded a pattern such as `--input w/*.npz`.
     /// Throws exit code 1 if a result is wrong or missing, or the signal's exit code after an interruption.
     func runBenchmark(of subject: BenchmarkRequest.Subject, furtherInputs: [String] = []) throws {
         let grid = try arguments.grid()
@@ -27,14 +30,19 @@ extension VerbCommand {
             throw InputError(at: stray, "needs \(Options.sweep.input) before it")
         }
         request.inputNames += furtherInputs
-        request.timelineEvents = try OutputPlan(given).keptEvents
+
+        // The outputs are checked in two stages, because the request needs `keptEvents`, and only the benchmark's plan
+        // knows the input files. The first stage checks that the files are writable, so the second skips that. The
+        // second checks that no output would replace an input.
+        let givenOptions = given
+        request.timelineEvents = try OutputPlan(givenOptions).keptEvents
         let plan = try BenchmarkPlan(request, notes: grid.compared?.notes ?? [])
-        let output = try OutputPlan(given, inputs: plan.inputPaths, skipsWriteCheck: true)
+        let output = try OutputPlan(givenOptions, inputs: plan.inputPaths, skipsWriteCheck: true)
         output.note(plan.notes)
 
         // A benchmark over MPI cannot stop early, so a signal still ends it at once.
-        let stop = given.processes == nil ? console.stopRequest() : StopRequest()
-        let running = output.running()
+        let stop = givenOptions.processes == nil ? console.stopRequest() : StopRequest()
+        let tableOutput = output.makeTableOutput()
         var progressLine = ProgressLine(isQuiet: output.isQuiet)
         let result = try plan.run(
             stop: stop, on: console.benchMachine, progress: { progressLine.update(.init(label: $0, fraction: $1)) })
@@ -43,10 +51,10 @@ extension VerbCommand {
         if Processes.isFollower { return }
 
         // Codecs that a host program supplies also spend time on the call into that program.
-        let calls = console.parts.callOverheadShares.sorted { $0.key < $1.key }.map {
+        let overheadWarnings = console.parts.callOverheadShares.sorted { $0.key < $1.key }.map {
             "\($0): \(Quantity.percent($1)) of its time is the call into your program, with the copies of vectors"
         }
-        running?.show(result.findings + BenchmarkResult.text(of: calls + result.warnings))
+        tableOutput?.show(result.findings + BenchmarkResult.text(of: overheadWarnings + result.warnings))
         // The result's notes begin with those of the plan, which are already printed.
         output.note(Array(result.notes.dropFirst(plan.notes.count)))
         try output.write(result)
@@ -58,10 +66,10 @@ extension VerbCommand {
 extension OutputPlan {
     /// Writes the files of a benchmark. If one cannot be written, the others still are, and the first error is thrown.
     fileprivate func write(_ result: BenchmarkResult) throws {
-        let calls = console.parts.callOverheadShares
+        let overheadShares = console.parts.callOverheadShares
         let record = result.body.merging([
             "options": given.texts(without: (Options.output.options + Options.files.options).map(\.facts)),
-            "shareOfCalls": calls.isEmpty ? nil : calls,
+            "shareOfCalls": overheadShares.isEmpty ? nil : overheadShares,
         ])
         let outcomes = [
             Result {

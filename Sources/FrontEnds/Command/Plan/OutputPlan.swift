@@ -85,7 +85,7 @@ struct OutputPlan {
     func showStages() { if isDetailed { show(StagesTable.text()) } }
 
     /// Standard output for a table that grows during the runs; nil if tables are not shown.
-    func running() -> RunningOutput? { showsTables ? RunningOutput() : nil }
+    func makeTableOutput() -> RunningOutput? { showsTables ? RunningOutput() : nil }
 
     /// Writes the record to --json, with the header that all records have.
     func writeJSON(_ body: some Encodable, _ environment: RunEnvironment = console.environment(seed: nil)) throws {

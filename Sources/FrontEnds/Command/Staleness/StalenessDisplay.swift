@@ -11,7 +11,7 @@ struct StalenessDisplay {
     private let writesRecord: Bool
 
     init(_ output: OutputPlan) {
-        running = output.running()
+        running = output.makeTableOutput()
         isDetailed = output.isDetailed
         writesRecord = output.given.json != nil
     }

@@ -59,7 +59,7 @@ struct TrainCommand: VerbCommand {
             records.verdict = RunVerdict(of: groups)
             return records
         }
-        let display = TrainingDisplay(output.running(), grid, series.map(\.runs), isDetailed: output.isDetailed)
+        let display = TrainingDisplay(output.makeTableOutput(), grid, series.map(\.runs), isDetailed: output.isDetailed)
         display.begin(
             series[0].loaded.rows, plan.team.placement,
             plan.head + (fewUpdates.map { $0.description.wrapped() + "\n" } ?? ""))

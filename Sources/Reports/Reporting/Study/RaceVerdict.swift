@@ -68,13 +68,13 @@ struct RaceVerdict {
     /// The sentences on the configuration that reaches the target first, and on how certain its lead is.
     private func onWinner(_ best: Standing) -> [String] {
         let others = Standing.ranked(configs).dropFirst()
-        let hasHigherBound = others.contains { $0.isBound && $0.speedUp.value > best.speedUp.value }
+        let hasHigherBound = others.contains { $0.missedTarget && $0.speedUp.value > best.speedUp.value }
         if configs.contains(where: \.lacksTimeToTarget) || hasHigherBound {
             return [best.text, "Configurations whose time to the target is unknown may be better."]
         }
         func isTied(_ other: Standing) -> Bool { !(other.speedUp / best.speedUp).isClear }
         // An uncertain speed-up ranks below a clear one, so it can be the higher one.
-        let runnerUp = others.first { !$0.isBound && ($0.speedUp.value > best.speedUp.value || isTied($0)) }
+        let runnerUp = others.first { !$0.missedTarget && ($0.speedUp.value > best.speedUp.value || isTied($0)) }
         guard let runnerUp else {
             return ["\(best.workers) reach the target first, \(best.times) sooner than one worker."]
         }

@@ -11,6 +11,11 @@ struct Standing {
     let config: StudiedConfig
     /// The time of the best single worker to the target, over that of these workers.
     let speedUp: MeasuredRatio
+    /// Whether even the longest trials of these workers ended before they reached the target.
+    ///
+    /// The rows and the time that they need are then only lower bounds. `speedUp` divides by that time, so it is an
+    /// upper bound. A speed-up of at most 0.5 is reported as its inverse: they take "over 2 times" as long.
+    let missedTarget: Bool
     let outcome: Outcome
 
     /// The best standing of each algorithm that has a time to the target with several workers, the best first.
@@ -34,8 +39,9 @@ struct Standing {
         }
         self.config = config
         self.speedUp = speedUp
+        missedTarget = timeToTarget.own.isLowerBound
         outcome =
-            if timeToTarget.own.isLowerBound {
+            if missedTarget {
                 speedUp.value < 1 ? .later : .undecided
             } else if speedUp.isClear {
                 speedUp.value > 1 ? .sooner : .later
@@ -43,9 +49,6 @@ struct Standing {
                 speedUp.isNearOne ? .level : .undecided
             }
     }
-
-    /// Whether `speedUp` is only an upper bound.
-    var isBound: Bool { config.timeToTarget?.own.isLowerBound == true }
 
     /// A phrase such as `8 workers of asgd`.
     var workers: String {
@@ -55,10 +58,9 @@ struct Standing {
 
     /// The factor by which these workers are faster or slower, such as `1.8 ± 0.1 times`.
     var times: String {
-        (isBound
-            ? "over " + Quantity.shortest(speedUp.largerOverSmaller.value, digits: 2)
-            : Quantity.short(speedUp.largerOverSmaller))
-            + " times"
+        let factor = speedUp.largerOverSmaller
+        if missedTarget { return "over " + Quantity.shortest(factor.value, digits: 2) + " times" }
+        return Quantity.short(factor) + " times"
     }
 
     /// The sentences on this standing alone.
@@ -77,7 +79,7 @@ struct Standing {
         let largerBudget = "A larger \(Setting("budget")) may decide it"
         let lacksTrials = config.race?.lacksTrials == true
         let lacksSeeds = lacksTrials || config.race?.lacksSeeds == true
-        if isBound {
+        if missedTarget {
             let remedy = lacksTrials ? largerBudget : "More \(Setting.epochs) allow longer ones"
             return ("their longest runs ended before the target", remedy)
         }

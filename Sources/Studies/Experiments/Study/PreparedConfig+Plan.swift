@@ -14,7 +14,7 @@ extension PreparedConfig {
 
     /// The plan of this configuration, which has the index `number` in `study`. At most `mostAtOnce` trials run at the
     /// same time.
-    func plan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> ConfigPlan {
+    func makeConfigPlan(number: Int, in study: StudyPlan, mostAtOnce: Int) -> ConfigPlan {
         let run = firstRun
         let recipe = TrialRecipe(run)
         var plan = ConfigPlan(single: single ?? number, raceKey: entersRace ? run.identity.ofRace : nil)

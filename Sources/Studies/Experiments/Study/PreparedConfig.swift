@@ -43,7 +43,7 @@ package struct PreparedConfig {
     /// The expected peak memory of the process during the extra runs.
     package var peakBytes = 0
     /// Returns the same runs with another length; nil if their length is given.
-    package var shortened: ((ChosenDefaults.Shortening) throws -> [PreparedRun])?
+    package var makeShorterRuns: ((ChosenDefaults.Shortening) throws -> [PreparedRun])?
     /// The defaults that a resumed record has for these runs.
     package var stored: ChosenDefaults?
 
@@ -76,12 +76,12 @@ package struct PreparedConfig {
         return all.filter { $0.rows >= quick.rows || firstRun.callsHost || clock.isModel }
     }
 
-    var storedLength: ConfigPlan.Length? { stored.map { length(shortened == nil ? nil : $0.shortening) } }
+    var storedLength: ConfigPlan.Length? { stored.map { length(makeShorterRuns == nil ? nil : $0.shortening) } }
 
     /// Lengths of 2^k epochs below the planned one. With finer steps, noise would give each configuration another
     /// length.
     private var shortenings: [ChosenDefaults.Shortening] {
-        guard shortened != nil else { return [] }
+        guard makeShorterRuns != nil else { return [] }
         let run = runs[0]
         let atOnce = max(run.options.rowsPerUpdate, run.needs.isInPlace ? run.options.order.rowsPerBlock : 1)
         let mostParts = run.problem.mostEpochParts(workers: run.workers, rowsAtOnce: atOnce)

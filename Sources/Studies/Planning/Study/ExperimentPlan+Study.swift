@@ -79,7 +79,7 @@ extension ExperimentPlan {
                 at: Setting("repeats"),
                 "needs delayed-sgd or at least 2 workers, in one process; your own algorithm also needs a run with 1")
         }
-        let needsBudget = hasRepeats || configs.contains { $0.entersRace || $0.shortened != nil }
+        let needsBudget = hasRepeats || configs.contains { $0.entersRace || $0.makeShorterRuns != nil }
         if request.budget != nil && !needsBudget {
             throw InputError(
                 at: Setting("budget"),
@@ -118,7 +118,7 @@ extension ExperimentPlan {
         guard request.hasOpenLength, run.mayBeTimed else { return config }
         let number = Self.algorithmNumber(of: runs)
         let team = try placement(of: run.workers, for: loaded)
-        config.shortened = { shortening in
+        config.makeShorterRuns = { shortening in
             var short = loaded
             short.shortening = shortening
             let options = try short.runOptions(workers: run.workers)[number]

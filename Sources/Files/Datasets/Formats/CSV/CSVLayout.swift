@@ -86,7 +86,8 @@ struct CSVLayout {
         let declaredByTable = table.form.declared?.categories ?? []
         declaredCategorical = Set(options.like == nil ? categoryColumns + declaredByTable : categoricalLabel)
         let hasTrainingDecimal = table.form.earlierDecimal != nil && table.form.earlierDecimal == syntax.decimal
-        otherDecimalColumns = Set(hasTrainingDecimal ? table.usual?.otherDecimalColumns?.compactMap(column) ?? [] : [])
+        otherDecimalColumns = Set(
+            hasTrainingDecimal ? table.trainingDialect?.otherDecimalColumns?.compactMap(column) ?? [] : [])
         if let like = options.like {
             let sources = Self.sourceColumns(of: like)
             let remedy = head.names == nil ? "; add a first line with the names of the columns" : ""
@@ -106,7 +107,8 @@ struct CSVLayout {
             }
             try Self.refuseChanges(by: options, to: features, categories, column)
             let knownUnused =
-                options.ignored.compactMap(column) + (table.usual?.columns ?? []).compactMap(places.place(of:))
+                options.ignored.compactMap(column)
+                + (table.trainingDialect?.columns ?? []).compactMap(places.place(of:))
             let expected = Set(features + [label, group].compactMap(\.self) + knownUnused)
             let unused = (head.names ?? []).enumerated().filter { !expected.contains($0) && !$1.isEmpty }.map(\.element)
             if options.notesUnusedColumns, !unused.isEmpty {
@@ -166,7 +168,7 @@ struct CSVLayout {
     /// The hint for a first line that has letters, but counts as data because one of its fields is a number.
     private static func hintOnHeader(_ head: TableHead) -> String? {
         let hasLetters = head.firstFields.contains { $0.contains(where: \.isLetter) }
-        guard head.names == nil, let number = head.number, hasLetters else { return nil }
+        guard head.names == nil, let number = head.firstNumericField, hasLetters else { return nil }
         return "; the first line is read as data, since \"\(number)\" is a number "
             + "(\(Setting.header) yes reads it as column names)"
     }

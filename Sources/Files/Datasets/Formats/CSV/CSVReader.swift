@@ -34,7 +34,8 @@ struct CSVReader {
         let tableOptions = TableOptions(
             expected: "rows of fields separated by commas, semicolons or tabs", hasNames: options.header.hasNames,
             separator: options.separator, decimal: decimal, missing: options.missing + (options.earlier?.missing ?? []),
-            categories: categoricalColumns, keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table)
+            categories: categoricalColumns, keepsEmptyRows: options.needsEveryRow,
+            trainingDialect: options.earlier?.table)
         let table = unsafe try Table(file, name: name, options: tableOptions)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)

@@ -24,7 +24,7 @@ struct RatingsLayout {
     static func tableOptions(_ options: RatingsReader.Options) -> TableOptions {
         TableOptions(
             expected: expected, hasNames: options.header.hasNames, separator: options.separator,
-            decimal: options.decimal, keepsEmptyRows: options.needsEveryRow, usual: options.earlier?.table,
+            decimal: options.decimal, keepsEmptyRows: options.needsEveryRow, trainingDialect: options.earlier?.table,
             needsSeveralValues: true,
             allowsExtraFields: true, pairsColons: true,
             areNames: { areNames($0, wanted: options.columns) })
@@ -55,7 +55,7 @@ struct RatingsLayout {
         let names = Self.header(of: table, wanted: options.columns)
         let fields = names ?? table.head.firstFields
         // Unless the user chooses the columns, follow the training file: by its names, or else by its positions.
-        let trained = options.columns == nil ? table.usual : nil
+        let trained = options.columns == nil ? table.trainingDialect : nil
         let columnsByName = names.flatMap { trained?.ratingColumns(namedIn: $0) }
         let hasUsefulNames = columnsByName != nil || names.map { RatingColumns($0).areKnown } == true
         let columnsByPosition = hasUsefulNames ? nil : try trained?.ratingColumns(among: fields.count, in: name)
@@ -104,7 +104,7 @@ struct RatingsLayout {
     private static func header(of table: Table, wanted: [String]?) -> [String]? {
         guard let names = table.head.names else { return nil }
         guard table.head.areNamesInComment else { return names }
-        let areAsInTraining = table.usual?.areNames(names) == true
+        let areAsInTraining = table.trainingDialect?.areNames(names) == true
         return RatingColumns.areNamed(by: names) || areAsInTraining || hasAny(of: wanted, names) ? names : nil
     }
 

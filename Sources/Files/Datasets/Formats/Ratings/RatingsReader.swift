@@ -91,7 +91,7 @@ package struct RatingsReader: Sendable {
         defer { withExtendedLifetime(whole) {} }
         tableOptions.linesAbove = header.lineCount
         tableOptions.hasNames = false
-        tableOptions.usual = nil
+        tableOptions.trainingDialect = nil
         tableOptions.separator = UInt8(ascii: " ")
         var result = unsafe try read(Table(whole?.text ?? text, name: name, options: tableOptions), name: name)
         result.spelling = nil

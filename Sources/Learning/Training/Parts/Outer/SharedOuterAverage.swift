@@ -5,6 +5,12 @@ internal import Platform
 
 /// Gives the same results as `OuterAverage`, but all N workers share one copy of the model at the start of the round,
 /// one outer optimizer and one gradient buffer.
+///
+/// Invariant: when a worker gets the mean of its round, `shared.roundsBegun` equals its own `roundsBegun` if it is the
+/// first to get it, and is one higher otherwise. There are two reasons:
+/// - Only one rank runs at a time, and the first worker calls `beginRound` for the next round before it lets another
+///   rank run.
+/// - It cannot finish that next round before the others have begun it, because the mean needs all their models.
 final class SharedOuterAverage: ModelAverage {
     /// Creates the `SharedOuterAverage` of each rank, starting with rank 0.
     final class Maker: @unchecked Sendable {
@@ -23,6 +29,7 @@ final class SharedOuterAverage: ModelAverage {
 
         /// Adds the outer step to `mean`. A server, or a worker that cannot share, gets a plain `OuterAverage`.
         func average(_ mean: any ModelAverage, for worker: RankWorker) throws(InputError) -> any ModelAverage {
+            // Rank 0 comes first, and creates the shared state below if `canShare`. The later workers reuse it here.
             if worker.rank > 0, !worker.isServer, let shared { return SharedOuterAverage(mean, shared) }
             let outerAverage = try OuterAverage(mean, outer, dividesByStepSize: dividesByStepSize, for: worker)
             guard canShare, !worker.isServer else { return outerAverage }
@@ -46,6 +53,7 @@ final class SharedOuterAverage: ModelAverage {
 
     private let mean: any ModelAverage
     private let shared: Shared
+    /// The rounds that this worker has begun.
     private var roundsBegun = 0
 
     private init(_ mean: any ModelAverage, _ shared: Shared) {
@@ -68,8 +76,7 @@ final class SharedOuterAverage: ModelAverage {
         try worker.computeAndDescend(step.size, borrowing: shared.gradient)
     }
 
-    /// The first worker that gets the mean makes the outer step, and the others copy its result. No worker can finish
-    /// another round before all have copied it.
+    /// The first worker that gets the mean makes the outer step, and the others copy its result.
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try mean.average(worker, step, over: communicator)
         let isFirstToFinish = roundsBegun == shared.roundsBegun
