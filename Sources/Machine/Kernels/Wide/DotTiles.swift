@@ -146,44 +146,60 @@ private struct DotSums {
     forEachRow(write)
 }
 
+/// Computes some outputs for some rows, tile by tile.
+@inline(always) private func computeBlock(
+    rows: Int, _ inputs: Matrix, outputs: (first: Int, end: Int), of layer: LayerParameters, floor: Float,
+    into sums: Matrix, inPairs: Bool
+) {
+    @inline(always) func multiply(_ outputs: TileOutputs, onlyTwo: Bool) {
+        var i = 0
+        @inline(always) func advance(by count: Int) {
+            let a: Matrix = unsafe (row(i, of: inputs), inputs.stride)
+            let c: Matrix = unsafe (row(i, of: sums), sums.stride)
+            if count == 8 {
+                unsafe computePairedTile(a, outputs, onlyTwo: onlyTwo, into: c)
+            } else {
+                unsafe computeTile(rows: count, a, outputs, onlyTwo: onlyTwo, into: c)
+            }
+            i &+= count
+        }
+        while inPairs && i &+ 8 <= rows { advance(by: 8) }
+        while i &+ 3 <= rows { advance(by: 3) }
+        while i < rows { advance(by: 1) }
+    }
+    // Takes four outputs at a time while at least three are left, and then the last one or two.
+    var j = outputs.first
+    while j &+ 2 < outputs.end {
+        unsafe multiply(TileOutputs(of: layer, from: j, floor: floor), onlyTwo: false)
+        j &+= 4
+    }
+    if j < outputs.end { unsafe multiply(TileOutputs(of: layer, from: j, floor: floor), onlyTwo: true) }
+}
+
 extension LayerKernels {
     /// sums = max(`floor`, inputs W^T + b), for a layer with at least 8 inputs. `inPairs` selects the tiles that are
     /// designed for AVX-512. It is a parameter so that tests can run those tiles on other processors too.
     @inline(always) package static func dotProducts(
         _ layer: LayerParameters, _ inputs: Matrix, rows: Int, floor: Float, into sums: Matrix, inPairs: Bool
     ) {
-        // A block of rows stays in the second-level cache while it is multiplied by all weights: 24 * 1,250 floats are
-        // 120 KB. 24 rows divide into whole tiles of 8 or of 3.
-        let blockRows = unsafe 24 &* (1 &+ 1_250 / layer.inputs)
-        var first = 0
-        while first < rows {
-            let end = lesser(first &+ blockRows, rows)
-            @inline(always) func multiply(_ outputs: TileOutputs, onlyTwo: Bool) {
-                var i = first
-                @inline(always) func advance(by count: Int) {
-                    let a: Matrix = unsafe (row(i, of: inputs), inputs.stride)
-                    let c: Matrix = unsafe (row(i, of: sums), sums.stride)
-                    if count == 8 {
-                        unsafe computePairedTile(a, outputs, onlyTwo: onlyTwo, into: c)
-                    } else {
-                        unsafe computeTile(rows: count, a, outputs, onlyTwo: onlyTwo, into: c)
-                    }
-                    i &+= count
-                }
-                while inPairs && i &+ 8 <= end { advance(by: 8) }
-                while i &+ 3 <= end { advance(by: 3) }
-                while i < end { advance(by: 1) }
+        // The rows and the outputs are taken in blocks, so that one operand of a tile is in the first-level cache and
+        // the other in the second. That is the operand of which a tile reads more: 8 rows with AVX-512, and 4 rows of
+        // weights with AVX2. A block of the other has about 120 KB. 24 divides into tiles of 3 or 4.
+        let largeBlock = unsafe 24 &* (1 &+ 1_250 / layer.inputs)
+        let (blockRows, blockOutputs) = unsafe inPairs ? (8, largeBlock) : (largeBlock, layer.outputs)
+        var firstOutput = 0
+        while unsafe firstOutput < layer.outputs {
+            let outputEnd = unsafe lesser(firstOutput &+ blockOutputs, layer.outputs)
+            var first = 0
+            while first < rows {
+                let a: Matrix = unsafe (row(first, of: inputs), inputs.stride)
+                let c: Matrix = unsafe (row(first, of: sums), sums.stride)
+                unsafe computeBlock(
+                    rows: lesser(blockRows, rows &- first), a, outputs: (firstOutput, outputEnd), of: layer,
+                    floor: floor, into: c, inPairs: inPairs)
+                first &+= blockRows
             }
-            // Takes four outputs at a time while at least three are left, and then the last one or two.
-            var j = 0
-            while unsafe j &+ 2 < layer.outputs {
-                unsafe multiply(TileOutputs(of: layer, from: j, floor: floor), onlyTwo: false)
-                j &+= 4
-            }
-            if unsafe j < layer.outputs {
-                unsafe multiply(TileOutputs(of: layer, from: j, floor: floor), onlyTwo: true)
-            }
-            first = end
+            firstOutput = outputEnd
         }
     }
 }
