@@ -95,8 +95,10 @@ struct TimelineLanes {
         }
     }
 
+    private static let lanesPerRank = Place.allCases.count
+
     /// The index into `lanes`.
-    private static func lane(_ rank: Int, _ place: Place) -> Int { Place.allCases.count * rank + place.rawValue }
+    private static func lane(_ rank: Int, _ place: Place) -> Int { lanesPerRank * rank + place.rawValue }
 
     /// Adds the work of each rank, and fills the time around it with the rank's activities.
     private mutating func addProcessors(of timeline: Timeline) {

@@ -5,7 +5,7 @@ struct UsableCore {
     /// The number of the socket.
     let package: Int
     let node: Int
-    /// The index in `Topology.lastLevelCacheCPUs`; nil if the kernel lists no caches, or if the core lies outside all of them.
+    /// The index in `Topology.lastLevelCacheCPUs`; nil if the kernel lists no cache for this core.
     let cache: Int?
     /// The core's CPUs that this process may use.
     let cpus: [Int]

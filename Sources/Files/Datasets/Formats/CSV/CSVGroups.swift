@@ -36,8 +36,10 @@ struct CSVGroups {
         unsafe try team.parse(&parts, of: text, name: name) { base, part throws(CSVFault) in
             unsafe try parse(base, &part)
         }
-        let hasOnlyNumbers = parts.allSatisfy { part in part.fields.compactMap(\.self).allSatisfy { $0.number != nil } }
-        return hasOnlyNumbers && !layout.declaredCategorical.contains(column)
+        func hasOnlyNumbers(_ part: Part) -> Bool {
+            part.fields.lazy.compactMap(\.self).allSatisfy { $0.number != nil }
+        }
+        return !layout.declaredCategorical.contains(column) && parts.allSatisfy(hasOnlyNumbers)
             ? try merge(parts, by: { $0.number! }, <)
             : try merge(parts, by: \.text) { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }

@@ -312,8 +312,10 @@ struct CSVReader {
         except categorical: Set<Int>
     ) throws(InputError) -> [CSVFault] {
         let columns = layout.features.filter { !categorical.contains($0) }
-        let ambiguous = columns.first { layout.isDayFirst[$0] == nil && texts[$0]?.dates?.isAmbiguous == true }
-        if options.like != nil, let column = ambiguous {
+        func isAmbiguous(_ column: Int) -> Bool {
+            layout.isDayFirst[column] == nil && texts[column]?.dates?.isAmbiguous == true
+        }
+        if options.like != nil, let column = columns.first(where: isAmbiguous) {
             throw InputError(
                 at: name,
                 found: "dates in column \"\(layout.names[column])\" of which the day or the month may come first",

@@ -19,7 +19,7 @@ package struct SparseTable: Sendable {
 
 extension TableFields {
     /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
-    /// into that many features. Otherwise they are hashed only if there are more than `maxCategories` categories ("codes").
+    /// into that many features. Otherwise they are hashed only if there are more than `maxCategories`.
     /// `positive` has the labels to merge into the positive class.
     func encoding(
         hashing: Int?, maxCategories: Int, scaling: ColumnScaling, positive: [String]?

@@ -114,7 +114,7 @@ struct MemoryBudget {
             // The log exists three times: split by worker, merged, and sorted. The spare capacity of growing arrays
             // adds half a copy.
             logs.add(entryBytes * 7 / 2, times: entries)
-            // A recorded order takes 24 bytes per entry in all: as entries, as encoded bytes, and as lines of text.
+            // A recorded order has one `Update` of 24 bytes for each entry.
             if options.recordsOrder { logs.add(24, times: entries) }
             if options.keepsUpdateLog { logs.add(entryBytes + 24, times: entries) }
         }
