@@ -8,6 +8,9 @@
 // So do not use `replacing(with:where:)`, `min()`, `addingProduct`, compound assignments such as `|=`, or shifts by a
 // variable here. They work lane by lane, and the optimiser does not always combine the lanes again.
 //
+// The layer kernels use `@inline(always)`, which is a guarantee. The optimiser ignores `@inline(__always)` on large
+// functions, and a tile whose size is no constant runs at less than half its speed.
+//
 // CodecKernels compiles this file as well, through a symbolic link, so that its wide kernels import no Swift code.
 
 internal import CPlatformShims
