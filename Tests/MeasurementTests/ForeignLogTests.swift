@@ -44,6 +44,14 @@ import Testing
         }
     }
 
+    @Test(arguments: ["1", "1,", "1,1", "1,12,"])
+    func `a log whose last column has text loses its cut line`(cut: String) throws {
+        var notes: [String] = []
+        let text = "worker,tau,note\n" + String(repeating: "0,12,ok\n", count: 50) + cut
+        let summary = try StalenessSummary(delays: Array(text.utf8), name: "log", notes: &notes)
+        #expect(summary.all.histogram == [[12, 50]] && notes.count == 1)
+    }
+
     @Test(
         arguments: [
             ("worker,readVersion,writeVersion", "0,100,112"), ("# worker readVersion writeVersion", "0 100 112"),

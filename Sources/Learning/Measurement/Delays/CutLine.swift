@@ -70,21 +70,22 @@ enum CutLine {
         guard let last = lines.last, !last.isComment, let separator = above.last?.separator else { return text }
         let fields = last.fields(separator: separator)
         let earlier = above.map { $0.fields(separator: separator) }
+        // Empty if the last column has text.
         let lastColumn = earlier.compactMap { $0.last.flatMap(LogTable.number) }
-        guard let recentMinimum = lastColumn.suffix(20).min(), let maximum = lastColumn.max() else { return text }
 
         let value = fields.last.flatMap(LogTable.number)
         // In a short log, a faulty line is more likely a mistake, which the reader reports.
-        let isLong = lastColumn.count >= 20
+        let isLong = earlier.count { $0.contains { LogTable.number($0) != nil } } >= 20
         let lacksField = fields.count < earlier[earlier.count - 1].count
         let lacksLastValue = fields.last?.isEmpty == true && earlier.allSatisfy { $0.last?.isEmpty == false }
         // A lost digit divides a number by at least 10. Both tests below use 5, which leaves room for variation.
+        let recentMinimum = lastColumn.suffix(20).min() ?? 0
         let lacksDigits = value.map { $0 < recentMinimum / 5 && recentMinimum >= 100 } ?? false
         if isLong, lacksField || lacksLastValue || lacksDigits {
             notes.append("\(name.printable): left out the last line, \(last.shown), which is cut off")
             return text[..<last.bytes.startIndex]
         }
-        if let value, value > 0, value <= maximum / 5 + 1 {
+        if let value, let maximum = lastColumn.max(), value > 0, value <= maximum / 5 + 1 {
             notes.append(
                 "\(name.printable): the last line, \(last.shown), has no line break; "
                     + "if the program was killed, its last number may be cut off")
