@@ -6,7 +6,7 @@ import Testing
     /// Writes the numbers, and returns the bytes.
     private func written(_ numbers: [UInt64]) -> [UInt8] {
         withUnsafeTemporaryAllocation(byteCount: 8 * numbers.count + 8, alignment: 8) { space in
-            var writer = BitWriter(to: space.baseAddress!)
+            var writer = BitWriter(to: space.baseAddress!, byteCount: space.count)
             for n in numbers { writer.appendElias(n) }
             let end = writer.finish()
             return Array(space[..<(end - space.baseAddress!)])
@@ -40,6 +40,21 @@ import Testing
             #expect(reader.isAtEnd())
             var strict = BitReader(from: bytes.baseAddress!, byteCount: bytes.count)
             #expect(strict.elias(upTo: numbers[0] - 1) == nil)
+        }
+    }
+
+    @Test func `a writer with just enough room writes the same bytes, and none beyond them`() {
+        var stream = RandomStream(seed: 3)
+        for count in 1...60 {
+            let numbers = (0..<count).map { _ in stream.next() >> (31 + stream.next(upperBound: 33)) + 1 }
+            let expected = written(numbers)
+            let untouched = [UInt8](repeating: 0xA5, count: 8)
+            var bytes = [UInt8](repeating: 0xFF, count: expected.count) + untouched
+            bytes.withUnsafeMutableBytes { bytes in
+                var writer = BitWriter(to: bytes.baseAddress!, byteCount: expected.count)
+                for n in numbers { writer.appendElias(n) }
+            }
+            #expect(bytes == expected + untouched)
         }
     }
 

@@ -29,44 +29,41 @@
 /// Appends codes to memory, which must have room for them.
 @usableFromInline @unsafe package struct BitWriter {
     @usableFromInline var next: UnsafeMutableRawPointer
-    /// Its lowest `pendingCount` bits have been appended, but not yet stored at `next`.
+    @usableFromInline let end: UnsafeMutableRawPointer
+    /// Its lowest `pendingCount` < 8 bits have been appended, and begin the byte at `next`.
     @usableFromInline var pending: UInt64 = 0
     @usableFromInline var pendingCount = 0
 
-    @inlinable package init(to start: UnsafeMutableRawPointer) { unsafe next = start }
+    /// The writer may overwrite all of the memory, also after the last code.
+    @inlinable package init(to start: UnsafeMutableRawPointer, byteCount: Int) {
+        unsafe next = start
+        unsafe end = start + byteCount
+    }
 
-    /// Appends the lowest `length` <= 32 bits of `bits`, highest bit first. The other bits must be zero.
+    /// Appends the lowest `length` bits of `bits`, highest bit first. `length` is 1 to 56, and the other bits must be
+    /// zero.
     @inline(__always) @inlinable package mutating func append(_ bits: UInt64, _ length: Int) {
         unsafe pending = pending &<< UInt64(truncatingIfNeeded: length) | bits
-        unsafe pendingCount &+= length
-        if unsafe pendingCount >= 32 {
-            unsafe pendingCount &-= 32
-            let word = unsafe UInt32(truncatingIfNeeded: pending &>> UInt64(truncatingIfNeeded: pendingCount))
-            unsafe next.storeBytes(of: word.bigEndian, as: UInt32.self)
-            unsafe next += 4
+        let count = unsafe pendingCount &+ length
+        // Stores a whole word each time, because the processor could not predict when one is full.
+        let word = unsafe (pending &<< UInt64(truncatingIfNeeded: 64 &- count)).bigEndian
+        if unsafe _fastPath(next + 8 <= end) {
+            unsafe next.storeBytes(of: word, as: UInt64.self)
+        } else {
+            unsafe withUnsafeBytes(of: word) { unsafe next.copyMemory(from: $0.baseAddress!, byteCount: end - next) }
         }
+        unsafe next += count &>> 3
+        unsafe pendingCount = count & 7
     }
 
     /// Appends the omega code of n.
     @inline(__always) @inlinable package mutating func appendElias(_ n: UInt64) {
-        if n == 1 { return unsafe append(0, 1) }
         let (bits, length) = EliasCode.code(of: n)
-        // `append` takes at most 32 bits, so a longer code is appended in two parts.
-        if length > 32 { unsafe append(bits &>> 32, length &- 32) }
-        unsafe append(length > 32 ? bits & 0xFFFF_FFFF : bits, min(length, 32))
+        unsafe append(bits, length)
     }
 
-    /// Writes the pending bits, padded with zeros to a whole byte, and returns the end.
-    @inlinable package mutating func finish() -> UnsafeMutableRawPointer {
-        while unsafe pendingCount > 0 {
-            let byte =
-                unsafe pendingCount >= 8 ? pending &>> UInt64(pendingCount - 8) : pending &<< UInt64(8 - pendingCount)
-            unsafe next.storeBytes(of: UInt8(truncatingIfNeeded: byte), as: UInt8.self)
-            unsafe next += 1
-            unsafe pendingCount -= 8
-        }
-        return unsafe next
-    }
+    /// The end of the codes, whose last byte is padded with zeros.
+    @inlinable package func finish() -> UnsafeMutableRawPointer { unsafe pendingCount > 0 ? next + 1 : next }
 }
 
 /// Reads codes from memory, which may hold invalid data. It never reads beyond the end.
@@ -137,35 +134,5 @@
     package func isAtEnd() -> Bool {
         let bitsLeft = unsafe bitCount - position
         return unsafe bitsLeft < 8 && (bitsLeft == 0 || window &>> UInt64(64 - bitsLeft) == 0)
-    }
-}
-
-/// Lookup tables for encoding small numbers and decoding short codes.
-@safe package struct EliasTables: ~Copyable {
-    /// For each number below 256: its code, plus its code's length times 2^16.
-    let codes: UnsafeMutablePointer<UInt32>
-    /// Decoding table, indexed by the next 12 bits. An entry is 16 * (decoded number) + (code length), or 0 if the
-    /// code is longer than 12 bits.
-    let numbers: UnsafeMutablePointer<UInt16>
-
-    package init() {
-        unsafe codes = .allocate(capacity: 256)
-        unsafe numbers = .allocate(capacity: 1 << 12)
-        unsafe numbers.update(repeating: 0, count: 1 << 12)
-        unsafe codes[0] = 0
-        for n in 1..<256 {
-            let (bits, length) = EliasCode.code(of: UInt64(n))
-            unsafe codes[n] = UInt32(bits) | UInt32(length) << 16
-            guard length <= 12 else { continue }
-            // Fill the entries of all indices that begin with this code, whatever bits follow it.
-            let freeBits = 12 - length
-            let first = Int(bits) << freeBits
-            for index in first..<(first + (1 << freeBits)) { unsafe numbers[index] = UInt16(n << 4 | length) }
-        }
-    }
-
-    deinit {
-        unsafe codes.deallocate()
-        unsafe numbers.deallocate()
     }
 }

@@ -7,13 +7,13 @@ internal import CPlatformShims
 /// level, a sign bit (1 if negative) and its magnitude. At the end comes the distance from the last nonzero level to
 /// the position after the bucket.
 package enum EliasLevels {
-    /// Appends `count` levels, integers below 2^24 in magnitude.
+    /// Appends `count` levels, integers below 2^23 in magnitude.
     ///
     /// - `distance`: the distance of the next level from the last nonzero one; 1 at the start of a bucket.
     package static func write(
-        _ levels: UnsafePointer<Float>, count: Int, distance: inout UInt64, tables: borrowing EliasTables,
-        to output: inout BitWriter
+        _ levels: UnsafePointer<Float>, count: Int, distance: inout UInt64, to output: inout BitWriter
     ) {
+        let codes = unsafe EliasTables.shared.codes
         // A copy stays in registers, although the message is written through a pointer.
         var writer = unsafe output
         defer { unsafe output = writer }
@@ -32,12 +32,13 @@ package enum EliasLevels {
                 let level = unsafe levels[i &+ bit]
                 let gap = groupDistance &+ UInt64(bit)
                 groupDistance = 0 &- UInt64(bit)
-                let magnitude = UInt64(UInt32(abs(level)))
+                // Adding 2^23 leaves the integer in the low bits. A conversion would have to check its range.
+                let magnitude = UInt64((abs(level) + 0x1p23).bitPattern & 0x7F_FFFF)
                 let sign = UInt64(level.bitPattern &>> 31)
                 // Both numbers are in the table, whose entries have a code in the low 16 bits and its length above.
                 if (gap | magnitude) < 256 {
-                    let gapEntry = unsafe UInt64(tables.codes[Int(gap)])
-                    let magnitudeEntry = unsafe UInt64(tables.codes[Int(magnitude)])
+                    let gapEntry = unsafe UInt64(codes[Int(truncatingIfNeeded: gap)])
+                    let magnitudeEntry = unsafe UInt64(codes[Int(truncatingIfNeeded: magnitude)])
                     let gapAndSign = (gapEntry & 0xFFFF) << 1 | sign
                     let magnitudeLength = magnitudeEntry >> 16
                     let bits = (gapAndSign &<< magnitudeLength) | (magnitudeEntry & 0xFFFF)
@@ -72,52 +73,45 @@ package enum EliasLevels {
     /// Writes step * level for the nonzero levels of a bucket of `count` floats, or adds scale * step * level if
     /// `scale` is given. Returns false if the bits do not encode such a bucket with levels up to `limit`.
     package static func read(
-        _ input: inout BitReader, count: Int, limit: Int, step: Float, tables: borrowing EliasTables,
-        adding scale: Float?, into target: UnsafeMutablePointer<Float>
+        _ input: inout BitReader, count: Int, limit: Int, step: Float, adding scale: Float?,
+        into target: UnsafeMutablePointer<Float>
     ) -> Bool {
         // A copy stays in registers, although the floats are written through a pointer.
         var reader = unsafe input
         defer { unsafe input = reader }
+        let triples = unsafe EliasTables.shared.triples
         // The position of the last decoded level, counted from 1.
         var place = 0
+        @inline(__always) func put(_ level: Float) {
+            let value = level * step
+            unsafe target[place &- 1] = scale.map { unsafe target[place &- 1] + $0 * value } ?? value
+        }
+        /// Reads the four triples of a full window. Returns false at the first that is not in the table or the bucket.
+        @inline(__always) func readWindow() -> Bool {
+            var window = unsafe reader.window
+            for _ in 0..<4 {
+                let triple = unsafe triples[Int(window &>> UInt64(64 - EliasTables.tripleBits))]
+                let next = place &+ Int(triple.distance)
+                guard triple.length != 0, next <= count, Int(triple.magnitude) <= limit else { return false }
+                place = next
+                put(Float(triple.level))
+                window &<<= UInt64(triple.length)
+                unsafe reader.skip(Int(triple.length))
+            }
+            return true
+        }
         while true {
-            let sign: UInt64
-            let level: UInt64
-            var window: UInt64 = 0
-            // Entries of `tables.numbers`: 16 * number + code length, or 0 if the slow path must read the code.
-            var gapEntry: UInt64 = 0
-            var levelEntry: UInt64 = 0
-            if unsafe reader.hasWindow {
-                window = unsafe reader.window
-                // Look up the top 12 bits, then skip the gap's code and the sign bit, and look up 12 bits again.
-                gapEntry = unsafe UInt64(tables.numbers[Int(window &>> 52)])
-                window = window &<< (gapEntry & 15)
-                levelEntry = unsafe UInt64(tables.numbers[Int((window &<< 1) &>> 52)])
+            if unsafe reader.hasWindow, readWindow() { continue }
+            // The slow path, for long codes, the last bits of the message, and the distance that ends the bucket.
+            guard let distance = unsafe reader.elias(upTo: UInt64(count - place + 1)) else { return false }
+            place += Int(distance)
+            if place > count { return true }
+            guard let sign = unsafe reader.bit(), let magnitude = unsafe reader.elias(upTo: UInt64(limit)) else {
+                return false
             }
-            if gapEntry != 0 && levelEntry != 0 && place &+ Int(gapEntry &>> 4) <= count {
-                place &+= Int(gapEntry &>> 4)
-                sign = window &>> 63
-                level = levelEntry &>> 4
-                guard level <= limit else { return false }
-                unsafe reader.skip(Int((gapEntry & 15) &+ (levelEntry & 15) &+ 1))
-            } else {
-                // The slow path, for long codes, the last bits of the message, and the distance that ends the bucket.
-                guard let distance = unsafe reader.elias(upTo: UInt64(count - place + 1)) else { return false }
-                place += Int(distance)
-                if place > count { return true }
-                guard let signBit = unsafe reader.bit(), let number = unsafe reader.elias(upTo: UInt64(limit)) else {
-                    return false
-                }
-                sign = signBit
-                level = number
-            }
-            let magnitude = Float(UInt32(truncatingIfNeeded: level)) * step
-            let value = Float(bitPattern: magnitude.bitPattern ^ UInt32(truncatingIfNeeded: sign &<< 31))
-            if let scale {
-                unsafe target[place - 1] += scale * value
-            } else {
-                unsafe target[place - 1] = value
-            }
+            // Sets the sign without a branch, which the processor could not predict.
+            let level = Float(UInt32(truncatingIfNeeded: magnitude))
+            put(Float(bitPattern: level.bitPattern | UInt32(truncatingIfNeeded: sign &<< 31)))
         }
     }
 

@@ -1,10 +1,11 @@
 // Adds vectors to the table of a count sketch, and estimates their elements from it. The thread that uses the codec
 // runs these functions.
 //
-// Eight hashes are computed at a time, but the elements are added to the table one by one, because no instruction
-// scatters faster. Estimates are gathered row by row for a block of elements, and their medians are computed for eight
-// elements at a time.
+// The work is done in blocks. Vector instructions first compute the hashes of a whole block. Its elements are then added
+// to the table, or fetched from it, one by one, because no instruction scatters or gathers faster. Medians are computed
+// for eight elements at a time.
 
+internal import CPlatformShims
 public import Kernels
 
 /// The hashes of one row of a count sketch: 32 bits of a `DrawBits` give a column and a sign for every element.
@@ -21,13 +22,35 @@ public import Kernels
         self.width = UInt64(width)
     }
 
-    @inline(__always) func column(_ word: UInt32) -> Int {
-        Int(truncatingIfNeeded: (UInt64(word & 0x7FFF_FFFF) &* width) &>> 31)
+    /// The columns of eight elements: (the low 31 bits of a word) * `width` / 2^31.
+    @inline(__always) func columns(_ words: SIMD8<UInt32>) -> SIMD8<UInt32> {
+        // Doubling drops the sign. A column is then the upper half of a 64-bit product.
+        let pairs = unsafe unsafeBitCast(words &+ words, to: SIMD4<UInt64>.self)
+        let factor = SIMD4(repeating: width & 0xFFFF_FFFF)
+        let even = (pairs & 0xFFFF_FFFF) &* factor
+        let odd = (pairs &>> 32) &* factor
+        return unsafe unsafeBitCast(even &>> 32 | odd & 0xFFFF_FFFF_0000_0000, to: SIMD8<UInt32>.self)
     }
 
-    /// `value`, negated if the element's sign is negative.
-    @inline(__always) func signed(_ value: Float, _ word: UInt32) -> Float {
-        Float(bitPattern: value.bitPattern ^ word & 0x8000_0000)
+    /// `values`, negated where the element's sign is negative.
+    @inline(__always) func signed(_ values: SIMD8<Float>, _ words: SIMD8<UInt32>) -> SIMD8<Float> {
+        let bits = unsafe unsafeBitCast(values, to: SIMD8<UInt32>.self)
+        return unsafe unsafeBitCast(bits ^ words & 0x8000_0000, to: SIMD8<Float>.self)
+    }
+}
+
+/// The number of elements in a block.
+package let sketchBlock = 256
+
+/// Calls `body` with room for two vectors for each group of eight elements in a block.
+@inline(__always) private func withBlockSpace(
+    _ body: (_ columns: UnsafeMutablePointer<SIMD8<UInt32>>, _ other: UnsafeMutableRawPointer) -> Void
+) {
+    let groups = sketchBlock / 8
+    unsafe withUnsafeTemporaryAllocation(byteCount: 32 * groups, alignment: 16) { columns in
+        unsafe withUnsafeTemporaryAllocation(byteCount: 32 * groups, alignment: 16) { other in
+            unsafe body(columns.baseAddress!.bindMemory(to: SIMD8<UInt32>.self, capacity: groups), other.baseAddress!)
+        }
     }
 }
 
@@ -36,18 +59,37 @@ package func addToSketch(
     _ vector: UnsafePointer<Float>, count: Int, hash: SketchHash, row: UnsafeMutablePointer<Float>
 ) {
     var generator = hash.bits.cursor(at: 0)
-    var i = 0
-    while i < count {
-        let words = generator.next()
-        for lane in 0..<min(8, count &- i) {
-            unsafe row[hash.column(words[lane])] += hash.signed(vector[i &+ lane], words[lane])
+    let inWholeGroups = count & ~7
+    unsafe withBlockSpace { columns, space in
+        let values = unsafe space.assumingMemoryBound(to: Float.self)
+        for start in stride(from: 0, to: inWholeGroups, by: sketchBlock) {
+            let groups = min(sketchBlock, inWholeGroups &- start) / 8
+            for group in 0..<groups {
+                let words = generator.next()
+                unsafe columns[group] = hash.columns(words)
+                unsafe store8(hash.signed(load8(vector, start &+ 8 &* group), words), space, 8 &* group)
+            }
+            for group in 0..<groups {
+                // Loads all eight columns before the first store, because loads may have to wait for earlier stores.
+                let pairs = unsafe UnsafeRawPointer(columns + group).load(as: (UInt64, UInt64, UInt64, UInt64).self)
+                @inline(__always) func add(_ pair: UInt64, _ lane: Int) {
+                    unsafe row[Int(pair & 0xFFFF_FFFF)] += values[8 &* group &+ lane]
+                    unsafe row[Int(pair &>> 32)] += values[8 &* group &+ lane &+ 1]
+                }
+                add(pairs.0, 0)
+                add(pairs.1, 2)
+                add(pairs.2, 4)
+                add(pairs.3, 6)
+            }
         }
-        i &+= 8
+    }
+    let words = generator.next()
+    let columns = hash.columns(words)
+    let signs = hash.signed(SIMD8(repeating: 1), words)
+    for lane in 0..<count - inWholeGroups {
+        unsafe row[Int(columns[lane])] += signs[lane] * vector[inWholeGroups + lane]
     }
 }
-
-/// The number of elements that are estimated at a time.
-package let sketchBlock = 256
 
 /// estimates[i] = the median over the rows of sign(i) * row[column(i)], for the `count` <= `sketchBlock` elements from
 /// `start` on. With an even number of rows, this is the mean of the two middle values.
@@ -60,30 +102,39 @@ package func sketchEstimates(
     space: UnsafeMutablePointer<Float>, into estimates: UnsafeMutablePointer<Float>
 ) {
     let rows = hashes.count
-    for r in 0..<rows {
-        let hash = unsafe hashes[r]
-        let row = unsafe table + r * width
-        let target = unsafe space + r * sketchBlock
-        // A block of 128 random bits serves 4 elements.
-        var generator = hash.bits.cursor(at: UInt64(start / 4))
-        var i = 0
-        while i < count {
-            let words = generator.next()
-            for lane in 0..<8 {
-                unsafe target[i &+ lane] = hash.signed(row[hash.column(words[lane])], words[lane])
+    let groups = (count + 7) / 8
+    unsafe withBlockSpace { columns, signSpace in
+        let signs = unsafe signSpace.assumingMemoryBound(to: SIMD8<UInt32>.self)
+        let singleColumns = UnsafeRawPointer(columns)
+        for r in 0..<rows {
+            let hash = unsafe hashes[r]
+            let row = unsafe table + r * width
+            // A block of 128 random bits serves 4 elements.
+            var generator = hash.bits.cursor(at: UInt64(start / 4))
+            for group in 0..<groups {
+                let words = generator.next()
+                unsafe columns[group] = hash.columns(words)
+                unsafe signs[group] = words
             }
-            i &+= 8
+            for group in 0..<groups {
+                var found = SIMD8<Float>()
+                for lane in 0..<8 {
+                    let offset = 4 &* (8 &* group &+ lane)
+                    found[lane] = unsafe row[Int(singleColumns.load(fromByteOffset: offset, as: UInt32.self))]
+                }
+                unsafe store8(hash.signed(found, signs[group]), space, r &* sketchBlock &+ 8 &* group)
+            }
         }
     }
-    var i = 0
-    while i < count {
-        let median = unsafe medianOfRows(UnsafeMutableRawPointer(space + i), rows: rows)
+    for i in stride(from: 0, to: count, by: 8) {
+        let floats = unsafe UnsafeMutableRawPointer(space + i)
+        // The default number of rows gets its own copy, which the compiler unrolls.
+        let median = unsafe rows == 5 ? medianOfRows(floats, rows: 5) : medianOfRows(floats, rows: rows)
         if i &+ 8 <= count {
             unsafe store8(median, estimates, i)
         } else {
             for lane in 0..<(count &- i) { unsafe estimates[i &+ lane] = median[lane] }
         }
-        i &+= 8
     }
 }
 
@@ -97,9 +148,8 @@ private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<
         var k = r
         while k > 0 {
             let other = unsafe load8(space, (k &- 1) &* sketchBlock)
-            let isBelow = smaller .< other
-            unsafe store8(smaller.replacing(with: other, where: isBelow), space, k &* sketchBlock)
-            smaller = other.replacing(with: smaller, where: isBelow)
+            unsafe store8(relaxed_max8(other, smaller), space, k &* sketchBlock)
+            smaller = relaxed_min8(smaller, other)
             k &-= 1
         }
         unsafe store8(smaller, space, 0)

@@ -58,7 +58,6 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     /// Workspace for the Elias layout: the buckets in the dense layout, and the unpacked levels of part of a bucket.
     private let denseBuckets: PageBuffer<UInt8>
     private let unpackedLevels: PageBuffer<Float>
-    private let tables = EliasTables()
 
     /// `levels` must be in 1 ... 32,767. `bucket` is the number of floats that share a norm: 1 ... 2^32 - 1, or 0 for
     /// the whole vector. Multiples of 512 are fastest.
@@ -180,7 +179,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
         let length: Int? = unsafe bytes.withUnsafeMutableBytes { bytes in
             let start = bytes.baseAddress!
             var nextStep = unsafe start + LevelMessage.headerBytes
-            var writer = unsafe BitWriter(to: start + bitsOffset)
+            var writer = unsafe BitWriter(to: start + bitsOffset, byteCount: maximumEncodedBytes - bitsOffset)
             var source = unsafe UnsafeRawPointer(denseBuckets.pointer)
             for bucketStart in stride(from: 0, to: count, by: coder.quantizer.bucket) {
                 let size = min(coder.quantizer.bucket, count - bucketStart)
@@ -197,7 +196,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
                         unsafe coder.quantizer.levels(
                             source, bucket: size, from: batchStart, count: batchCount, into: unpackedLevels.pointer)
                         unsafe EliasLevels.write(
-                            unpackedLevels.pointer, count: batchCount, distance: &distance, tables: tables, to: &writer)
+                            unpackedLevels.pointer, count: batchCount, distance: &distance, to: &writer)
                     }
                 } else {
                     // A bucket with the step 0 has only zeros.
@@ -231,7 +230,7 @@ package final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
                     let target = unsafe vector.baseAddress! + bucketStart
                     let largestLevel = step > 0 ? levels : 0
                     let isValid = unsafe EliasLevels.read(
-                        &reader, count: size, limit: largestLevel, step: step, tables: tables,
+                        &reader, count: size, limit: largestLevel, step: step,
                         adding: scale, into: target)
                     guard isValid else { return unsafe bitsOffset + reader.position / 8 }
                 }
