@@ -48,6 +48,26 @@ import Testing
         }
     }
 
+    /// On the virtual clock, a server decodes each term on its own.
+    @Test(
+        arguments: [CompressedCollective.multiServer, .parameterServer],
+        ["sign", "sign:bucket=24", "sign:bucket=whole", "sign:norm=l2"])
+    func `a server that adds signs while it encodes gets the same bits and residuals`(
+        collective: CompressedCollective, codec: String
+    ) throws {
+        for (workers, hasFeedback) in [(1, true), (2, false), (3, true)] {
+            var run = CompressedRun(
+                collective: collective, codec: codec, workers: workers, length: workers * 8_200 + 5,
+                hasFeedback: hasFeedback, stepSizes: [1, 1, 0.5])
+            let fused = try run.outcomes()
+            run.clock = .virtual(CollectiveRun.cost)
+            let expected = try run.outcomes()
+            #expect(fused.map(\.vectors) == expected.map(\.vectors))
+            #expect(fused.map(\.residuals) == expected.map(\.residuals))
+            #expect(fused.map(\.encodedBytes) == expected.map(\.encodedBytes))
+        }
+    }
+
     @Test(arguments: [1, 2, 3, 4, 7])
     func `a replica on the servers gets the mean of gradients that were compressed once`(
         workers: Int

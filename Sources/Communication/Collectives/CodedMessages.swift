@@ -212,8 +212,13 @@ public class CodedMessages {
     final func encode(_ chunk: FloatVector, at site: Int, step: UInt64, into slot: Int? = nil) throws(CodecError) {
         let slot = slot ?? site
         let length = try unsafe sites.encode(chunk, at: site, step: step, into: messages.space(slot))
+        keep(length, in: slot, encodedFrom: chunk.count)
+    }
+
+    /// Notes that a message of `length` bytes has been written into a slot.
+    final func keep(_ length: Int, in slot: Int, encodedFrom floats: Int) {
         messages.setLength(length, of: slot)
-        count(floats: chunk.count, encodedBytes: length)
+        count(floats: floats, encodedBytes: length)
     }
 
     final func count(floats: Int, encodedBytes bytes: Int) {

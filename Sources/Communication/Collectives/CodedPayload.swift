@@ -21,7 +21,7 @@ internal import Messaging
 
     var elements: Int { unsafe vector.count }
 
-    private func floats(_ chunk: Chunk) -> FloatVector { unsafe FloatVector(rebasing: vector[chunk.range]) }
+    func floats(_ chunk: Chunk) -> FloatVector { unsafe FloatVector(rebasing: vector[chunk.range]) }
 
     /// Encodes the chunk into its slot. `average.code` times the work, and charges it to the modelled clock.
     func pack(_ chunk: Chunk) throws {

@@ -52,6 +52,8 @@ package final class CompressedAverage: CodedMessages {
 
     let scheme: Scheme
     private let rankCount: Int
+    /// Nil unless this rank is a server that can add its terms while it encodes their sum: see `FusedSumPayload`.
+    private let heldTerms: HeldTerms?
 
     /// Creates one rank's part for averaging vectors of `elements` floats over N `workers`.
     ///
@@ -81,6 +83,7 @@ package final class CompressedAverage: CodedMessages {
             exchange: exchange, hasFeedback: hasFeedback, elements: elements, rank: rank, workers: workers, seed: seed)
         let parts = try maker.make()
         scheme = parts.scheme
+        heldTerms = maker.heldTerms(for: parts)
         // An all-gather holds one message for each worker. The other schemes hold one for each site.
         let slots = if case .gathered = parts.scheme { workers } else { parts.sites.count }
         try super.init(
@@ -157,6 +160,11 @@ package final class CompressedAverage: CodedMessages {
     }
 
     private func averageThroughServers(_ payload: CodedPayload) throws {
+        guard let heldTerms, payload.communicator.sharesMemory else { return try exchangeWithServers(payload) }
+        try exchangeWithServers(FusedSumPayload(payload, holding: heldTerms))
+    }
+
+    private func exchangeWithServers(_ payload: some Payload) throws {
         if collective == .multiServer {
             try payload.sendToServers()
             try payload.receiveFromServers()
@@ -241,6 +249,18 @@ private struct SchemeMaker {
         case .allGather: return try gathered()
         case .summed, .hierarchical: return try plainAllReduce()
         }
+    }
+
+    /// Nil unless this rank is a server of a long chunk, and the codec is `sign`.
+    func heldTerms(for parts: Parts) -> HeldTerms? {
+        let resultSite: Int
+        switch parts.scheme {
+        case .multiServer: resultSite = workers
+        case .parameterServer where rank == workers: resultSite = 0
+        default: return nil
+        }
+        guard let codec = parts.sites.codec(of: resultSite).codec as? SignCodec else { return nil }
+        return codec.count >= HeldTerms.fewestFloats ? HeldTerms(for: codec) : nil
     }
 
     private func natural() throws(InputError) -> Parts {

@@ -130,6 +130,22 @@ final class CompressionSites {
         }
     }
 
+    /// Like `encode`, for `share` times the sum of some messages of `codec`, which must be the site's codec. Overwrites
+    /// the start of `chunk`.
+    func encode(
+        sumOf messages: [UnsafeRawBufferPointer], times share: Float, by codec: SignCodec, in chunk: FloatVector,
+        at site: Int, into memory: UnsafeMutableRawBufferPointer
+    ) throws(CodecError) -> Int {
+        let scratch = chunk.baseAddress!
+        guard let feedback else {
+            return try unsafe codec.encode(sumOf: messages, times: share, scratch: scratch, feedback: nil, into: memory)
+        }
+        return try unsafe feedback.update(site, by: self.codec(of: site).feedback) { state, scale throws(CodecError) in
+            try unsafe codec.encode(
+                sumOf: messages, times: share, scratch: scratch, feedback: (state, scale), into: memory)
+        }
+    }
+
     /// Adds the residuals, times their weights, to the elements they belong to.
     func addResiduals(to sum: inout [Double]) {
         guard let feedback else { return }

@@ -19,6 +19,8 @@ enum Arrival {
     case result
     /// The message is the final result, and the receiver forwards it to another rank.
     case passedResult
+
+    var isTerm: Bool { self == .firstTerm || self == .term }
 }
 
 /// The data that a collective sends: plain floats, or floats that a codec compresses.

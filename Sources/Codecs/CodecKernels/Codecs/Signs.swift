@@ -10,18 +10,21 @@ package import Platform
 
 /// Encodes floats as their signs, one bit each, with a scale for each bucket.
 package enum Signs {
+    /// The state of error feedback: a vector u, and a scale for each bucket. It represents the residual
+    /// r = u - scale * sign(u).
+    package typealias Feedback = (u: UnsafeMutablePointer<Float>, scales: UnsafeMutablePointer<Float>)
+
     /// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32
     /// and one bit per float, set if x < 0.
     ///
     /// Returns the start of the first bucket with a float that is not finite, if any.
     ///
     /// - `l2`: whether the scale is the l2 norm rather than the mean of |x|.
-    /// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x, followed by a scale for
-    ///   each bucket, and represents the residual r = u - scale * sign(u). The function encodes v = x + factor * r. It
-    ///   then stores v and its scales as the new state, up to the first bucket that is not finite.
+    /// - `feedback`: if given, the function encodes v = x + factor * r. It then stores v and its scales as the new
+    ///   state, up to the first bucket that is not finite.
     package static func encode(
-        _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
-        factor: Float, into out: UnsafeMutableRawPointer, instructions: InstructionSet
+        _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: Feedback?, factor: Float,
+        into out: UnsafeMutableRawPointer, instructions: InstructionSet
     ) -> Int? {
         var failedStart = 0  // The kernels return -1 on success.
         #if arch(x86_64)

@@ -13,20 +13,22 @@ internal import CPlatformShims
 /// Returns the start of the first bucket with a float that is not finite, or -1.
 ///
 /// - `l2`: whether the scale is the l2 norm rather than the mean of |x|.
-/// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x, followed by a scale for each
-///   bucket, and represents the residual r = u - scale * sign(u). Storing r itself would take another pass once the
-///   scale is known. The function encodes v = x + factor * r, and stores v and its scales as the new state.
+/// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x and a scale for each bucket,
+///   and represents the residual r = u - scale * sign(u). Storing r itself would take another pass once the scale is
+///   known. The function encodes v = x + factor * r, and stores v and its scales as the new state.
 package func wideEncodeSigns(
-    _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
-    factor: Float, into out: UnsafeMutableRawPointer
+    _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool,
+    feedback: (u: UnsafeMutablePointer<Float>, scales: UnsafeMutablePointer<Float>)?, factor: Float,
+    into out: UnsafeMutableRawPointer
 ) -> Int {
-    guard let feedback = unsafe feedback else {
+    guard let (u, scales) = unsafe feedback else {
         // With `.nothing`, the feedback is never written, and the vector to encode is x itself. So x stands in for it.
-        return unsafe encodeBuckets(x, count, bucket, l2, UnsafeMutablePointer(mutating: x), .nothing, factor, out)
+        let unwritten = unsafe UnsafeMutablePointer(mutating: x)
+        return unsafe encodeBuckets(x, count, bucket, l2, unwritten, unwritten, .nothing, factor, out)
     }
     return unsafe factor == 1
-        ? encodeBuckets(x, count, bucket, l2, feedback, .residual, factor, out)
-        : encodeBuckets(x, count, bucket, l2, feedback, .scaledResidual, factor, out)
+        ? encodeBuckets(x, count, bucket, l2, u, scales, .residual, factor, out)
+        : encodeBuckets(x, count, bucket, l2, u, scales, .scaledResidual, factor, out)
 }
 
 /// What error feedback adds to x: nothing, the residual itself (factor 1), or the residual times a factor.
@@ -45,18 +47,22 @@ package func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int
 }
 
 /// The loop of `wideEncodeSigns`. It is inlined once for each `kind`, so that the tests of `kind` cost nothing.
-@inline(__always)
+@inline(always)
 private func encodeBuckets(
     _ x: UnsafePointer<Float>, _ count: Int, _ bucket: Int, _ l2: Bool, _ feedback: UnsafeMutablePointer<Float>,
-    _ kind: AddendKind, _ factor: Float, _ out: UnsafeMutableRawPointer
+    _ scales: UnsafeMutablePointer<Float>, _ kind: AddendKind, _ factor: Float, _ out: UnsafeMutableRawPointer
 ) -> Int {
     var out = unsafe out
-    var storedScale = unsafe feedback + count
+    var storedScale = unsafe scales
     var start = 0
     while start < count {
         let size = count &- start < bucket ? count &- start : bucket
         let addend = unsafe Addend(kind: kind, scale: kind == .nothing ? 0 : storedScale.pointee, factor: factor)
-        let scale = unsafe encodeBucket(x + start, size, l2, feedback + start, addend, out)
+        // The default bucket gets its own copy, in which the compiler knows the length and the norm.
+        let scale =
+            unsafe size == 512 && !l2
+            ? encodeBucket(x + start, 512, false, feedback + start, addend, out)
+            : encodeBucket(x + start, size, l2, feedback + start, addend, out)
         guard scale >= 0 else { return start }
         if kind != .nothing {
             unsafe storedScale.pointee = scale
@@ -75,7 +81,7 @@ private struct Addend {
 }
 
 /// Encodes one bucket. Returns its scale, or -1 if a float is not finite.
-@inline(__always)
+@inline(always)
 private func encodeBucket(
     _ x: UnsafePointer<Float>, _ count: Int, _ l2: Bool, _ feedback: UnsafeMutablePointer<Float>, _ addend: Addend,
     _ out: UnsafeMutableRawPointer
@@ -105,7 +111,7 @@ private func encodeBucket(
 
 /// Packs one bit per float, set if x < 0, and returns the sum of |x|. With error feedback, does this for v = x plus the
 /// addend, and stores v in `feedback`.
-@inline(__always)
+@inline(always)
 private func packSigns(
     _ x: UnsafePointer<Float>, _ count: Int, _ feedback: UnsafeMutablePointer<Float>, _ addend: Addend,
     _ out: UnsafeMutableRawPointer
@@ -116,7 +122,7 @@ private func packSigns(
     var sum0 = Floats()
     var sum1 = Floats()
     /// Adds the magnitudes of the 16 floats at `i` to `sum`. Returns words whose top bits are set where v < 0.
-    @inline(__always) func signWords(_ i: Int, _ sum: inout Floats) -> Words {
+    @inline(always) func signWords(_ i: Int, _ sum: inout Floats) -> Words {
         var v = unsafe load(x + i)
         if hasFeedback {
             v = unsafe relaxed_fma16(residualOf(load(feedback + i), scaleBits), factor, v)
@@ -126,7 +132,7 @@ private func packSigns(
             unsafe storeFloats(v, to: feedback + i)
         }
         let word = unsafe unsafeBitCast(v, to: Words.self)
-        sum = unsafe sum + unsafeBitCast(word & 0x7FFF_FFFF, to: Floats.self)
+        sum = unsafe relaxed_add16(sum, unsafeBitCast(word & 0x7FFF_FFFF, to: Floats.self))
         return hasFeedback ? word : relaxed_below16(v, Floats())
     }
     var i = 0
@@ -136,7 +142,8 @@ private func packSigns(
         unsafe out.storeBytes(of: bits, toByteOffset: i &>> 3, as: UInt64.self)
         i &+= 64
     }
-    let eight = (sum0 + sum1).lowHalf + (sum0 + sum1).highHalf
+    let sixteen = relaxed_add16(sum0, sum1)
+    let eight = sixteen.lowHalf + sixteen.highHalf
     let four = eight.lowHalf + eight.highHalf
     var sum = (four.x + four.z) + (four.y + four.w)
     var byte: UInt8 = 0

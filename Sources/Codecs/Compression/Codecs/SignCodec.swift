@@ -139,9 +139,25 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
         into bytes: UnsafeMutableRawBufferPointer
     ) -> Int? {
         guard let x = vector.baseAddress, count > 0 else { return nil }
-        return unsafe Signs.encode(
-            x, count: count, bucket: bucketLength, l2: norm == .l2, feedback: feedback, factor: factor,
-            into: bytes.baseAddress! + CodecHeader.byteCount, instructions: instructions)
+        return unsafe encode(0..<count, from: x, feedback: feedback, factor: factor, into: bytes)
+    }
+
+    /// The same for the elements in `range`, which must begin with a bucket. `floats` has only these elements.
+    private func encode(
+        _ range: Range<Int>, from floats: UnsafePointer<Float>, feedback: UnsafeMutablePointer<Float>?, factor: Float,
+        into bytes: UnsafeMutableRawBufferPointer
+    ) -> Int? {
+        let start = range.lowerBound
+        let state = unsafe feedback.map { unsafe (u: $0 + start, scales: $0 + count + start / bucketLength) }
+        let nonFiniteOffset = unsafe Signs.encode(
+            floats, count: range.count, bucket: bucketLength, l2: norm == .l2, feedback: state, factor: factor,
+            into: bytes.baseAddress! + byteOffset(ofBucketAt: start), instructions: instructions)
+        return nonFiniteOffset.map { start + $0 }
+    }
+
+    /// Where the bucket that begins with element `start` lies in a message.
+    private func byteOffset(ofBucketAt start: Int) -> Int {
+        CodecHeader.byteCount + 4 * (start / bucketLength) + start / 8
     }
 
     private func decode(_ bytes: RawSpan, adding: Bool, scale: Float, into vector: inout MutableSpan<Float>)
@@ -149,18 +165,61 @@ package final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     {
         try check(vector)
         try header.check(bytes, length: maximumEncodedBytes)
-        let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
-            unsafe vector.withUnsafeMutableBufferPointer { vector in
-                guard let y = vector.baseAddress, count > 0 else { return nil }
-                return unsafe Signs.decode(
-                    bytes.baseAddress! + CodecHeader.byteCount, count: count, bucket: bucketLength, adding: adding,
-                    scale: scale, into: y, instructions: instructions)
+        try unsafe bytes.withUnsafeBytes { bytes throws(CodecError) in
+            try unsafe vector.withUnsafeMutableBufferPointer { vector throws(CodecError) in
+                guard let y = vector.baseAddress, count > 0 else { return }
+                try unsafe decode(0..<count, of: bytes, adding: adding, scale: scale, into: y)
             }
         }
-        if let invalidOffset {
-            throw .corrupt(
-                byte: CodecHeader.byteCount + invalidOffset, found: "an invalid bucket",
-                expected: "a finite scale of at least 0, and zeros after the last bit")
+    }
+
+    /// Decodes the elements in `range`, which must begin with a bucket. `floats` has room for only these elements.
+    private func decode(
+        _ range: Range<Int>, of bytes: UnsafeRawBufferPointer, adding: Bool, scale: Float,
+        into floats: UnsafeMutablePointer<Float>
+    ) throws(CodecError) {
+        let start = byteOffset(ofBucketAt: range.lowerBound)
+        let invalidOffset = unsafe Signs.decode(
+            bytes.baseAddress! + start, count: range.count, bucket: bucketLength, adding: adding, scale: scale,
+            into: floats, instructions: instructions)
+        guard let invalidOffset else { return }
+        throw .corrupt(
+            byte: start + invalidOffset, found: "an invalid bucket",
+            expected: "a finite scale of at least 0, and zeros after the last bit")
+    }
+}
+
+extension SignCodec {
+    /// A sum of messages is formed in blocks of about this many floats, which stay in the first-level cache.
+    package static let floatsPerBlock = 2_048
+
+    /// Encodes `share` times the sum of `messages`, which are added in their order. Returns the number of bytes.
+    ///
+    /// The result has the same bits as decoding each message into a sum, and encoding that. But the sum is never stored
+    /// as a whole. `scratch` has `count` floats, of which only the first block is overwritten. `feedback` is as in
+    /// `encode(_:feedback:scale:draw:into:)`.
+    package func encode(
+        sumOf messages: [UnsafeRawBufferPointer], times share: Float, scratch: UnsafeMutablePointer<Float>,
+        feedback: (memory: UnsafeMutablePointer<Float>, scale: Float)?, into bytes: UnsafeMutableRawBufferPointer
+    ) throws(CodecError) -> Int {
+        precondition(bytes.count >= maximumEncodedBytes, "\(bytes.count) bytes for a message of \(count) floats")
+        for index in unsafe messages.indices {
+            try unsafe header.check(RawSpan(_unsafeBytes: messages[index]), length: maximumEncodedBytes)
         }
+        var span = unsafe MutableRawSpan(_unsafeBytes: bytes)
+        header.write(into: &span)
+        let blockLength = bucketLength * max(1, Self.floatsPerBlock / bucketLength)
+        for start in stride(from: 0, to: count, by: blockLength) {
+            let block = start..<min(count, start + blockLength)
+            unsafe scratch.update(repeating: 0, count: block.count)
+            for index in unsafe messages.indices {
+                try unsafe decode(block, of: messages[index], adding: true, scale: share, into: scratch)
+            }
+            let nonFiniteBucketStart = unsafe encode(
+                block, from: scratch, feedback: feedback?.memory, factor: feedback?.scale ?? 0, into: bytes)
+            // The terms are finite, so their sum has overflowed.
+            if nonFiniteBucketStart != nil { throw .tooLarge }
+        }
+        return maximumEncodedBytes
     }
 }

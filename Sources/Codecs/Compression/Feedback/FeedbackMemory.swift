@@ -67,8 +67,8 @@ package final class FeedbackMemory {
         _ gradient: Span<Float>, at site: Int, by codec: FeedbackCodec, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int {
-        let (start, count) = unsafe floats(of: site, codec)
-        do throws(CodecError) {
+        try unsafe update(site, by: codec) { start, _ throws(CodecError) in
+            let count = codec.floatCount
             var residual = unsafe MutableSpan(_unsafeStart: start, count: count)
             if let fused = codec.fused {
                 return try fused.encode(gradient, feedback: &residual, scale: residualScale, draw: draw, into: &bytes)
@@ -82,6 +82,18 @@ package final class FeedbackMemory {
             let length = try codec.codec.encode(residual.span, draw: draw, into: &bytes)
             try codec.codec.decode(bytes.bytes.extracting(first: length), adding: -1, to: &residual)
             return length
+        }
+    }
+
+    /// Lets `encode` change the feedback buffer of one site. It gets the buffer and gamma_(t-1) / gamma_t, and returns
+    /// the number of bytes that it has written. If it throws, the residual of the site becomes zero.
+    package func update(
+        _ site: Int, by codec: FeedbackCodec,
+        _ encode: (_ memory: UnsafeMutablePointer<Float>, _ scale: Float) throws(CodecError) -> Int
+    ) throws(CodecError) -> Int {
+        let (start, count) = unsafe floats(of: site, codec)
+        do {
+            return try unsafe encode(start, residualScale)
         } catch {
             unsafe start.update(repeating: 0, count: count)
             throw error
