@@ -126,6 +126,10 @@ extension Payload {
         let right = communicator.right()
         // The messages that this rank posted in the last four steps of the reduce-scatter, indexed by step mod 4.
         var recentPosts = InlineArray<4, Communicator.Posted?>(repeating: nil)
+        // The all-gather overwrites a chunk that this rank posted N - 1 steps ago, so the right neighbour must first
+        // have read that message. With N > 4 that is guaranteed, because at most four messages can be unread. With
+        // N = 2 it is guaranteed, because the neighbour reads before it sends. Only N = 3 and N = 4 need to wait.
+        let mayBeUnread = count > 2 && count <= Communicator.messagesUnderWay
         // The number of the current chunk. It goes down, so each chunk ends where the previous one began.
         var index = communicator.left(by: steps.lowerBound)
         var start = elements * index / count
@@ -150,17 +154,13 @@ extension Payload {
 
             // Reduce-scatter: adds the neighbour's partial sum to this rank's chunk.
             if !isGathering {
-                recentPosts[step & 3] = posted
+                if mayBeUnread { recentPosts[step & 3] = posted }
                 try receive(chunk, from: left, as: .term, releasing: false)
                 continue
             }
 
-            // All-gather: overwrites the chunk with the finished sum. This rank posted the chunk N - 1 steps ago, so
-            // the right neighbour must first have read that message. With N > 4 that is guaranteed, because at most
-            // four messages can be unread. With N = 2 it is guaranteed, because the neighbour reads before it sends.
-            // Only N = 3 and N = 4 need to wait.
+            // All-gather: overwrites the chunk with the finished sum.
             let postingStep = step - (count - 1)
-            let mayBeUnread = count > 2 && count <= Communicator.messagesUnderWay
             if mayBeUnread, steps.contains(postingStep), let earlierPost = recentPosts[postingStep & 3] {
                 try communicator.complete(earlierPost)
             }
@@ -173,9 +173,12 @@ extension Payload {
 
 extension Range<Int> {
     /// Part `index` of this range, if it is cut into `count` parts of nearly equal length.
-    fileprivate func part(_ index: Int, of count: Int) -> Range<Int> {
-        if count == 1 { return self }
-        return lowerBound + self.count * index / count..<lowerBound + self.count * (index + 1) / count
+    @inline(__always) fileprivate func part(_ index: Int, of count: Int) -> Range<Int> {
+        count == 1 ? self : dividedPart(index, of: count)
+    }
+
+    @inline(never) private func dividedPart(_ index: Int, of count: Int) -> Range<Int> {
+        lowerBound + self.count * index / count..<lowerBound + self.count * (index + 1) / count
     }
 }
 

@@ -3,12 +3,12 @@ public import Messaging
 /// The peers with which a rank exchanges vectors in one round, in the order in which it sends and receives.
 public struct NeighbourRound: Sendable {
     /// The target of each time slot; nil if the rank idles for that slot.
-    let targets: [Int?]
+    @usableFromInline let targets: [Int?]
     /// The peers in the order of receiving. `place` is a peer's index in the list of sources that the caller gave.
-    let sources: [(place: Int, peer: Int)]
+    @usableFromInline let sources: [(place: Int, peer: Int)]
     /// Whether the rank must wait until its last message has left the send port. A rank that receives fewer messages
     /// than it has time slots must wait. Otherwise it would begin the next round before the other ranks.
-    var awaitsLastMessage: Bool { sources.count < targets.count }
+    @inlinable var awaitsLastMessage: Bool { sources.count < targets.count }
 
     /// Creates a round. The rank sends to `targets` in the given order. `order` lists the indices of `sources` in the
     /// order in which the rank receives from them.
@@ -68,35 +68,39 @@ extension Communicator {
         try exchange(in: round, at: t, faults, count: vector.count, { _ in vector }, missing, combine)
     }
 
-    /// Like the function above, but in shared memory it combines two vectors at a time. `combineBoth` must have the
-    /// same effect as calling `combine` for the first vector and then for the second.
-    public func exchange(
-        _ vector: Vector, in round: NeighbourRound, at t: UInt64 = 0, under faults: Faults = .none,
-        missing: (_ place: Int) -> Void, combineBoth: CombineBoth,
+    /// Like the function above without faults, but in shared memory it combines two vectors at a time. `combineBoth`
+    /// must have the same effect as calling `combine` for the first vector and then for the second.
+    ///
+    /// A round of short vectors takes about 100 ns. So this is inlined, together with the closures.
+    @inlinable @inline(__always) package func exchange(
+        _ vector: Vector, in round: borrowing NeighbourRound, combineBoth: (Int, Span<Float>, Int, Span<Float>) -> Void,
         _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
     ) throws(FabricError) {
-        try post(in: round, at: t, faults, count: vector.count) { _ in vector }
+        let bytes = unsafe UnsafeRawBufferPointer(vector.floats)
+        try unsafe post(in: round, byteCount: bytes.count) { _, _ in unsafe bytes }
         // Loops with an index instead of a slice. A slice needs atomic reference counting, which would stall until the
         // writes of the sends are complete.
         var next = 0
-        while faults.isNone, next + 1 < round.sources.count {
+        // A modelled clock does not receive in pairs, because that saves no time there.
+        while next &+ 1 < round.sources.count, !isModel {
             let one = round.sources[next]
-            let other = round.sources[next + 1]
-            let areRead = try unsafe receiveBoth(byteCount: 4 * vector.count, from: one.peer, and: other.peer) {
+            let other = round.sources[next &+ 1]
+            try unsafe receiveBoth(byteCount: bytes.count, from: one.peer, and: other.peer) {
                 unsafe combineBoth(
                     one.place, Span(_unsafeElements: $0.assumingMemoryBound(to: Float.self)), other.place,
                     Span(_unsafeElements: $1.assumingMemoryBound(to: Float.self)))
             }
-            // A modelled clock does not receive in pairs.
-            if !areRead { break }
-            next += 2
+            next &+= 2
         }
-        try receive(in: round, from: next, at: t, faults, count: vector.count, missing, combine)
+        while next < round.sources.count {
+            let source = round.sources[next]
+            try unsafe receive(byteCount: bytes.count, from: source.peer) {
+                unsafe combine(source.place, Span(_unsafeElements: $0.assumingMemoryBound(to: Float.self)))
+            }
+            next &+= 1
+        }
         try completeAll()
     }
-
-    /// Combines the vectors of two sources of a round, each with the source's index.
-    public typealias CombineBoth = (Int, Span<Float>, Int, Span<Float>) -> Void
 
     /// Like `exchange(_:in:at:under:missing:_:)`, but with a separate vector for each target of the round, in the order
     /// of the targets. All vectors of all ranks must have `count` floats. `count` is a parameter because a rank may
@@ -115,38 +119,14 @@ extension Communicator {
         in round: NeighbourRound, at t: UInt64, _ faults: Faults, count: Int, _ vector: (_ targetIndex: Int) -> Vector,
         _ missing: (_ place: Int) -> Void, _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
     ) throws(FabricError) {
-        try post(in: round, at: t, faults, count: count, vector)
-        try receive(in: round, from: 0, at: t, faults, count: count, missing, combine)
-        try completeAll()
-    }
-
-    /// Posts `count` floats to each target. `vector` gets the index among the targets that are not nil. A message that
-    /// `faults` marks as missing is replaced by an empty one, so that its receiver does not wait indefinitely.
-    private func post(
-        in round: NeighbourRound, at t: UInt64, _ faults: Faults, count: Int, _ vector: (_ targetIndex: Int) -> Vector
-    ) throws(FabricError) {
-        var targetIndex = 0
-        for (slot, target) in round.targets.enumerated() {
-            if slot > 0 { try awaitSendPort() }
-            guard let peer = target else {
-                try letPass(byteCount: 4 * count)
-                continue
-            }
-            defer { targetIndex += 1 }
+        // A missing message is replaced by an empty one, so that its receiver does not wait indefinitely. A lost
+        // message has its full length.
+        try unsafe post(in: round, byteCount: 4 * count) { targetIndex, peer in
             let isSent = faults.isNone || faults.passage(from: rank, to: peer, round: t) != .missing
             let floats = unsafe UnsafeRawBufferPointer(vector(targetIndex).floats)
-            try unsafe post(isSent ? floats : UnsafeRawBufferPointer(start: nil, count: 0), to: peer)
+            return unsafe isSent ? floats : UnsafeRawBufferPointer(start: nil, count: 0)
         }
-        if round.awaitsLastMessage { try awaitSendPort() }
-    }
-
-    /// Receives from `round.sources[first...]`. A lost message has its full length, and a missing one is empty.
-    private func receive(
-        in round: NeighbourRound, from first: Int, at t: UInt64, _ faults: Faults, count: Int,
-        _ missing: (_ place: Int) -> Void, _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
-    ) throws(FabricError) {
-        for next in first..<round.sources.count {
-            let source = round.sources[next]
+        for source in round.sources {
             let passage = faults.isNone ? .arrives : faults.passage(from: source.peer, to: rank, round: t)
             try unsafe receive(byteCount: passage == .missing ? 0 : 4 * count, from: source.peer) { theirs in
                 guard passage == .arrives else { return }
@@ -157,6 +137,25 @@ extension Communicator {
                 missing(source.place)
             }
         }
+        try completeAll()
+    }
+
+    /// Posts a message to each target. `message` gets the index among the targets that are not nil, and the target. An
+    /// idle slot takes as long as a message of `byteCount` bytes.
+    @inlinable @inline(__always) func post(
+        in round: borrowing NeighbourRound, byteCount: Int, _ message: (Int, _ peer: Int) -> UnsafeRawBufferPointer
+    ) throws(FabricError) {
+        var targetIndex = 0
+        for slot in round.targets.indices {
+            if slot > 0 { try awaitSendPort() }
+            guard let peer = round.targets[slot] else {
+                try letPass(byteCount: byteCount)
+                continue
+            }
+            try unsafe post(message(targetIndex, peer), to: peer)
+            targetIndex &+= 1
+        }
+        if round.awaitsLastMessage { try awaitSendPort() }
     }
 }
 

@@ -6,7 +6,7 @@ public final class Vector: @unchecked Sendable {
     // Sendable: the owner decides which rank uses it; messages, windows and pauses order one rank's use before
     // another's.
 
-    private var memory: PageBuffer<Float>
+    @usableFromInline var memory: PageBuffer<Float>
 
     /// A vector of `count` zeros. Throws if the kernel refuses the memory.
     public init(count: Int) throws(InputError) { memory = try PageBuffer(count: count, hugePages: true) }
@@ -22,10 +22,10 @@ public final class Vector: @unchecked Sendable {
     public static func byteCount(of count: Int) -> Int { PageBuffer<Float>.byteCount(of: count) }
 
     /// The number of floats, d.
-    public var count: Int { memory.count }
+    @inlinable public var count: Int { memory.count }
 
     /// The floats in place, valid as long as the vector lives.
-    @unsafe public var floats: UnsafeMutableBufferPointer<Float> {
+    @inlinable @unsafe public var floats: UnsafeMutableBufferPointer<Float> {
         unsafe UnsafeMutableBufferPointer(start: memory.pointer, count: memory.count)
     }
 

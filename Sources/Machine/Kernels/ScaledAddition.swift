@@ -26,11 +26,20 @@ package func add(
 
 /// target[i] = weight * x[i] + a * u[i] for `count` elements, rounded as if weight * x[i] had been stored before the
 /// second term was added. The target must overlap neither array.
-package func mix(
+@inlinable @inline(__always) package func mix(
     into target: UnsafeMutablePointer<Float>, _ weight: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, count: Int
 ) {
-    for i in 0..<count { unsafe target[i] = (weight * x[i]).addingProduct(a, u[i]) }
+    // The compiler's own vector loop would first test for overlaps, which takes longer than mixing a short vector.
+    var i = 0
+    while i &+ 8 <= count {
+        unsafe store8((weight * load8(x, i)).addingProduct(a, load8(u, i)), target, i)
+        i &+= 8
+    }
+    while i < count {
+        unsafe target[i] = (weight * x[i]).addingProduct(a, u[i])
+        i &+= 1
+    }
 }
 
 /// Like the function above, but then adds b * v[i].

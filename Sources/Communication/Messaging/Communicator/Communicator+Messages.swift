@@ -2,6 +2,9 @@
 //
 // On the native clock, calls go directly to `native`, which is faster than the general `transport`. `enter` logs the
 // rank's activity for timelines, and `leaveRun` takes the rank out of the run after an error.
+//
+// Sending and receiving first try a short path that cannot throw. The general path is a function of its own, because
+// otherwise the short path would have to save all registers, too.
 
 public import Platform
 internal import SwitchModel
@@ -13,8 +16,37 @@ extension Communicator {
     /// A message of up to a kilobyte is copied into the mailbox; the peer reads a longer one in the sender's memory.
     /// Waits while `messagesUnderWay` earlier messages to `peer` are unread. If a program throws an error of its own
     /// while peers may read its memory, it must call `withdraw` before it frees that memory.
-    @discardableResult
+    @discardableResult @inlinable @inline(__always)
     public func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Posted {
+        unsafe trySendCopy(of: bytes, to: peer) ? .copied(to: peer) : try postGenerally(bytes, to: peer)
+    }
+
+    @usableFromInline func trySendCopy(of bytes: UnsafeRawBufferPointer, to peer: Int) -> Bool {
+        unsafe trySendInline(byteCount: bytes.count, to: peer) { unsafe $0.copyMemory(from: bytes) }
+    }
+
+    /// The short path of a short message. Returns false at once if it does not apply, or if no slot is free.
+    @inline(__always) private func trySendInline(
+        byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) -> Bool {
+        guard let (native, mailbox) = unsafe shortPath(to: peer),
+            unsafe mailbox.pointee.trySendInline(byteCount: byteCount, endsBefore: native.endsBefore, fill)
+        else { return false }
+        // The peer may be waiting for this message, so the traffic is counted afterwards.
+        count(&traffic.sent, byteCount)
+        return true
+    }
+
+    /// The mailbox for `peer`, if nothing has to be logged, modelled or refused. The first message to or from a peer
+    /// takes the general path, which checks the peer and connects to it.
+    @inline(__always) private func shortPath(to peer: Int) -> (NativeMessages, UnsafeMutablePointer<Mailbox>)? {
+        guard let native, !isLogged, !signals.isOver, let mailbox = unsafe native.connectedMailbox(for: peer)
+        else { return nil }
+        return unsafe (native, mailbox)
+    }
+
+    @usableFromInline @inline(never)
+    func postGenerally(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Posted {
         try check(peer)
         enter(.transfer)
         count(&traffic.sent, bytes.count)
@@ -33,7 +65,9 @@ extension Communicator {
     }
 
     /// Waits until the peers have read everything that this rank has posted.
-    public func completeAll() throws(FabricError) {
+    public func completeAll() throws(FabricError) { if native?.hasLent != false { try completeLent() } }
+
+    @inline(never) private func completeLent() throws(FabricError) {
         do {
             if let native { return try native.completeAll() }
             try transport.completeAll()
@@ -69,19 +103,14 @@ extension Communicator {
         byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
         precondition(byteCount >= 0, "\(byteCount) bytes")
-        try check(peer)
-        // The peer may be waiting for this message, so the traffic is counted afterwards.
-        if let native, !isLogged, unsafe native.trySendInline(byteCount: byteCount, to: peer, fill) {
-            return count(&traffic.sent, byteCount)
-        }
-        try unsafe sendThroughTransport(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
+        if unsafe trySendInline(byteCount: byteCount, to: peer, fill) { return }
+        try unsafe sendGenerally(byteCount: byteCount, pricedAs: pricedBytes, to: peer, fill)
     }
 
-    // The general paths of `send`, `awaitMessage` and `finishMessage` are functions of their own. Otherwise the short
-    // paths would have to save all registers, too.
-    @inline(never) private func sendThroughTransport(
+    @inline(never) private func sendGenerally(
         byteCount: Int, pricedAs pricedBytes: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
+        try check(peer)
         enter(.transfer)
         count(&traffic.sent, isModel ? pricedBytes : byteCount)
         do {
@@ -112,7 +141,7 @@ extension Communicator {
     ///
     /// Pass false for `releasing` if you will call `release` soon. A message that you post in between is then not
     /// delayed by the acknowledgement.
-    @inlinable public func receive<Result>(
+    @inlinable @inline(__always) public func receive<Result>(
         byteCount: Int? = nil, from peer: Int, releasing: Bool = true, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FabricError) -> Result {
         let bytes = try unsafe awaitMessage(byteCount: byteCount, from: peer)
@@ -150,45 +179,70 @@ extension Communicator {
     }
 
     /// Tells `peer` that this rank has read all messages received from it. Needed after `receive` without `releasing`.
-    public func release(from peer: Int) throws(FabricError) {
+    @inlinable @inline(__always) public func release(from peer: Int) throws(FabricError) {
+        if !tryRelease(from: peer) { try releaseGenerally(from: peer) }
+    }
+
+    @usableFromInline func tryRelease(from peer: Int) -> Bool {
+        guard let (_, mailbox) = unsafe shortPath(to: peer) else { return false }
+        unsafe mailbox.pointee.release()
+        return true
+    }
+
+    @usableFromInline @inline(never) func releaseGenerally(from peer: Int) throws(FabricError) {
         try check(peer)
-        if let native { return native.release(from: peer) }
         transport.release(from: peer)
     }
 
     /// Waits for the next message from `peer` and returns its bytes. They stay in place until they are released.
-    @usableFromInline func awaitMessage(byteCount: Int?, from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
-        try check(peer)
+    @inlinable @inline(__always) package func awaitMessage(byteCount: Int?, from peer: Int) throws(FabricError)
+        -> UnsafeRawBufferPointer
+    {
         let bytes: UnsafeRawBufferPointer
-        if let native, !isLogged, let arrived = unsafe native.peekSoon(from: peer) {
+        if let arrived = unsafe peekSoon(from: peer) {
             unsafe bytes = arrived
         } else {
-            unsafe bytes = try peekThroughTransport(from: peer)
+            unsafe bytes = try peekGenerally(from: peer)
         }
-        count(&traffic.received, bytes.count)
         if let byteCount, bytes.count != byteCount { throw mismatch(bytes.count, byteCount, from: peer) }
         return unsafe bytes
     }
 
-    @inline(never) private func peekThroughTransport(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
+    /// The short path of receiving. It spins briefly, and returns nil if no message has come by then.
+    @usableFromInline func peekSoon(from peer: Int) -> UnsafeRawBufferPointer? {
+        guard let (native, mailbox) = unsafe shortPath(to: peer), unsafe mailbox.pointee.awaitBriefly()
+        else { return nil }
+        let bytes = unsafe mailbox.pointee.open(endsBefore: &native.endsBefore)
+        count(&traffic.received, bytes.count)
+        return unsafe bytes
+    }
+
+    @usableFromInline @inline(never) func peekGenerally(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
+        try check(peer)
         enter(.transfer)
         do {
-            if let native { return try unsafe native.peek(from: peer) }
-            return try unsafe transport.peek(from: peer)
+            let bytes = try unsafe transport.peek(from: peer)
+            count(&traffic.received, bytes.count)
+            return unsafe bytes
         } catch { throw leaveRun(error) }
     }
 
     /// Moves on to the next message from `peer`. With `releasing`, also tells `peer` that this one has been read.
-    @usableFromInline func finishMessage(from peer: Int, _ releasing: Bool) throws(FabricError) {
-        guard let native else { return try finishThroughTransport(from: peer, releasing) }
-        native.finish(from: peer, releasing: releasing)
+    @inlinable @inline(__always) package func finishMessage(from peer: Int, _ releasing: Bool) throws(FabricError) {
+        if !tryFinish(from: peer, releasing) { try finishGenerally(from: peer, releasing) }
     }
 
-    @inline(never) private func finishThroughTransport(from peer: Int, _ releasing: Bool) throws(FabricError) {
+    @usableFromInline func tryFinish(from peer: Int, _ releasing: Bool) -> Bool {
+        guard let mailbox = unsafe native?.connectedMailbox(for: peer) else { return false }
+        unsafe mailbox.pointee.finish(releasing: releasing)
+        return true
+    }
+
+    @usableFromInline @inline(never) func finishGenerally(from peer: Int, _ releasing: Bool) throws(FabricError) {
         try call { () throws(FabricError) in try transport.finish(from: peer, releasing: releasing) }
     }
 
-    @inline(never) private func mismatch(_ found: Int, _ expected: Int, from peer: Int) -> FabricError {
+    @usableFromInline @inline(never) func mismatch(_ found: Int, _ expected: Int, from peer: Int) -> FabricError {
         leaveRun(.lengthMismatch(from: peer, to: rank, foundBytes: found, expectedBytes: expected))
     }
 }

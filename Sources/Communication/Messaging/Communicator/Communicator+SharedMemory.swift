@@ -67,15 +67,11 @@ extension Communicator {
     }
 
     /// Receives one message from `first` and one from `second`, and calls `body` with both, without copying them. The
-    /// two peers may be the same.
-    ///
-    /// On a modelled clock it receives nothing and returns false, because reading two messages at once saves no time
-    /// there.
-    public func receiveBoth(
+    /// two peers may be the same. The clock must not be modelled.
+    @inlinable @inline(__always) package func receiveBoth(
         byteCount: Int, from first: Int, and second: Int,
         _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
-    ) throws(FabricError) -> Bool {
-        if isModel { return false }
+    ) throws(FabricError) {
         // With false, `finishMessage` does not release a message, so it stays in place until `release`.
         let one = try unsafe awaitMessage(byteCount: byteCount, from: first)
         try finishMessage(from: first, false)
@@ -84,7 +80,6 @@ extension Communicator {
         unsafe body(one, other)
         try release(from: first)
         if second != first { try release(from: second) }
-        return true
     }
 
     /// Publishes the address of `memory`, or with `asBytes` a copy of it, and waits for all other ranks.

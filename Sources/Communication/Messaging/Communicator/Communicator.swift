@@ -34,13 +34,18 @@ internal import SwitchModel
     public static let messagesUnderWay = unsafe MailboxSlots.count
 
     /// A message that `post` has sent. The peer may still read it in the sender's memory.
-    public struct Posted: Sendable {
-        let peer: Int
+    @frozen public struct Posted: Sendable {
+        @usableFromInline let peer: Int
         /// The message's number in its mailbox; nil if the message was copied.
-        let number: UInt64?
+        @usableFromInline let number: UInt64?
+
+        @inlinable init(peer: Int, number: UInt64?) {
+            self.peer = peer
+            self.number = number
+        }
 
         /// A message that was copied, so that `complete` has nothing to wait for.
-        package static func copied(to peer: Int) -> Posted { Posted(peer: peer, number: nil) }
+        @inlinable package static func copied(to peer: Int) -> Posted { Posted(peer: peer, number: nil) }
     }
 
     let fabric: Fabric
@@ -230,6 +235,11 @@ internal import SwitchModel
     /// Like `beginTogether`. On the virtual clock the ranks then continue in their order, as in the switch model.
     /// Otherwise the last one to arrive would go first, and win each tie for a port.
     package func beginInOrder() throws(FabricError) -> Double {
+        // The native clock times exchanges of 100 ns, so it is read as late as possible.
+        if let native {
+            try call { () throws(FabricError) in try native.barrier() }
+            return native.now
+        }
         let start = try beginTogether()
         try call { () throws(FabricError) in fabric.scheduler?.giveWay(rank) }
         return start

@@ -94,6 +94,15 @@ internal import Synchronization
         }
     }
 
+    /// Like `sendInline`, but returns false at once if the message is too long, or if no slot is free.
+    @inline(__always) mutating func trySendInline(
+        byteCount: Int, endsBefore: UInt64, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) -> Bool {
+        guard unsafe byteCount <= MailboxSlots.inlineBytes && canSend() else { return false }
+        unsafe sendInline(byteCount: byteCount, endsBefore: endsBefore, fill)
+        return true
+    }
+
     /// Sends only the address of the bytes. They must not change until the message is complete. Requires `canSend`.
     @inline(__always) mutating func sendAddress(_ bytes: UnsafeRawBufferPointer, endsBefore: UInt64) {
         let number = sentCount
@@ -129,7 +138,7 @@ internal import Synchronization
         return true
     }
 
-    /// Returns the next message, which stays valid until `advance` and `release`. Requires `canReceive`. Lowers
+    /// Returns the next message, which stays valid until it is released. Requires `canReceive`. Lowers
     /// `endsBefore` to that of the sender.
     @inline(__always) mutating func open(endsBefore: inout UInt64) -> UnsafeRawBufferPointer {
         let header = unsafe inbox.header(readCount).pointee
@@ -152,8 +161,11 @@ internal import Synchronization
         return unsafe UnsafeRawBufferPointer(start: UnsafeRawPointer(bitPattern: address), count: header.byteCount)
     }
 
-    /// Moves on to the next message. The slot of the current one stays in use until `release`.
-    @inline(__always) mutating func advance() { readCount &+= 1 }
+    /// Moves on to the next message. Without `releasing`, the bytes of the current one stay valid until `release`.
+    @inline(__always) mutating func finish(releasing: Bool) {
+        readCount &+= 1
+        if releasing { release() }
+    }
 
     /// Lets the peer reuse the slots and the memory of all messages that have been read.
     @inline(__always) mutating func release() {

@@ -58,8 +58,5 @@ extension Mailbox {
         return unsafe open(endsBefore: &endsBefore)
     }
 
-    @usableFromInline mutating func finishMessage() {
-        advance()
-        release()
-    }
+    @usableFromInline mutating func finishMessage() { finish(releasing: true) }
 }

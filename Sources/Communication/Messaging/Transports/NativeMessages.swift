@@ -69,6 +69,12 @@ internal import Platform
         unsafe state.pointee.mailboxes[peer] ?? connect(to: peer)
     }
 
+    /// Nil if `peer` is no rank, or if its mailbox has not been used yet.
+    @inline(__always) func connectedMailbox(for peer: Int) -> UnsafeMutablePointer<Mailbox>? {
+        let mailboxes = unsafe state.pointee.mailboxes
+        return unsafe UInt(bitPattern: peer) < UInt(bitPattern: mailboxes.count) ? mailboxes[peer] : nil
+    }
+
     @inline(never) private func connect(to peer: Int) -> UnsafeMutablePointer<Mailbox> {
         // Rounds up to whole pairs of cache lines, 128 bytes each, so that no other thread writes to them.
         let memory = UnsafeMutableRawPointer.allocate(
@@ -106,23 +112,15 @@ internal import Platform
         return Communicator.Posted(peer: peer, number: number)
     }
 
-    /// The fast path of every short message: `fill` writes it into its slot. Returns false at once if the message is
-    /// too long, or if no slot is free.
-    @inline(__always) func trySendInline(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void)
-        -> Bool
-    {
-        let mailbox = unsafe mailbox(for: peer)
-        guard unsafe byteCount <= MailboxSlots.inlineBytes && mailbox.pointee.canSend() else { return false }
-        unsafe mailbox.pointee.sendInline(byteCount: byteCount, endsBefore: endsBefore, fill)
-        return true
-    }
+    /// Whether a peer may still be reading this rank's memory.
+    var hasLent: Bool { unsafe state.pointee.lentPeerCount > 0 }
 
     @inline(__always) func complete(_ posted: Communicator.Posted) throws(FabricError) {
         if let number = posted.number { unsafe try mailbox(for: posted.peer).pointee.complete(number) }
     }
 
     func completeAll() throws(FabricError) {
-        while unsafe state.pointee.lentPeerCount > 0 {
+        while hasLent {
             let mailbox = unsafe mailbox(for: lentPeers[state.pointee.lentPeerCount - 1])
             // The peer reads messages in order, so all are complete when the last one is.
             if let number = unsafe mailbox.pointee.lastLent { unsafe try mailbox.pointee.complete(number) }
@@ -133,7 +131,7 @@ internal import Platform
 
     /// After a failure: waits until no peer reads posted memory any more.
     func awaitReaders() {
-        while unsafe state.pointee.lentPeerCount > 0 {
+        while hasLent {
             unsafe state.pointee.lentPeerCount -= 1
             let peer = unsafe lentPeers[state.pointee.lentPeerCount]
             let mailbox = unsafe mailbox(for: peer)
@@ -151,21 +149,6 @@ internal import Platform
         unsafe try mailbox.pointee.awaitMessage()
         return unsafe mailbox.pointee.open(endsBefore: &state.pointee.endsBefore)
     }
-
-    /// Like `peek`, but only spins briefly, and returns nil if no message has come by then.
-    @inline(__always) func peekSoon(from peer: Int) -> UnsafeRawBufferPointer? {
-        let mailbox = unsafe mailbox(for: peer)
-        return unsafe mailbox.pointee.awaitBriefly() ? mailbox.pointee.open(endsBefore: &state.pointee.endsBefore) : nil
-    }
-
-    /// Moves on to the next message. Without `releasing`, the bytes of the current one stay valid until `release`.
-    @inline(__always) func finish(from peer: Int, releasing: Bool) {
-        let mailbox = unsafe mailbox(for: peer)
-        unsafe mailbox.pointee.advance()
-        if releasing { unsafe mailbox.pointee.release() }
-    }
-
-    @inline(__always) func release(from peer: Int) { unsafe mailbox(for: peer).pointee.release() }
 
     /// Whether the mailbox for `peer` holds an unread message.
     func hasQueuedMessage(from peer: Int) -> Bool { unsafe mailbox(for: peer).pointee.canReceive }

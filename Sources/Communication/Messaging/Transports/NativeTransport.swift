@@ -62,7 +62,7 @@ internal import Synchronization
     ) throws(FabricError) {
         let mailbox = unsafe messages.mailbox(for: peer)
         unsafe try mailbox.pointee.awaitFreeSlot()
-        if unsafe messages.trySendInline(byteCount: byteCount, to: peer, fill) { return }
+        if unsafe mailbox.pointee.trySendInline(byteCount: byteCount, endsBefore: endsBefore, fill) { return }
         // The message is too long for its slot. The slot is free, so the peer has finished with the slot's buffer too.
         let slot = unsafe Int(mailbox.pointee.nextNumber % UInt64(MailboxSlots.count))
         let key = unsafe peer * MailboxSlots.count + slot
@@ -88,8 +88,10 @@ internal import Synchronization
     func completeAll() throws(FabricError) { try messages.completeAll() }
     func awaitReaders() { messages.awaitReaders() }
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer { try unsafe messages.peek(from: peer) }
-    func finish(from peer: Int, releasing: Bool) { messages.finish(from: peer, releasing: releasing) }
-    func release(from peer: Int) { messages.release(from: peer) }
+    func finish(from peer: Int, releasing: Bool) {
+        unsafe messages.mailbox(for: peer).pointee.finish(releasing: releasing)
+    }
+    func release(from peer: Int) { unsafe messages.mailbox(for: peer).pointee.release() }
     func hasArrived(from peer: Int) throws(FabricError) -> Bool { try messages.hasArrived(from: peer) }
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int { try messages.firstToArrive(of: peers) }
 

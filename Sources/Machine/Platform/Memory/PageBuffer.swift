@@ -14,7 +14,7 @@ internal import Glibc
     // the code that shares them between threads orders the accesses.
 
     /// The number of elements.
-    package private(set) var count: Int
+    @usableFromInline package private(set) var count: Int
     @usableFromInline var base: UnsafeMutablePointer<Element>
     private var mappedBytes: Int
     /// The bytes that `MemoryCount` has counted for this buffer.

@@ -11,7 +11,7 @@ internal import SwitchModel
 ///
 /// In the formulas, n is this worker, j is a neighbour, and W is the mixing matrix. The worker receives from its
 /// sources, and sends to its targets.
-package struct Neighbourhood: Sendable {
+@safe package struct Neighbourhood: Sendable {
     private final class Round: Sendable {
         let peers: NeighbourRound
         let ownWeight: Float
@@ -26,50 +26,44 @@ package struct Neighbourhood: Sendable {
             weightSum = Float(weights.reduce(0, +))
         }
 
-        /// Implements `Neighbourhood.mix`. `Round` is a class, so that a step need not copy it and retain its arrays.
-        func mix(
-            _ x: Vector, into mixed: Vector, from startIndex: Int, step t: UInt64, under faults: Faults,
-            over communicator: Communicator
+        /// Implements `Neighbourhood.mix` without faults. `Round` is a class, so that a step need not copy it and
+        /// retain its arrays.
+        @inline(__always) func mix(
+            _ x: Vector, into mixed: Vector, from startIndex: Int, over communicator: Communicator
         ) throws(FabricError) {
             // `mixed` begins as `ownWeight` times x. That is deferred until the first vectors arrive, so that one pass
-            // can scale and add. Vectors arrive singly, in pairs (`combineBoth`), or not at all (`missing`).
+            // can scale and add.
             var lacksOwnShare = true
-            try communicator.exchange(
-                x, in: peers, at: t, under: faults,
-                missing: { source in
-                    if lacksOwnShare { writeOwnShare(of: x, to: mixed) }
-                    lacksOwnShare = false
-                    mixed.add(weights[source], times: x)
-                },
-                combineBoth: { sourceA, xA, sourceB, xB in
-                    let weightA = weights[sourceA]
-                    let weightB = weights[sourceB]
-                    if lacksOwnShare {
-                        mixed.mix(ownWeight, times: x, weightA, times: xA, weightB, times: xB, from: startIndex)
-                        lacksOwnShare = false
-                    } else {
-                        mixed.add(weightA, times: xA, weightB, times: xB)
-                    }
-                },
-                { source, received in
-                    if lacksOwnShare {
-                        mixed.mix(ownWeight, times: x, weights[source], times: received, from: startIndex)
-                        lacksOwnShare = false
-                    } else {
-                        mixed.add(weights[source], times: received)
-                    }
-                })
+            try communicator.exchange(x, in: peers) { sourceA, xA, sourceB, xB in
+                let weightA = weights[sourceA]
+                let weightB = weights[sourceB]
+                if lacksOwnShare {
+                    mixed.mix(ownWeight, times: x, weightA, times: xA, weightB, times: xB, from: startIndex)
+                } else {
+                    mixed.add(weightA, times: xA, weightB, times: xB)
+                }
+                lacksOwnShare = false
+            } _: { source, received in
+                if lacksOwnShare {
+                    mixed.mix(ownWeight, times: x, weights[source], times: received, from: startIndex)
+                } else {
+                    mixed.add(weights[source], times: received)
+                }
+                lacksOwnShare = false
+            }
             if lacksOwnShare { writeOwnShare(of: x, to: mixed) }
         }
 
-        private func writeOwnShare(of x: Vector, to mixed: Vector) {
+        func writeOwnShare(of x: Vector, to mixed: Vector) {
             mixed.copy(from: x)
             mixed.scale(by: ownWeight)
         }
     }
 
     private let rounds: [Round]
+    private let unretainedRounds: [Unmanaged<Round>]
     private let faults: Faults
+    private let hasFaults: Bool
     /// Every second rank begins to mix in the middle of the vectors, because neighbours read each other's vectors at
     /// the same time. See `Vector.mix`.
     private let isOddRank: Bool
@@ -90,6 +84,7 @@ package struct Neighbourhood: Sendable {
         weights: (_ round: Int) -> [Double]
     ) {
         self.faults = faults
+        hasFaults = !faults.isNone
         isOddRank = !rank.isMultiple(of: 2)
         rounds = (0..<graph.period).map { round in
             Round(
@@ -98,6 +93,7 @@ package struct Neighbourhood: Sendable {
                     receivingOrder: graph.receivingOrder(of: rank, round: round)),
                 ownWeight: Float(own(round)), weights: weights(round))
         }
+        unsafe unretainedRounds = rounds.map { unsafe .passUnretained($0) }
     }
 
     /// The weight of each neighbour that sends to this rank. Only valid if the graph is the same in every round.
@@ -113,15 +109,34 @@ package struct Neighbourhood: Sendable {
 
     /// The same gossip step, for algorithms that do not mix in every step. `round` selects the neighbours, and `t`
     /// selects the faults.
-    func mix(
+    @inline(__always) func mix(
         _ x: Vector, into mixed: Vector, round: UInt64, step t: UInt64, over communicator: Communicator
     ) throws(FabricError) {
-        try self.round(round).mix(x, into: mixed, from: mixingStart(of: x), step: t, under: faults, over: communicator)
+        if hasFaults { return try mixUnderFaults(x, into: mixed, round: round, step: t, over: communicator) }
+        // Reference counting would take a tenth of a short round.
+        try unsafe unretainedRounds[index(ofRound: round)]._withUnsafeGuaranteedRef { round in
+            Result { () throws(FabricError) in
+                try round.mix(x, into: mixed, from: mixingStart(of: x), over: communicator)
+            }
+        }.get()
     }
 
-    /// The round with this number. Most graphs have only one, and need no division.
-    @inline(__always) private func round(_ number: UInt64) -> Round {
-        rounds[rounds.count == 1 ? 0 : Int(number % UInt64(rounds.count))]
+    /// Gives the same rounding as `Round.mix`.
+    @inline(never) private func mixUnderFaults(
+        _ x: Vector, into mixed: Vector, round number: UInt64, step t: UInt64, over communicator: Communicator
+    ) throws(FabricError) {
+        let round = round(number)
+        communicator.unpriced { round.writeOwnShare(of: x, to: mixed) }
+        try communicator.exchange(
+            x, in: round.peers, at: t, under: faults, missing: { mixed.add(round.weights[$0], times: x) },
+            { source, received in mixed.add(round.weights[source], times: received) })
+    }
+
+    private func round(_ number: UInt64) -> Round { rounds[index(ofRound: number)] }
+
+    /// Most graphs have only one round, and need no division.
+    @inline(__always) private func index(ofRound number: UInt64) -> Int {
+        rounds.count == 1 ? 0 : Int(number % UInt64(rounds.count))
     }
 
     /// The index at which mixing begins. Short vectors travel as copies, so ranks do not compete for them.
