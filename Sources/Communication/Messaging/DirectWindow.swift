@@ -33,12 +33,16 @@ public import Synchronization
     @inlinable @inline(__always) package func tryLock() -> Bool { unsafe fairLock.pointee.tryLock() }
     @inlinable @inline(__always) package func unlock() { unsafe fairLock.pointee.unlock() }
 
+    /// Like `lock` and `unlock`, in a run with one rank. Its lock has no tickets.
+    @inlinable @inline(__always) package func lockAlone() { unsafe fairLock.pointee.unfairLock.lock() }
+    @inlinable @inline(__always) package func unlockAlone() { unsafe fairLock.pointee.unfairLock.unlock() }
+
     /// Counts an update of `rank`, and returns t, the number of earlier updates. Nil if the window is closed. The
     /// caller holds the lock.
     @inlinable @inline(__always) package func beginUpdate(of rank: Int) -> UInt64? {
         // Relaxed: only the holder of the lock writes the version.
         let t = unsafe guarded.pointee.version.load(ordering: .relaxed)
-        if unsafe t >= guarded.pointee.lastVersion { return nil }
+        if unsafe _slowPath(t >= guarded.pointee.lastVersion) { return nil }
         unsafe guarded.pointee.version.store(t &+ 1, ordering: .relaxed)
         unsafe updateCounts[rank &* Self.countStride] &+= 1
         return t

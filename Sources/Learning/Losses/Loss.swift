@@ -2,8 +2,9 @@ public import Kernels
 
 /// The loss F(z, y) of one row as a function of its prediction z = <w, x> + b and its target y.
 ///
-/// Loops over many rows are generic over the loss and specialised for each.
-package protocol Loss: Sendable {
+/// Loops over many rows are generic over the loss and specialised for each. Other modules can inline a loss's
+/// functions only because the protocol is `@usableFromInline`.
+@usableFromInline package protocol Loss: Sendable {
     /// F(z, y), for evaluation.
     static func value(_ prediction: Double, _ target: Double) -> Double
     /// dF/dz in single precision, for the worker loops.
@@ -15,6 +16,7 @@ package protocol Loss: Sendable {
 }
 
 extension Loss {
+    @usableFromInline
     package static func sum(_ predictions: UnsafePointer<Float>, targets: UnsafePointer<Float>, count: Int) -> Double {
         var sum = 0.0
         for row in 0..<count { unsafe sum += value(Double(predictions[row]), Double(targets[row])) }
@@ -25,8 +27,10 @@ extension Loss {
 /// The loss of logistic regression: log(1 + exp(-y z)) with y = -1 or +1. Its second derivative is at most 1/4.
 @usableFromInline package enum LogisticLoss: Loss {
     @inlinable package static func value(_ z: Double, _ y: Double) -> Double { softplus(-y * z) }
-    @inlinable package static func derivative(_ z: Float, _ y: Float) -> Float { -y * sigmoid(-y * z) }
+    @inlinable @inline(__always)
+    package static func derivative(_ z: Float, _ y: Float) -> Float { -y * sigmoid(-y * z) }
     @inlinable package static func derivative(_ z: Double, _ y: Double) -> Double { -y * sigmoid(-y * z) }
+    @usableFromInline
     package static func sum(_ predictions: UnsafePointer<Float>, targets: UnsafePointer<Float>, count: Int) -> Double {
         unsafe sumOfLogisticLosses(predictions, labels: targets, count: count)
     }

@@ -82,7 +82,7 @@ internal import Platform
 
     /// Records `times` updates with staleness `tau`.
     @inlinable package func record(_ tau: UInt64, count times: UInt64 = 1) {
-        if tau < Self.exactValues { unsafe cells[Int(tau)] &+= times } else { recordLarge(tau, times) }
+        if _fastPath(tau < Self.exactValues) { unsafe cells[Int(tau)] &+= times } else { recordLarge(tau, times) }
     }
 
     /// Removes `times` updates with staleness 0.

@@ -1,23 +1,23 @@
 // Measures how much the staleness of an update says about that of the same worker's next one.
 
 /// Sums over the pairs of successive delays of one worker.
-package struct SuccessiveDelays: Sendable, BitwiseCopyable {
+@usableFromInline package struct SuccessiveDelays: Sendable, BitwiseCopyable {
     /// Larger delays count as this one. Otherwise a few interrupted updates would decide the correlation.
-    private let largest: UInt64
+    @usableFromInline let largest: UInt64
     /// The last delay; negative if the next one has no predecessor.
-    private var last = -1.0
-    private var pairs = 0.0
+    @usableFromInline var last = -1.0
+    @usableFromInline var pairs = 0.0
     /// Sums over the pairs (a, b): of a + b, of a^2 + b^2, and of a b.
-    private var sum = 0.0
-    private var squares = 0.0
-    private var products = 0.0
+    @usableFromInline var sum = 0.0
+    @usableFromInline var squares = 0.0
+    @usableFromInline var products = 0.0
 
     package init(workers: Int) { largest = 8 * UInt64(max(1, workers)) }
 
     /// For delays that do not depend on a number of workers.
     package init() { largest = 1 << 20 }
 
-    @inline(__always) package mutating func record(_ tau: UInt64) {
+    @inlinable @inline(__always) package mutating func record(_ tau: UInt64) {
         let next = Double(Int(truncatingIfNeeded: min(tau, largest)))
         if last >= 0 {
             pairs += 1

@@ -110,7 +110,8 @@ public import Platform
     func following(_ plan: RunPlan) -> RowSampler {
         plan.vary(schedule)
         dropsLast = plan.dropsLastRows
-        prefetchedData = plan.capabilities.sparseRows?.storedRows
+        // The processor itself prefetches rows that are visited in their stored order.
+        prefetchedData = schedule.order == .sequential ? nil : plan.capabilities.sparseRows?.storedRows
         unsafe prefetched = prefetchedData?.rows
         return self
     }
@@ -166,7 +167,7 @@ public import Platform
 
     /// The next row of the sequence. Does not change `chosen`.
     @inline(__always) func nextRow() -> Int {
-        if rowsLeft == 0 || restOfBlock.isEmpty { beginBlock() }
+        if _slowPath(rowsLeft == 0 || restOfBlock.isEmpty) { beginBlock() }
         rowsLeft &-= 1
         let position = restOfBlock.removeFirst()
         guard let assignedRows else { return position }
@@ -209,11 +210,14 @@ public import Platform
         restOfBlock = rows(ofBlock: block).dropFirst(beginning.row)
     }
 
-    /// Prefetches the start of the next block, and the row offset of the one after it.
+    /// Prefetches the start of the next block, and the offsets and labels of the one after it.
     private func prefetchNextBlock() {
         guard let stored = unsafe prefetched, assignedRows == nil, block &+ 2 < schedule.blockCount else { return }
         unsafe stored.prefetch(rows(ofBlock: block &+ 1))
-        unsafe prefetchForReading(stored.rowOffsets + Int(schedule.starts[block &+ 2]))
+        let later = rows(ofBlock: block &+ 2)
+        // A cache line holds eight offsets. The block's last row also needs the offset that follows it.
+        for row in stride(from: later.lowerBound, to: later.upperBound, by: 8) { unsafe stored.prefetchHeader(of: row) }
+        unsafe stored.prefetchHeader(of: later.upperBound)
     }
 
     private func prepareNextPass() {

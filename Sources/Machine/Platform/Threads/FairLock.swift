@@ -29,7 +29,7 @@ public import Synchronization
     private let slots: UnsafeMutablePointer<PaddedCounter>
     private let slotCount: Int
     /// The lock that is used instead of tickets.
-    @usableFromInline let unfairLock = FutexLock()
+    @usableFromInline package let unfairLock = FutexLock()
     @usableFromInline let usesTickets: Bool
     private let threads: Int
     private let spinning: Spinning

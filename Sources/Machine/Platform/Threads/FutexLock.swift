@@ -26,7 +26,7 @@ public import Synchronization
     @inlinable
     package func lock() {
         let taken = unsafe futex.word.pointee.compareExchange(expected: 0, desired: 1, ordering: .acquiring).exchanged
-        if !taken { lockContended() }
+        if _slowPath(!taken) { lockContended() }
     }
 
     /// Takes the lock if it is free, like `lock`.
@@ -40,7 +40,7 @@ public import Synchronization
     @inlinable
     package func unlock() {
         let before = unsafe futex.word.pointee.exchange(0, ordering: .releasing)
-        if before == 2 { wakeOne() }
+        if _slowPath(before == 2) { wakeOne() }
     }
 
     @usableFromInline

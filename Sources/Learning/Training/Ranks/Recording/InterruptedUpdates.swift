@@ -47,7 +47,7 @@ struct InterruptedUpdates {
     /// Call this after an update has been applied with staleness `tau`. If the model is in several windows, call it
     /// once per window, and set `isLastPart` only for the last window.
     @inline(__always) mutating func record(_ tau: UInt64, isLastPart: Bool = true) {
-        if tau >= usualTau &+ excess || isInterrupted { recordSuspect(tau, isLastPart) }
+        if _slowPath(tau >= usualTau &+ excess || isInterrupted) { recordSuspect(tau, isLastPart) }
     }
 
     @inline(never) private mutating func recordSuspect(_ tau: UInt64, _ isLastPart: Bool) {

@@ -141,7 +141,7 @@ final class UpdateRecorder: @unchecked Sendable {
         }
         if detectsInterruptions { interrupted.record(tau) }
         trace?.append(t: t, tau: tau)
-        if waitedTicks != 0 { recordWait(t: t, tau: tau) }
+        if _slowPath(waitedTicks != 0) { recordWait(t: t, tau: tau) }
     }
 
     /// Records update `t` of window `chunk`, for a model in several windows.
@@ -175,7 +175,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// Returns a time stamp for `endWait` if this wait is sampled, otherwise 0.
     @inline(__always) func beginWait(for window: () -> Window) -> UInt64 {
         updatesUntilWaitSample &-= 1
-        return updatesUntilWaitSample == 0 ? beginSampledWait(for: window()) : 0
+        return _slowPath(updatesUntilWaitSample == 0) ? beginSampledWait(for: window()) : 0
     }
 
     @inline(never) private func beginSampledWait(for window: Window) -> UInt64 {

@@ -362,7 +362,7 @@ public final class RankWorker: @unchecked Sendable {
     /// stores old models itself passes `readSeconds`, the time at which the model reached version `read`.
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64, part: Int = 0, readSeconds: Double? = nil) {
         recorder.recordUpdate(read: read, t: t)
-        if recorder.recordsTimes { recordTimes(read: read, t: t, part: part, readSeconds: readSeconds) }
+        if _slowPath(recorder.recordsTimes) { recordTimes(read: read, t: t, part: part, readSeconds: readSeconds) }
     }
 
     @inline(never) private func recordTimes(read: UInt64, t: UInt64, part: Int, readSeconds: Double?) {

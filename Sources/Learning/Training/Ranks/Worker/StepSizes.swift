@@ -38,7 +38,8 @@
 
     /// gamma of update t, if this rank will probably apply the following updates, too.
     @inline(__always) mutating func size(ofNext t: UInt64) -> Float {
-        if let known = knownSize(of: t) { return known }
+        let known = knownSize(of: t)
+        if _fastPath(known != nil) { return known! }
         lookUp(from: t, count: Self.longestBlock)
         return block[0]
     }

@@ -9,6 +9,9 @@ internal import Platform
 
 /// The link for the shortest updates, which take about 30 ns. It is compiled for each loss and lock, and asks its
 /// worker for several steps at a time. Each update still takes the lock.
+///
+/// The rare calls in its loop are marked with `_slowPath` or `_fastPath`. Otherwise the compiler keeps the prediction
+/// on the stack because of them, and each step waits for those stores and loads.
 @safe struct RowLink<RowLoss: Loss, Lock: RowLock>: ServerConnection {
     /// The steps between two checks for a stop request.
     private static var stepsPerGrant: Int { 64 }
@@ -45,7 +48,7 @@ internal import Platform
     }
 
     @inline(__always) mutating func nextStep() throws -> Bool {
-        if worker.take(from: &grantedSteps, at: readVersion) { return true }
+        if _fastPath(worker.take(from: &grantedSteps, at: readVersion)) { return true }
         try window.report(pushes: unreported.pushes, byteCount: 4 * unreported.floats, version: readVersion)
         unreported = (0, 0)
         // After a gradient that was not finite, the other workers must stop, too.
@@ -64,7 +67,7 @@ internal import Platform
         update.nextRow = row
         if prefetchesWeights { unsafe step.prefetchWeights(of: sampler.upcomingRow ?? row) }
         update.derivative = unsafe RowLoss.derivative(prediction, step.target(update.row))
-        if update.derivative.isFinite { return }
+        if _fastPath(update.derivative.isFinite) { return }
         update.derivative = 0
         worker.note(finite: false)
         isFinite = false

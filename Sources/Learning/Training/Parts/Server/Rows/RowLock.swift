@@ -54,8 +54,8 @@ struct SoleRowLock: RowLock {
     let server: RowServer
 
     @inline(__always) func apply(_ update: RowUpdate, waitStamp: UInt64) -> (t: UInt64, prediction: Float)? {
-        server.window.lock()
-        defer { server.window.unlock() }
+        server.window.lockAlone()
+        defer { server.window.unlockAlone() }
         guard let t = server.window.beginUpdate(of: 0) else { return nil }
         let gamma = server.worker.stepSize(ofNextUpdate: t)
         let size = server.stepSize(gamma, tau: t &- update.readVersion, divisor: server.divisor)
