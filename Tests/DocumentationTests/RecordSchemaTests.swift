@@ -22,7 +22,7 @@ import Training
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
-            let cutsLayers, choosesWithinChunks, sendsLists, sentNothing, fp16Overflowed: Bool?
+            let cutsLayers, choosesWithinChunks, sendsLists, sendsRowFactors, sentNothing, fp16Overflowed: Bool?
             let fp16UnderflowShare, listBytesPerIteration: Double?
             let unreadOptions, collectiveOfSums: String?
             /// Only older records have it.

@@ -30,6 +30,7 @@ package import Messaging
     private let collective: SumCollective
     /// Whether lists are added by concatenating them. Otherwise they are sorted, and entries of equal index are merged.
     private let concatenates: Bool
+    private let passesWholeLists: Bool
     /// The index after the last element of each chunk.
     private let chunkEnds: [Int]
     private var groupingScratch: [Int]
@@ -62,9 +63,23 @@ package import Messaging
         unsafe ringLists = chunks.map { unsafe .passUnretained($0) }
         chunkEnds = (1...chunkCount).map { elements * $0 / chunkCount }
         groupingScratch = chunkEnds
-        // For single floats, merging takes longer than applying the repeated indices one by one. Recursive doubling
-        // must still merge, because two ranks must get the same list although they add in opposite orders.
-        concatenates = if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
+        concatenates = Self.concatenates(by: collective, width: width, isBetweenThreads: isBetweenThreads)
+        passesWholeLists = Self.passesWholeLists(by: collective, width: width, isBetweenThreads: isBetweenThreads)
+    }
+
+    /// For single floats, merging takes longer than applying the repeated indices one by one. Recursive doubling must
+    /// still merge, because two ranks must get the same list although they add in opposite orders.
+    private static func concatenates(by collective: SumCollective, width: Int, isBetweenThreads: Bool) -> Bool {
+        if case .flat(.recursiveDoubling) = collective { false } else { isBetweenThreads && width == 1 }
+    }
+
+    /// Whether the sum consists of the ranks' lists, one after the other. With the width 1, they are also unchanged.
+    package static func passesWholeLists(by collective: SumCollective, width: Int, isBetweenThreads: Bool) -> Bool {
+        switch collective {
+        case .flat(.direct): true
+        case .flat(.ring): concatenates(by: collective, width: width, isBetweenThreads: isBetweenThreads)
+        default: false
+        }
     }
 
     /// Gives the lists room for `workers` terms of this many `entries` each: see `SparseVector.allocate`.
@@ -91,15 +106,6 @@ package import Messaging
             try unsafe readAllLists(own, over: communicator, body)
         } else {
             try unsafe circulate(own, over: communicator, body)
-        }
-    }
-
-    /// Whether the sum consists of the ranks' lists, one after the other.
-    private var passesWholeLists: Bool {
-        switch collective {
-        case .flat(.direct): true
-        case .flat(.ring): concatenates
-        default: false
         }
     }
 

@@ -6,6 +6,10 @@ internal import Messaging
 internal import Platform
 
 extension RunPlan {
+    /// In larger minibatches, the terms of a parameter are summed before they reach x. Each alone could be so small
+    /// that it is rounded away.
+    static let mostUnmergedRows = 1_024
+
     /// The problem, if ranks can take sparse steps, and if listing the nonzeros of this many `minibatches` takes less
     /// time than passing over all parameters. The machine plays no part in this choice.
     func listedRows(listing minibatches: Int = 1) -> (any ListsGradients)? {
@@ -13,6 +17,15 @@ extension RunPlan {
             listingCost(of: rows) * Double(minibatches) <= Double(problem.parameterCount)
         else { return nil }
         return rows
+    }
+
+    /// The problem's lists as (row, factor); nil unless the model is linear, and nothing needs the single nonzeros of a
+    /// gradient. Clipping, optimizers and the merged lists of large minibatches do.
+    var rowFactors: RowFactors? {
+        let rule = options.stepRule
+        guard rule.clipNorm == nil, rule.optimizer == .sgd, options.batchSize <= Self.mostUnmergedRows
+        else { return nil }
+        return capabilities.linear.map(RowFactors.init)
     }
 
     /// The time for the list of one minibatch, as the number of parameters that a dense step handles in that time.

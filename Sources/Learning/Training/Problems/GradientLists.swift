@@ -18,6 +18,24 @@ protocol ListsGradients: Sendable {
         of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
         _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool
+
+    /// x += factor * the gradient in `list`. By default, each entry belongs to the parameters at its index.
+    ///
+    /// - `isCached`: whether this thread has just computed the list, and so has read its rows and weights.
+    /// - `journal`: if given, it records the changes: see `SparseVector.record`.
+    func add(
+        _ list: SparseEntries, isCached: Bool, to x: UnsafeMutablePointer<Float>, scaledBy factor: Float,
+        journal: SparseVector?)
+}
+
+extension ListsGradients {
+    func add(
+        _ list: SparseEntries, isCached: Bool, to x: UnsafeMutablePointer<Float>, scaledBy factor: Float,
+        journal: SparseVector?
+    ) {
+        guard let journal else { return unsafe list.add(to: x, scaledBy: factor) }
+        unsafe journal.record(adding: list, to: x, scaledBy: factor)
+    }
 }
 
 /// The rows of a minibatch, and their weights in its gradient.
@@ -64,13 +82,14 @@ extension LinearProblem: ListsGradients {
         of minibatch: WeightedRows, at x: UnsafePointer<Float>, times scale: Float, into list: SparseVector,
         _ scratch: UnsafeMutablePointer<Float>
     ) -> Bool {
-        let step = unsafe step(on: parameterPointer(x))
-        let intercept = objective.intercept ? train.featureCount : nil
-        let exceedsCache = CoreCache.isExceeded(byParameters: parameterCount)
-        return unsafe LinearScores(
-            step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, exceedsCache: exceedsCache
-        )
-        .listGradient(of: minibatch, into: list, scratch)
+        unsafe scores(at: x, times: scale).listNonzeros(of: minibatch, into: list, scratch)
+    }
+
+    @inline(__always) func scores(at x: UnsafePointer<Float>, times scale: Float) -> LinearScores<LinearStep> {
+        unsafe LinearScores(
+            step: step(on: parameterPointer(x)), rows: train.rows, x: x, scale: scale,
+            intercept: objective.intercept ? train.featureCount : nil,
+            exceedsCache: CoreCache.isExceeded(byParameters: parameterCount))
     }
 }
 
@@ -87,7 +106,7 @@ extension SoftmaxProblem: ListsGradients {
         return unsafe LinearScores(
             step: step, rows: train.rows, x: x, scale: scale, intercept: intercept, exceedsCache: exceedsCache
         )
-        .listGradient(of: minibatch, into: list, scratch)
+        .listNonzeros(of: minibatch, into: list, scratch)
     }
 }
 
@@ -100,7 +119,7 @@ extension SparseDataset {
 }
 
 /// A model whose scores are linear in sparse rows. Its parameters are `scale` times `x`.
-@unsafe private struct LinearScores<Step: RowStep> {
+@unsafe struct LinearScores<Step: RowStep> {
     /// A step on `x`.
     let step: Step
     let rows: CSRRows
@@ -110,8 +129,20 @@ extension SparseDataset {
     let intercept: Int?
     let exceedsCache: Bool
 
-    @inline(__always) func listGradient(
+    @inline(__always) func listNonzeros(
         of minibatch: WeightedRows, into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        unsafe listGradient(of: minibatch, into: list, scratch) { row, factors in
+            let start = unsafe rows.rowOffsets[row]
+            unsafe list.appendProducts(
+                rows.indices + start, rows.values + start, count: rows.rowOffsets[row &+ 1] &- start, times: factors)
+        }
+    }
+
+    /// Calls `appendRow` with each row and its weighted derivatives, and then appends the intercept's entry.
+    @inline(__always) func listGradient(
+        of minibatch: WeightedRows, into list: SparseVector, _ scratch: UnsafeMutablePointer<Float>,
+        appendRow: (_ row: Int, _ factors: UnsafePointer<Float>) -> Void
     ) -> Bool {
         let chosen = unsafe minibatch.chosen
         let width = unsafe step.outputCount
@@ -132,9 +163,7 @@ extension SparseDataset {
                 unsafe outputs[k] *= share
                 unsafe interceptGradient[k] += outputs[k]
             }
-            let start = unsafe rows.rowOffsets[row]
-            unsafe list.appendProducts(
-                rows.indices + start, rows.values + start, count: rows.rowOffsets[row &+ 1] &- start, times: outputs)
+            unsafe appendRow(row, outputs)
         }
         if let intercept = unsafe intercept { unsafe list.append(interceptGradient, count: width, at: intercept) }
         return isFinite

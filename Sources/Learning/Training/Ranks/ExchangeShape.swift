@@ -53,6 +53,8 @@ public struct ExchangeShape: Sendable {
     var computeShares = [1.0]
     /// Whether messages are lists of nonzeros, and are counted as such.
     var sendsLists = false
+    /// Whether these lists have a factor for each row instead: see `RowFactors`.
+    var sendsRowFactors = false
     /// Whether all workers have the same x in memory.
     var sharesModel = false
     /// Whether the exchange averages models by `RankWorker.modelWeights`.

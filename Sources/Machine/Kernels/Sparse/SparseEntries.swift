@@ -2,14 +2,14 @@
 
 /// A view of entries, which are stored one after the other. An entry is a 32-bit index and `width` floats, for the
 /// elements from that index on. Entries may come in any order, and those with equal indices add up.
-@unsafe package struct SparseEntries {
+@usableFromInline @unsafe package struct SparseEntries {
     /// How many entries ahead the dense vector is prefetched, if an entry has one float, and if it has more.
     static var ahead: Int { 32 }
     private static var wideAhead: Int { 4 }
 
-    let words: UnsafePointer<UInt32>  // `width` + 1 words for each entry
-    package let count: Int
-    package let width: Int
+    @usableFromInline let words: UnsafePointer<UInt32>  // `width` + 1 words for each entry
+    @usableFromInline package let count: Int
+    @usableFromInline package let width: Int
 
     init(_ words: UnsafePointer<UInt32>, count: Int, width: Int) {
         unsafe self.words = words
@@ -28,7 +28,11 @@
         unsafe UnsafeRawBufferPointer(start: words, count: 4 &* count &* (width &+ 1))
     }
 
-    @inline(__always) package func index(_ entry: Int) -> UInt32 { unsafe words[entry &* (width &+ 1)] }
+    @inlinable @inline(__always) package func index(_ entry: Int) -> UInt32 { unsafe words[entry &* (width &+ 1)] }
+
+    @inlinable @inline(__always) package func firstValue(_ entry: Int) -> Float {
+        unsafe Float(bitPattern: words[entry &* (width &+ 1) &+ 1])
+    }
 
     @inline(__always) func values(_ entry: Int) -> UnsafePointer<Float> {
         unsafe UnsafeRawPointer(words + (entry &* (width &+ 1) &+ 1)).assumingMemoryBound(to: Float.self)

@@ -76,6 +76,12 @@ internal import Glibc
         }
     }
 
+    /// Appends one entry. This list must have the width 1.
+    package func append(_ value: Float, at index: Int) {
+        let pair = Pair(index: UInt32(truncatingIfNeeded: index), value: value)
+        unsafe UnsafeMutableRawPointer(extend(by: 1)).storeBytes(of: pair, as: Pair.self)
+    }
+
     /// Appends the outer product of a sparse row and `width` factors. The entry of feature j has the index j * `width`.
     package func appendProducts(
         _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int,
@@ -142,6 +148,20 @@ internal import Glibc
             let old = unsafe x[Int(pair.index)]
             unsafe journal[i] = Pair(index: pair.index, value: old)
             unsafe x[Int(pair.index)] = old.addingProduct(factor, pair.value)
+        }
+    }
+
+    /// Like `appendProducts` followed by `record`, without the list in between. This journal must have the width 1.
+    package func record(
+        addingRow indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, count: Int, times rowFactor: Float,
+        to x: UnsafeMutablePointer<Float>, scaledBy factor: Float
+    ) {
+        let journal = unsafe UnsafeMutableRawPointer(extend(by: count)).assumingMemoryBound(to: Pair.self)
+        for i in 0..<count {
+            let index = unsafe indices[i]
+            let old = unsafe x[Int(index)]
+            unsafe journal[i] = Pair(index: index, value: old)
+            unsafe x[Int(index)] = old.addingProduct(factor, rowFactor * values[i])
         }
     }
 

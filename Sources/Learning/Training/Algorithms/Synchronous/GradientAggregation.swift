@@ -34,8 +34,8 @@ package struct GradientAggregation: StatefulAlgorithm, PlainWhenAlone {
         let stages = IterationStages(plan, worker, communicator)
         let share = reducer.share
         while let step = try worker.nextStep() {
-            try state.mean.computeAndReduce(worker, step, stages, over: communicator)
-            try stages.update { worker.descend(step.size, share: share) }
+            // x -= gamma * share * (the sum of all workers' gradients)
+            try state.mean.computeAndDescend(worker, step, share: share, stages, over: communicator)
         }
     }
 }

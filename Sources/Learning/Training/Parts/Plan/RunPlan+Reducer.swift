@@ -141,8 +141,26 @@ extension RunPlan {
         // An owner handles its own list and about as many entries of others. Otherwise a worker handles all lists.
         let listsPerWorker = hasOwners ? 2 : workers.multiplied(by: steps ?? 1)
         guard let rows = listedRows(listing: listsPerWorker) else { return dense }
-        let lists = ListSum(
-            rows, by: plain, pricedAs: isModelled ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps, for: self)
-        return hasOwners ? try OwnedSum(rows, like: lists) : lists
+        func listSum(of rows: any ListsGradients) -> ListSum {
+            ListSum(
+                rows, by: plain, pricedAs: isModelled ? dense : nil, omitsZeros: omitsZeros, changedSteps: steps,
+                for: self)
+        }
+        if hasOwners { return try OwnedSum(rows, like: listSum(of: rows)) }
+        guard hasLockedWindows else { return listSum(of: rows) }
+        // The lists of local steps never leave their worker. Its changes travel as nonzeros.
+        if steps != nil { return listSum(of: rowFactors ?? rows) }
+        let width = rows.listShape.width
+        // A single worker does not merge its list, whereas a collective would merge wide entries.
+        guard options.stepRule.optimizer == .sgd, workers > 1 || width == 1,
+            SparseSum.passesWholeLists(by: plain.collective, width: width, isBetweenThreads: true)
+        else { return listSum(of: rows) }
+        return InPlaceListSum(like: listSum(of: rows), sending: workersShareNode ? rowFactors : nil)
+    }
+
+    /// Whether all workers are known to run on one memory node, so that each can read the others' rows cheaply.
+    private var workersShareNode: Bool {
+        guard let nodes = options.attached.places?.map(\.node) else { return false }
+        return nodes[0] != nil && Set(nodes).count == 1
     }
 }

@@ -52,6 +52,12 @@ struct ListSum: Reducer {
     }
 
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
+        let (steps, sum) = try makeSum(for: worker)
+        return Member(steps: steps, sum: sum, plain: plain, mayRoundDifferently: isBetweenThreads)
+    }
+
+    /// The worker's sparse steps, and its part in summing their lists.
+    func makeSum(for worker: RankWorker) throws(InputError) -> (steps: SparseDescent, sum: SparseSum) {
         guard let steps = worker.sparse else { preconditionFailure("lists need an algorithm that steps sparsely") }
         let width = steps.own.width
         if changedSteps != nil { steps.changes = SparseVector(width: width) }
@@ -64,7 +70,7 @@ struct ListSum: Reducer {
             changes?.allocate(entries: minibatches * entries)
             sum.allocate(entries: minibatches * entries, workers: terms)
         }
-        return Member(steps: steps, sum: sum, plain: plain, mayRoundDifferently: isBetweenThreads)
+        return (steps, sum)
     }
 
     /// One rank's side of the sum.

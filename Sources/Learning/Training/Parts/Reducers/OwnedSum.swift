@@ -58,7 +58,7 @@ struct OwnedSum: Reducer {
     }
 
     /// A class, because each copy of a struct would retain the board, and all ranks would contend for its count.
-    private final class Member: Reduction {
+    private final class Member: SteppingReduction {
         private let steps: SparseDescent
         private let board: OwnerBoard
         private let owned: SparseVector
@@ -77,20 +77,6 @@ struct OwnedSum: Reducer {
             try stages.computeGradient(of: worker)
             try stages.communicate("sum gradients") { try board.scatter(steps.own, into: owned, over: communicator) }
             steps.gradient = owned
-        }
-
-        func reduce(
-            _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
-        ) {
-            preconditionFailure("only `computeAndReduce` orders the reads and writes of the shared model")
-        }
-
-        func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) {
-            preconditionFailure("servers that keep the model take dense steps")
-        }
-
-        func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) {
-            preconditionFailure("there is only one model")
         }
     }
 }

@@ -64,6 +64,13 @@ protocol Reduction {
         _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator)
         throws
 
+    /// Computes the worker's gradient, and moves x by one step along `share` times the combined gradient of all
+    /// workers. By default it first stores the combined gradient.
+    func computeAndDescend(
+        _ worker: RankWorker, _ step: RankWorker.Step, share: Float, _ stages: IterationStages,
+        over communicator: Communicator
+    ) throws
+
     /// Moves x by one step along the result for the workers' gradients. By default it first stores that result.
     func descendAlongResult(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
 
@@ -88,6 +95,33 @@ extension Reduction {
     ) throws {
         try stages.computeGradient(of: worker)
         try stages.communicate("sum gradients") { try reduceGradient(worker, step, over: communicator) }
+    }
+
+    func computeAndDescend(
+        _ worker: RankWorker, _ step: RankWorker.Step, share: Float, _ stages: IterationStages,
+        over communicator: Communicator
+    ) throws {
+        try computeAndReduce(worker, step, stages, over: communicator)
+        try stages.update { worker.descend(step.size, share: share) }
+    }
+}
+
+/// A reduction that never holds the whole result. So it can only make the complete steps of `computeAndDescend`.
+protocol SteppingReduction: Reduction {}
+
+extension SteppingReduction {
+    func reduce(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
+    ) {
+        preconditionFailure("this reduction only makes whole steps")
+    }
+
+    func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) {
+        preconditionFailure("this reduction only makes whole steps")
+    }
+
+    func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) {
+        preconditionFailure("this reduction only makes whole steps")
     }
 }
 

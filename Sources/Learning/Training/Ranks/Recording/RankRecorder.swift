@@ -59,7 +59,10 @@ final class RankRecorder {
         if hasEndedNormally, let passes = ModelPasses(plan, workers).figure {
             result.figures.append(passes)
         }
-        if plan.exchange.sendsLists {
+        if plan.exchange.sendsRowFactors {
+            let text: FigureText = "messages are lists of (row, factor); the workers read the rows in shared memory"
+            result.figures.append(AlgorithmFigure("sendsRowFactors", true, in: .exchange, text: text))
+        } else if plan.exchange.sendsLists {
             let text: FigureText =
                 plan.exchange.sharesModel
                 ? "the workers share one model, and send lists of nonzeros to the owners of its cache lines"

@@ -21,9 +21,6 @@ protocol StepsSparsely {
 final class SparseDescent {
     /// `scale` is multiplied into x before it falls below this, so that x stays far from overflowing.
     private static let leastScale = 0x1p-20
-    /// In larger minibatches, the terms of a parameter are summed before they reach x. Each alone could be so small
-    /// that it is rounded away.
-    private static let mostUnmergedRows = 1_024
 
     /// The list that `computeGradient` writes.
     let own: SparseVector
@@ -72,7 +69,7 @@ final class SparseDescent {
         gradient = own
         scratch = try PageBuffer(count: shape.scratchCount)
         // Clipping needs the gradient's norm, for which each parameter must have a single entry.
-        if clipNorm != nil || batchSize > Self.mostUnmergedRows { mergeEntries() }
+        if clipNorm != nil || batchSize > RunPlan.mostUnmergedRows { mergeEntries() }
     }
 
     /// Continues with a model that is `scale` times x.
@@ -94,12 +91,17 @@ final class SparseDescent {
     /// Computes the gradient of the next rows of `sampler`. If it is not finite, empties it and returns false.
     func computeGradient(of sampler: RowSampler, at x: Vector) -> Bool {
         sampler.advance()
+        return computeGradient(ofChosenRows: sampler, weight: Float(sampler.weight), at: x)
+    }
+
+    /// The same for the rows that `sampler` has chosen already.
+    func computeGradient(ofChosenRows sampler: RowSampler, weight: Float, at x: Vector) -> Bool {
         gradient = own
         // The rows after the minibatch are passed along for prefetching.
         return unsafe withUnsafeTemporaryAllocation(of: Int.self, capacity: WeightedRows.lookahead) { room in
             let upcoming = unsafe UnsafeBufferPointer(rebasing: room[..<sampler.peek(into: room)])
             return unsafe sampler.chosen.withUnsafeBufferPointer {
-                let rows = unsafe WeightedRows(chosen: $0, weight: Float(sampler.weight), upcoming: upcoming)
+                let rows = unsafe WeightedRows(chosen: $0, weight: weight, upcoming: upcoming)
                 return unsafe listGradient(of: rows, at: x, into: own)
             }
         }
@@ -131,13 +133,21 @@ final class SparseDescent {
     }
 
     private func descend(_ x: Vector, along gradient: SparseVector, _ stepSize: Float, share multiplier: Float) {
+        unsafe add(gradient.entries, to: x, scaledBy: shrink(x, stepSize, share: multiplier))
+    }
+
+    /// The first half of a plain step: shrinks the model. Returns the factor with which to `add` the gradient.
+    func shrink(_ x: Vector, _ stepSize: Float, share multiplier: Float) -> Float {
         scale *= 1 - Double(stepSize) * shrinkage
         if abs(scale) < Self.leastScale { rescale(x) }
-        let floats = unsafe x.floats.baseAddress!
-        let factor = Float(-Double(stepSize) * Double(multiplier) / scale)
-        unsafe touched?.append(splitting: gradient.entries)
-        guard let changes else { return unsafe gradient.entries.add(to: floats, scaledBy: factor) }
-        unsafe changes.record(adding: gradient.entries, to: floats, scaledBy: factor)
+        return Float(-Double(stepSize) * Double(multiplier) / scale)
+    }
+
+    /// The second half of a plain step. The gradient may come in several lists.
+    func add(_ list: SparseEntries, to x: Vector, scaledBy factor: Float) {
+        unsafe touched?.append(splitting: list)
+        let isOwn = unsafe list.bytes.baseAddress == own.entries.bytes.baseAddress
+        unsafe problem.add(list, isCached: isOwn, to: x.floats.baseAddress!, scaledBy: factor, journal: changes)
     }
 
     /// Multiplies `scale` into x, and resets it to 1.

@@ -58,7 +58,8 @@ package struct LocalSGD: StatefulAlgorithm, StepsSparsely, PlainWhenAlone {
         }
         average = PeriodicAverage(period: period, reducer: reducer)
         // The steps can be sparse even if a period changes so much that whole models are averaged.
-        listedRows = sampled == nil && !isAdaptive && reducer.isExact ? run.listedRows() : nil
+        let mayStepSparsely = sampled == nil && !isAdaptive && reducer.isExact
+        listedRows = mayStepSparsely ? reducer.listedRows ?? run.listedRows() : nil
     }
 
     package func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
