@@ -129,6 +129,21 @@ import Testing
         #expect(try run(algorithm, clock: clock) { $0.stepRule.clipNorm = 1 }?.passes.passes == 0)
     }
 
+    @Test func `the memory of sparse federated rounds does not grow by a model for each client`() throws {
+        var options = TrainingOptions(try Algorithm(parsing: "fedavg"))
+        options.batchSize = 1
+        options.clock = clockOptions("virtual")
+        let problem = LinearProblem(objective: LinearObjective(), train: try skewedRows(200, features: Self.features))
+        let bytes = try [2, 100].map { clients in
+            let plan = RunPlan(problem: problem, workers: clients, options: options)
+            return try MemoryCount.layOut(at: "test", "the rounds") { () throws(InputError) in
+                var settings = try NamedSettings(parsing: "fedavg", at: "test")
+                return try FedAvg(&settings, for: plan)
+            }.bytes
+        }
+        #expect(bytes[0] > 4 * Self.features && bytes[1] - bytes[0] < 4 * Self.features)
+    }
+
     @Test func `the note gives the ratio of the counted passes, and what causes them`() throws {
         let gossip = try #require(try run("dsgd:period=2", clock: "virtual"))
         // Each of the 4 workers makes 2 steps, and mixes once.

@@ -228,6 +228,20 @@ struct WithDenseSteps: MinibatchProblem {
         }
     }
 
+    /// On the virtual clock, all clients train in one copy of the model. Threads have one copy for each core.
+    @Test(arguments: [0, 2.0])
+    func `many clients share a few copies of the model, which changes no bit`(l2: Double) throws {
+        let problem = LinearProblem(objective: LinearObjective(l2: l2), train: try skewedRows(400, features: 1 << 16))
+        let algorithm = "fedavg:period=8,participants=0.8"
+        var simulated = try options(algorithm, clock: "virtual")
+        simulated.epochs = 12
+        try compare(problem, workers: 50, simulated)
+        var native = simulated
+        native.clock = clockOptions("native")
+        let models = try [simulated, native].map { try trainingRun(problem, workers: 50, $0).run().parameters }
+        #expect(models[0] == models[1])
+    }
+
     @Test func `delayed lists with a small penalty give nearly the dense model`() throws {
         let rows = try skewedRows(48, features: 1 << 18)
         let options = try options("delayed-sgd:law=uniform:0-3", clock: "native")

@@ -16,21 +16,33 @@ package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
         settings: Rounds.settings(takesProx: true)
     ).with(rule: "drawn clients: y_n = local steps from x; x += eta (mean of y_n - x, by rows)")
 
-    private let rounds: Rounds
-    /// The faster rounds for a large sparse model; nil if the run cannot use them.
-    private let sparseRounds: ListRounds?
-    var listedRows: (any ListsGradients)? { sparseRounds?.rows }
-    package var federation: Federation { rounds.federation }
+    /// Rounds of vectors, or the faster rounds of lists for a large sparse model.
+    private enum Form {
+        case vectors(Rounds)
+        case lists(ListRounds)
+    }
+
+    private let form: Form
+    package let federation: Federation
+    package let exchange: ExchangeShape
+    var listedRows: (any ListsGradients)? { if case .lists(let rounds) = form { rounds.rows } else { nil } }
 
     package init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        rounds = try Rounds(&settings, for: run, takesProx: true)
-        sparseRounds = try ListRounds(rounds, for: run)
+        if let rounds = try ListRounds(&settings, for: run) {
+            form = .lists(rounds)
+            federation = rounds.federation
+            exchange = rounds.exchange
+        } else {
+            let rounds = try Rounds(&settings, for: run, takesProx: true)
+            form = .vectors(rounds)
+            federation = rounds.federation
+            exchange = rounds.exchange
+        }
     }
 
     package func ranks(workers: Int) -> Int { workers + 1 }
     package var serverEnds: Bool { true }
-    package var exchange: ExchangeShape { rounds.exchange }
-    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { rounds.figures }
+    package func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { federation.outer.figures() }
 
     package struct State {
         /// For error feedback: the compression error that the client adds to its next upload.
@@ -38,18 +50,19 @@ package struct FedAvg: FederatedAlgorithm, StatefulAlgorithm, StepsSparsely {
     }
 
     package func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(residual: try rounds.join(worker))
+        State(residual: try federation.uplink.join(worker))
     }
 
     package func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        if let sparseRounds {
-            return try worker.isServer
-                ? sparseRounds.serve(worker, over: communicator) : sparseRounds.answer(worker, over: communicator)
-        }
-        if worker.isServer { return try rounds.serve(worker, over: communicator) }
-        try rounds.answer(worker, over: communicator) { turn in
-            try rounds.train(worker, turn)
-            try rounds.encode(turn, residual: state.residual, over: communicator)
+        switch form {
+        case .lists(let rounds) where worker.isServer: try rounds.serve(worker, over: communicator)
+        case .lists(let rounds): try rounds.answer(worker, over: communicator)
+        case .vectors(let rounds) where worker.isServer: try rounds.serve(worker, over: communicator)
+        case .vectors(let rounds):
+            try rounds.answer(worker, over: communicator) { turn in
+                try rounds.train(worker, turn)
+                try rounds.encode(turn, residual: state.residual, over: communicator)
+            }
         }
     }
 }

@@ -66,6 +66,15 @@ public final class Federation: FederatedRounds, @unchecked Sendable {
         return shape
     }
 
+    /// The same for synchronous rounds, in which this many `vectors` can be in flight.
+    func exchange(ofRoundsWith vectors: Int) -> ExchangeShape {
+        var shape = exchange
+        // Any client may be drawn, and messages go both ways.
+        shape.pairs = 2 * plan.workers
+        shape.mostUnderWay = vectors
+        return shape
+    }
+
     /// Adds a client's model change `delta` to the server's next step. `rows` is the number of rows that the client
     /// has. The change is multiplied by `factor`, and has `weight` in the mean.
     func add(_ delta: Span<Float>, of client: Int, rows: Int, weight: Float, factor: Float = 1) {

@@ -1,4 +1,4 @@
-// Runs federated rounds on a large sparse model, whose messages are lists of changes. The threads of the server and of
+// Runs federated rounds on a large sparse model, whose uploads are lists of changes. The threads of the server and of
 // the clients run this code.
 
 internal import Collectives
@@ -6,9 +6,9 @@ internal import Kernels
 internal import Messaging
 internal import Platform
 
-/// Federated rounds like `Rounds`, but without passes over the model. A client trains in a seat: a borrowed copy of x
-/// and some lists. It uploads the list of its changes, and undoes them in that copy. The server sends the list of its
-/// last step instead of x, and each seat applies that step to its copy.
+/// Federated rounds like `Rounds`, but without passes over the model. A client trains in a borrowed `ModelCopy`, and
+/// uploads the list of its changes. There is one copy for each client that can really run at a time. So the work and
+/// the memory for a client do not grow with the number of clients.
 ///
 /// An L2 penalty shrinks all parameters in every step. To avoid that pass, the model is kept as a number, its scale,
 /// times x: see `SparseDescent`.
@@ -16,140 +16,134 @@ internal import Platform
 /// A modelled clock charges what `Rounds` would send: the whole model down, and the nonzeros up, or all floats
 /// with a penalty.
 final class ListRounds: @unchecked Sendable {
-    // Sendable: as `Rounds`. The server changes its x and scale only when all clients have answered, and reads a
-    // seat only after its answer.
+    // Sendable: the server changes `model` only when all clients have answered, and they read it only after its next
+    // message. It reads a seat only after the answer of the seat's client.
 
-    private struct Seat {
-        let descent: SparseDescent
-        /// The changes that `descent` has made in this round.
-        let journal: SparseVector
-        let sorter: SparseSorter
-        /// `journal` with one entry per index.
-        let upload: SparseVector
+    /// The server's message to a client that it has drawn. The client reads the model itself in shared memory.
+    private struct Invitation {
+        let seat: Int
+        let stepSize: Float
     }
 
     /// The problem.
     let rows: any ListsGradients
-    private let rounds: Rounds
-    private let seats: [Seat]
+    let federation: Federation
+    private let draw: ClientDraw
+    private let model: PublishedModel
+    private let copies: [ModelCopy]
+    /// The results of the clients of a round, in the order of their ranks.
+    private let seats: [ModelCopy.Result]
     private let width: Int
-    /// A round starts from the model `startScale` times `serverX`. `serverX` is nil until the server's loop begins.
-    private var serverX: Vector?
-    private var startScale = 1.0
-    /// Whether the seats must copy the server's x, instead of applying its last step.
-    private var seatsMustCopy = true
-    /// The server multiplies the scale into x before it falls below this. The clients then seldom have to.
-    private static let leastScale = 0x1p-10
 
-    /// Nil if the run cannot use lists, or if they would be slower.
-    init?(_ rounds: Rounds, for run: RunPlan) throws(InputError) {
-        let federation = rounds.federation
+    /// Nil if the run cannot use lists, or if they would be slower. No setting has been taken then.
+    init?(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        guard let rows = Self.rows(of: run) else { return nil }
+        var remaining = settings
+        draw = try ClientDraw(&remaining, for: run)
+        // No client needs dense buffers, so one set of them is enough.
+        federation = try Federation(&remaining, for: run, clientsPerRound: draw.count, seats: 1)
+        guard federation.hasPlainSteps, run.listedRows(listing: Self.listsPerPass(of: federation)) != nil else {
+            return nil
+        }
+        settings = remaining
+        let width = rows.listShape.width
+        self.rows = rows
+        self.width = width
+        model = PublishedModel(width: width)
+        seats = (0..<draw.count).map { _ in ModelCopy.Result(width: width) }
+        let runningClients = run.ranksTakeTurns ? 1 : min(draw.count, Affinity.processCPUCount)
+        let lists: any ListsGradients = run.rowFactors ?? rows
+        copies = try (0..<runningClients).map { _ throws(InputError) in try ModelCopy(lists, for: run) }
+    }
+
+    /// The problem, if the options allow lists.
+    private static func rows(of run: RunPlan) -> (any ListsGradients)? {
         let options = run.options
-        // Lists must be faster than the pass over the model that each dense local step makes. Each seat applies the
-        // lists of all clients, so one local step costs `clientsPerRound` lists. And the lists of a whole round may
-        // cost at most 64 passes, which keeps them within a few times the size of the model.
-        let mostPassesPerRound = 64
-        let minibatches = max(federation.clientsPerRound, Int(federation.minibatchesPerRound) / mostPassesPerRound)
         let penalty = run.capabilities.listedRows?.listShape.penalty ?? 0
         let hasPenalty = penalty > 0 && !options.exchange.sendsZeros
         guard run.hasLargeModel, run.omitsZeros || hasPenalty, run.reducerSettings.isEmpty, !run.timesNonzeros,
-            options.clock.processes == nil, options.stepRule.weightDecay == 0, federation.hasPlainSteps,
-            let rows = run.listedRows(listing: minibatches)
+            options.clock.processes == nil, options.stepRule.weightDecay == 0
         else { return nil }
-        let width = rows.listShape.width
-        self.rows = rows
-        self.rounds = rounds
-        self.width = width
-        seats = try (0..<federation.clientsPerRound).map { _ throws(InputError) in
-            let descent = try SparseDescent(rows, for: run)
-            let journal = SparseVector(width: width)
-            descent.changes = journal
-            let sorter = SparseSorter(elements: run.problem.parameterCount)
-            return Seat(descent: descent, journal: journal, sorter: sorter, upload: SparseVector(width: width))
-        }
+        return run.listedRows()
+    }
+
+    /// How many lists of a minibatch take the place of one pass over the model.
+    ///
+    /// With m clients and H local steps, each copy applies m H lists in a round. A dense client would make H passes,
+    /// and its server m.
+    private static func listsPerPass(of federation: Federation) -> Int {
+        let clients = federation.clientsPerRound
+        let lists = Int(federation.minibatchesPerRound)
+        // A client's local steps count as at most 64 passes. That keeps the lists within a few times the model's size.
+        let localPasses = min(lists / clients, 64)
+        return lists / max(clients, localPasses)
+    }
+
+    /// What the server and the sampled clients send in one round. The lists count as the dense vectors that they
+    /// would fill.
+    var exchange: ExchangeShape {
+        let plan = federation.plan
+        let entries = federation.rowsPerRound * (rows.listShape.entriesPerRow + 1)
+        // An entry is stored in its seat, in two steps of the server, and in the buffers of its mailbox.
+        let words = entries * Double((width + 1) * (3 + Communicator.messagesUnderWay))
+        let vectors = (words / Double(plan.problem.parameterCount)).rounded(.up)
+        return federation.exchange(ofRoundsWith: Int(min(Double(draw.count), vectors)))
     }
 
     /// The server's loop.
     func serve(_ server: RankWorker, over communicator: Communicator) throws {
-        let federation = rounds.federation
         let rowCounts = server.schedule.workerRows
-        let x = server.x
-        let serverStep = SparseVector(width: width)
         let change = SparseVector(width: width)
-        serverX = x
+        model.begin(with: server.x)
         while let step = try server.nextStep() {
-            let clients = rounds.seatClients(for: step)
-            let lastStep = unsafe serverStep.entries.bytes
-            for client in clients {
-                try unsafe communicator.send(byteCount: lastStep.count, pricedAs: 4 * x.count, to: client) {
-                    unsafe $0.copyMemory(from: lastStep)
-                }
+            let clients = draw.clients(inRound: step.t)
+            for (seat, client) in clients.enumerated() {
+                try unsafe communicator.send(
+                    byteCount: MemoryLayout<Invitation>.size, pricedAs: 4 * server.x.count, to: client
+                ) { unsafe $0.storeBytes(of: Invitation(seat: seat, stepSize: step.size), as: Invitation.self) }
             }
-            serverStep.removeAll()
             let totalRows = Float(clients.reduce(0) { $0 + rowCounts[$1] })
-            var scale = startScale
+            var scale = model.scale
             for (client, seat) in zip(clients, seats) {
-                change.removeAll()
-                try unsafe communicator.receive(from: client) { unsafe change.append(SparseEntries($0, width: width)) }
-                unsafe communicator.countReceived(change.entries.bytes.count, as: federation.uplink.price(of: change))
+                try federation.uplink.receive(into: change, from: client, over: communicator)
                 let weight = federation.outer.size * Float(rowCounts[client]) / totalRows
                 // The client's model is `clientScale` times the server's x, plus its scaled list. The server moves
                 // towards both terms by `weight`.
-                let clientScale = seat.descent.scale * seat.descent.foldedScale
-                scale += Double(weight) * (clientScale - startScale)
-                change.scale(by: weight * Float(seat.descent.scale))
-                unsafe serverStep.append(change.entries)
+                let clientScale = seat.scale * seat.foldedScale
+                scale += Double(weight) * (clientScale - model.scale)
+                change.scale(by: weight * Float(seat.scale))
+                unsafe model.nextStep.append(change.entries)
                 federation.count(rows: rowCounts[client])
             }
             // After a stop request, the clients have cut their training short, so discard this round.
             if server.schedule.stop.isRequested { return }
-            communicator.unpriced { move(server, by: serverStep, to: scale) }
+            communicator.unpriced { model.move(to: scale, folding: seats.contains { $0.foldedScale != 1 }) }
+            server.pauses.scale = Float(model.scale)
             federation.countStep()
             server.run.show(done: step.t + 1)
         }
     }
 
-    /// Makes the server's model `scale` times x, plus `serverStep`. Afterwards that list is what the seats add.
-    private func move(_ server: RankWorker, by serverStep: SparseVector, to scale: Double) {
-        // If the server or a client multiplies a scale into its x, all elements change, and no list can convey that.
-        seatsMustCopy = abs(scale) < Self.leastScale || seats.contains { $0.descent.foldedScale != 1 }
-        startScale = seatsMustCopy ? 1 : scale
-        if seatsMustCopy { server.x.decay(by: Float(scale)) }
-        if startScale != 1 { serverStep.scale(by: Float(1 / scale)) }
-        unsafe serverStep.entries.add(to: server.x.floats.baseAddress!, scaledBy: 1)
-        if seatsMustCopy { serverStep.removeAll() }
-        server.pauses.scale = Float(startScale)
-    }
-
     /// A client's loop, which ends with the run.
     func answer(_ client: RankWorker, over communicator: Communicator) throws {
-        let federation = rounds.federation
+        let local = federation.local
+        let modelBytes = 4 * federation.plan.problem.parameterCount
         try communicator.withoutPauses {
             while true {
-                let turn = try download(client, over: communicator)
-                let seat = seats[turn.seat]
-                let y = turn.vectors[0]
-                try federation.local.train(y, of: client, by: seat.descent, stepSize: turn.step.size)
-                communicator.unpriced {
-                    unsafe seat.journal.undo(in: y.floats.baseAddress!)
-                    unsafe seat.sorter.sort(seat.journal.entries, into: seat.upload)
-                    seat.journal.removeAll()
+                let invitation = try unsafe communicator.receive(from: client.server) { bytes in
+                    communicator.countReceived(bytes.count, as: modelBytes)
+                    return unsafe bytes.loadUnaligned(as: Invitation.self)
                 }
-                try federation.uplink.send(seat.upload, seat: turn.seat, to: client.server, over: communicator)
+                let result = seats[invitation.seat]
+                // Every copy has a seat, so it is used in every round, and is never more than one step behind.
+                let copy = copies[invitation.seat % copies.count]
+                try local.compute(on: client) {
+                    copy.train(from: model, into: result) { y, descent in
+                        local.makeSteps(on: y, of: client, by: descent, stepSize: invitation.stepSize)
+                    }
+                }
+                try federation.uplink.send(result.changes, to: client.server, over: communicator)
             }
-        }
-    }
-
-    /// Waits until the client is drawn, and brings the model of its seat up to date.
-    private func download(_ client: RankWorker, over communicator: Communicator) throws -> Rounds.Turn {
-        try unsafe communicator.receive(from: client.server) { bytes in
-            let turn = rounds.announcedTurn(of: client)
-            let y = turn.vectors[0]
-            if seatsMustCopy, let serverX { y.copy(from: serverX) }
-            seats[turn.seat].descent.begin(atScale: startScale)
-            unsafe SparseEntries(bytes, width: width).add(to: y.floats.baseAddress!, scaledBy: 1)
-            communicator.countReceived(bytes.count, as: 4 * y.count)
-            return turn
         }
     }
 }

@@ -125,9 +125,7 @@ struct LocalTraining: Sendable {
         let stop = client.schedule.stop
         let isByzantine = client.rank >= firstByzantineRank
         let source = isByzantine ? (workspace.poisoned ?? workspace.honest) : workspace.honest
-        try client.compute(steps: stepCount) {
-            Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
-        } body: {
+        try compute(on: client) {
             workspace.start.copy(from: y)
             workspace.optimizer.reset()
             for step in 0..<stepCount where !stop.isRequested {
@@ -145,24 +143,26 @@ struct LocalTraining: Sendable {
         }
     }
 
-    /// Trains the model in `y` by sparse steps, which `descent` records in its `changes`. If a gradient is not
-    /// finite, the client stops there, and the run ends as diverged.
-    func train(_ y: Vector, of client: RankWorker, by descent: SparseDescent, stepSize: Float) throws {
+    /// Runs `body` as the client's training of one round, for which a modelled clock charges. If `body` returns false,
+    /// a gradient was not finite, and the run ends as diverged.
+    func compute(on client: RankWorker, _ body: () -> Bool) throws {
         let rows = client.rowCount
-        let stepCount = steps(of: rows)
+        let fullSize = Double(plan.options.batchSize)
+        try client.compute(
+            steps: steps(of: rows), share: { Double(batchSize(ofStep: $0, rows)) / fullSize }, body: body)
+    }
+
+    /// Trains the model in `y` by sparse steps. Call it within `compute`. Stops and returns false if a gradient is not
+    /// finite.
+    func makeSteps(on y: Vector, of client: RankWorker, by descent: SparseDescent, stepSize: Float) -> Bool {
+        let rows = client.rowCount
+        let sampler = client.sampler
         let stop = client.schedule.stop
-        try client.compute(steps: stepCount) {
-            Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
-        } body: {
-            for step in 0..<stepCount where !stop.isRequested {
-                client.sampler.advance(rows: batchSize(ofStep: step, rows))
-                let isFinite = unsafe client.sampler.chosen.withUnsafeBufferPointer {
-                    unsafe descent.listGradient(of: WeightedRows(chosen: $0, weight: 1), at: y, into: descent.own)
-                }
-                guard isFinite else { return false }
-                descent.descend(y, stepSize, share: 1)
-            }
-            return true
+        for step in 0..<steps(of: rows) where !stop.isRequested {
+            sampler.advance(rows: batchSize(ofStep: step, rows))
+            guard descent.computeGradient(ofChosenRows: sampler, weight: 1, at: y) else { return false }
+            descent.descend(y, stepSize, share: 1)
         }
+        return true
     }
 }

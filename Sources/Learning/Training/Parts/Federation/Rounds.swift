@@ -64,13 +64,7 @@ public final class Rounds: @unchecked Sendable {
     public var figures: [AlgorithmFigure] { federation.outer.figures() }
 
     /// What the server and the sampled clients send in one round.
-    public var exchange: ExchangeShape {
-        var shape = federation.exchange
-        // Any client may be drawn, and messages go both ways.
-        shape.pairs = 2 * seatOfClient.count
-        shape.mostUnderWay = seats.count * seats[0].count
-        return shape
-    }
+    public var exchange: ExchangeShape { federation.exchange(ofRoundsWith: seats.count * seats[0].count) }
 
     /// Call this for each rank before the run. Returns the rank's residual vector for error feedback; nil if it needs
     /// none.
@@ -114,7 +108,7 @@ public final class Rounds: @unchecked Sendable {
     }
 
     /// Draws the clients of a round, and gives each a seat. Returns their ranks.
-    func seatClients(for step: RankWorker.Step) -> [Int] {
+    private func seatClients(for step: RankWorker.Step) -> [Int] {
         let clients = draw.clients(inRound: step.t)
         self.step = step
         for (seat, client) in clients.enumerated() { seatOfClient[client] = seat }
@@ -170,7 +164,7 @@ public final class Rounds: @unchecked Sendable {
     }
 
     /// The turn of a client that has just received the server's message.
-    func announcedTurn(of client: RankWorker) -> Turn {
+    private func announcedTurn(of client: RankWorker) -> Turn {
         Turn(step: step, seat: seatOfClient[client.rank], vectors: seats[seatOfClient[client.rank]])
     }
 

@@ -106,19 +106,26 @@ final class Uplink: @unchecked Sendable {
 
     /// The bytes that a modelled clock charges for a list without duplicates: its size under the codec `nonzeros`, or
     /// that of a dense vector if there is no codec.
-    func price(of list: SparseVector) -> Int {
+    private func price(of list: SparseVector) -> Int {
         unsafe codec == nil
             ? 4 * elements : NonzerosCodec.encodedBytes(count: elements, nonzeros: list.entries.nonzeroCount)
     }
 
-    /// Sends a list in place of the codec's message, and counts it as that message.
-    func send(_ list: SparseVector, seat: Int, to server: Int, over communicator: Communicator) throws {
+    /// Sends a list in place of the codec's message.
+    func send(_ list: SparseVector, to server: Int, over communicator: Communicator) throws {
         let bytes = unsafe list.entries.bytes
-        let price = price(of: list)
-        if codec != nil { encoders[seat].countUpload(encodedBytes: price) }
-        try unsafe communicator.send(byteCount: bytes.count, pricedAs: price, to: server) {
+        try unsafe communicator.send(byteCount: bytes.count, pricedAs: price(of: list), to: server) {
             unsafe $0.copyMemory(from: bytes)
         }
+    }
+
+    /// Replaces `list` by the next one from `client`, and counts it as a message of the codec.
+    func receive(into list: SparseVector, from client: Int, over communicator: Communicator) throws {
+        list.removeAll()
+        try unsafe communicator.receive(from: client) { unsafe list.append(SparseEntries($0, width: list.width)) }
+        let price = price(of: list)
+        unsafe communicator.countReceived(list.entries.bytes.count, as: price)
+        decoder?.countUpload(encodedBytes: price)
     }
 
     /// Waits for the next vector from `client`, and passes it to `body`. `own` is the client's buffer for that vector,
