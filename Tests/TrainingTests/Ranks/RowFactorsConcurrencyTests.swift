@@ -45,7 +45,7 @@ import Testing
                     $0.exchange.collective = exchange.collective
                 }
             }
-            #expect(runs.map(\.sendsFactors) == [true, false])
+            #expect(runs.map(\.sendsFactors) == [workers > 1, false])
             #expect(runs[0].x == runs[1].x && runs[0].x.contains { $0 != 0 })
             let entries = 16 / workers + (intercept ? 1 : 0)
             #expect(runs[0].bytes == Double(8 * entries * workers * (workers - 1)))

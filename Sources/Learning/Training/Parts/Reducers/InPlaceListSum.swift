@@ -27,7 +27,7 @@ struct InPlaceListSum: Reducer {
 
     var exchange: ExchangeShape {
         var shape = lists.exchange
-        shape.sendsRowFactors = factors != nil
+        shape.sendsRowFactors = factors != nil && terms > 1
         return shape
     }
 

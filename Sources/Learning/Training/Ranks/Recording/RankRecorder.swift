@@ -60,7 +60,7 @@ final class RankRecorder {
             result.figures.append(passes)
         }
         if plan.exchange.sendsRowFactors {
-            let text: FigureText = "messages are lists of (row, factor); the workers read the rows in shared memory"
+            let text: FigureText = "messages are lists of (row, factor): a row's gradient is the row times its factor"
             result.figures.append(AlgorithmFigure("sendsRowFactors", true, in: .exchange, text: text))
         } else if plan.exchange.sendsLists {
             let text: FigureText =
