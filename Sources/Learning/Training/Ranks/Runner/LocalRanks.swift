@@ -81,6 +81,8 @@ final class LocalRanks: RankGroup {
     /// Like `begin(segments:)`, but the first call passes the schedule to `prepare` before any rank starts.
     func begin(segments: Int, prepare: (RankSchedule) throws -> Void) throws -> RankSchedule {
         if let schedule { return schedule }
+        // The first use reads this from the kernel's files. In a step, all ranks would wait for that.
+        _ = CoreCache.bytes
         if plan.clock.compute == nil {
             compute = ComputeTime(seconds: try MinibatchTimer(self).medianSeconds(), wasMeasured: true)
             try plan.checkWait(computeSeconds: compute.seconds)
