@@ -1,8 +1,10 @@
 import Datasets
 import Kernels
 import Measurement
+import Messaging
 import Objectives
 import Platform
+import SwitchModel
 
 @testable import Training
 
@@ -50,6 +52,16 @@ func regressionRows(_ rows: Int, features: Int = 10, seed: UInt64 = 12) throws -
 }
 
 func team(_ workers: Int) throws -> WorkerTeam { try WorkerTeam(placement: .unpinned(workers: workers)) }
+
+/// The clock of this name. A step on `wall` is as short as possible.
+func clockOptions(_ name: String) -> ClockOptions {
+    var clock = ClockOptions()
+    if name == "native" { return clock }
+    let cost = try! NetworkCost(latencySeconds: name == "wall" ? 0 : 1e-3, secondsPerMegabyte: 0)
+    clock.kind = name == "wall" ? .wall(cost) : .virtual(cost)
+    clock.computeSeconds = 1e-6
+    return clock
+}
 
 /// The options and the objective of a run on sparse rows.
 @dynamicMemberLookup struct RunSetup {

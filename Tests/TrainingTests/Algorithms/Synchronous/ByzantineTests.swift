@@ -231,13 +231,3 @@ import Testing
         #expect(try aggregate("krum", rows) == [25])
     }
 }
-
-/// The clock of this name. A step on `wall` is as short as possible.
-func clockOptions(_ name: String) -> ClockOptions {
-    var clock = ClockOptions()
-    if name == "native" { return clock }
-    let cost = try! NetworkCost(latencySeconds: name == "wall" ? 0 : 1e-3, secondsPerMegabyte: 0)
-    clock.kind = name == "wall" ? .wall(cost) : .virtual(cost)
-    clock.computeSeconds = 1e-6
-    return clock
-}
