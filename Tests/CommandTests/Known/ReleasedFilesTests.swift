@@ -47,7 +47,8 @@ struct ReleasedFilesTests {
         ("f92fd0c8/curvature.safetensors", "table.csv"), ("f92fd0c8/network.safetensors", "classes.libsvm"),
         ("1caac2f8/network.safetensors", "classes.libsvm"), ("1caac2f8/units.safetensors", "units.libsvm"),
         ("1c12329a/adagrad.model", "binary.libsvm"), ("1c12329a/server-adagrad.model", "binary.libsvm"),
-        ("1c12329a/sparse-network.safetensors", "binary.libsvm"),
+        ("1c12329a/sparse-network.safetensors", "binary.libsvm"), ("e1408b81/adam.model", "binary.libsvm"),
+        ("e1408b81/encoding.safetensors", "towns.csv"),
     ])
     func `an old model gives the scores that it gave then`(model: String, rows: String) throws {
         let workspace = try workspace(with: model, model + ".scores", "data/" + rows)

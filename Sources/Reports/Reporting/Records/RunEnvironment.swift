@@ -34,7 +34,7 @@ public struct RunEnvironment: Codable, Sendable {
     }
 
     /// The version of this project.
-    public static let version = "0.10.0"
+    public static let version = "0.11.0"
 
     /// The version of the record's format.
     public let schema: Int

@@ -75,6 +75,16 @@ def test_the_study_of_a_release_opens_whole_and_reuses_what_is_unchanged(release
     assert len(found) == 6 and all(parameters in found for parameters in expected)
 
 
+def test_the_study_of_the_newest_release_opens_whole_and_is_reused():
+    script = copy_study("e1408b81").partition("found =")[0]
+    expected = sorted(json.loads(Path("parameters.json").read_text()))
+    assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
+    with warnings.catch_warnings():
+        # Another version of Python cannot compare the fingerprints, and warns.
+        warnings.simplefilter("ignore")
+        assert "resuming: 4 of 4" in said(run(script))
+
+
 def test_the_runs_of_a_release_are_not_reused_for_another_loss():
     script = copy_study("41dffe74").partition("found =")[0]
     text = said(run(script.replace("x @ x / 2", "x @ x / 3")))
