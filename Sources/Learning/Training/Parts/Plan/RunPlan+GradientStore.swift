@@ -45,15 +45,11 @@ extension RunPlan {
     /// The problem, if the gradients of its sparse rows are shorter than dense vectors, and stay in one process.
     private var problemWithShortGradients: (any SparseRowProblem)? {
         guard let problem = capabilities.sparseRows, options.clock.processes == nil else { return nil }
-        let batchSize = options.batchSize
-        let largestRow = problem.largestRow
-        // An optimizer's gradient has each parameter only once, so only the number of its ranges needs a limit.
-        if options.stepRule.hasSparseOptimizer {
-            return batchSize.multiplied(by: largestRow.runs) <= problem.parameterCount ? problem : nil
-        }
         // Dense vectors sum larger minibatches in double precision, so the bits would differ.
-        let largestBatchInFloats = 1_024
-        guard batchSize <= largestBatchInFloats else { return nil }
-        return batchSize * largestRow.parameters <= problem.parameterCount ? problem : nil
+        guard options.stepRule.hasSparseOptimizer || options.batchSize <= Self.mostUnmergedRows else { return nil }
+        guard let shape = capabilities.listedRows?.listShape else { return nil }
+        // A minibatch touches the features of its rows, and one dense part, which a dense vector has, too.
+        let touched = Double(options.batchSize) * shape.entriesPerRow * Double(shape.width)
+        return touched <= Double(problem.parameterCount) ? problem : nil
     }
 }
